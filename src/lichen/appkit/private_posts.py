@@ -16,7 +16,13 @@ from lichen.feed.boxes.tangles import parse_tangle
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import TYPE, PostContent, encode_post_content, parse_post_content
+from lichen.feed.posts import (
+    TYPE,
+    PostContent,
+    encode_post_content,
+    is_of_repository,
+    parse_post_content,
+)
 from lichen.feed.revisions import REVISES
 from lichen.feed.votes import VOTE
 from lichen.node.attachments.files import file_mentions, share_files
@@ -105,6 +111,8 @@ class PrivatePost(msgspec.Struct, frozen=True):
 
     @classmethod
     def _parse(cls, peer: Peer, opened: Opened) -> Self | None:
+        if opened.group and is_of_repository(opened.content):
+            return None
         tangle = parse_tangle(opened.content, "group") if opened.group else None
         previous = tuple(tangle.previous) if tangle else ()
         side: Earlier = "from" if opened.stored.author in peer.private.own_ids[1:] else "to"

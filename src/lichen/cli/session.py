@@ -52,6 +52,10 @@ class Session:
         home = self._values["home"]
         return [] if home is None else ["--home", os.fspath(str(home))]
 
+    def choose_home(self, directory: str) -> None:
+        """Use a data folder as if ``--home`` had named it."""
+        self._values = {**self._values, "home": directory}
+
     @property
     def settings(self) -> "Settings":
         """Return the settings of this run. The peer chooses those that are unset."""

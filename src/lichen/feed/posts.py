@@ -14,6 +14,7 @@ from lichen.feed.refs import is_msg_id
 from lichen.feed.threads import parse_place
 
 TYPE = "post"
+_ISSUE_TYPES = ("issue", "pull-request", "issue-edit")
 
 
 class PostContent(msgspec.Struct, frozen=True):
@@ -32,6 +33,17 @@ class PostContent(msgspec.Struct, frozen=True):
     quote: MsgId | None = None
     subject: str = ""
     card: MsgId | None = None
+
+
+def is_of_repository(content: Mapping[str, JsonValue]) -> bool:
+    """Return whether a content is part of a git repository. In a group, that is no chat.
+
+    A comment on an issue is a post, because git-ssb writes it so.
+    """
+    kind = content.get("type")
+    if kind == TYPE:
+        return is_msg_id(content.get("issue")) and is_msg_id(content.get("repo"))
+    return isinstance(kind, str) and (kind.startswith("git-") or kind in _ISSUE_TYPES)
 
 
 def parse_post_content(content: Mapping[str, JsonValue]) -> PostContent | None:

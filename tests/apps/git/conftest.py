@@ -14,6 +14,8 @@ from lichen.apps.git.remote.push import Push
 from lichen.apps.git.repos.actions import create_repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.queries import folded
+from lichen.apps.git.team.actions import change_team
+from lichen.apps.git.team.rules import Change
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "js"))
 
@@ -50,6 +52,10 @@ class Project:
         key = writer.write(type="git-update", repo=self.repo.id, refs=dict(refs), **members)
         await self.site.receive(writer)
         return key
+
+    async def change(self, **members: Any) -> list[str]:
+        """Change the team as the peer's owner; return what it says about that."""
+        return [*(await change_team(self.peer, self.repo, Change(**members))).notes]
 
     async def mirror(self) -> Mirror:
         """Return the up-to-date mirror of the repository."""

@@ -91,7 +91,7 @@ def test_bad_packs_move_no_ref(visit: Any, project: Any, writer: Any, monkeypatc
 
     async def scene(site: Any) -> None:
         made, other = await project(site, {"a": "1"}), writer(1)
-        await actions.change_trust(made.peer, made.repo, [other.id])
+        await made.change(add=[other.id])
         for sha, pack, word in bad_pushes():
             await made.push_as(other, {MAIN: sha}, pack)
             mirror = await made.mirror()
@@ -115,7 +115,7 @@ def test_bombs_become_no_tag_and_no_proposal(
 
     async def scene(site: Any) -> None:
         made, other, pack = await project(site), writer(1), Objects()
-        await actions.change_trust(made.peer, made.repo, [other.id] * counts)
+        await made.change(add=[other.id] * counts)
         good = [pack.commit(b""), pack.tag("blob", pack.add(b"blob", b"key").hex())]
         bomb = pack.tag("commit", pack.bomb())
         await made.push_as(other, {f"refs/tags/{sha}": sha for sha in (*good, bomb)}, pack.take())
@@ -131,7 +131,7 @@ def test_bombs_become_no_tag_and_no_proposal(
 def test_a_stranger_cannot_block_a_ref(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         made, other, stranger, pack = await project(site), writer(1), writer(2), Objects()
-        await actions.change_trust(made.peer, made.repo, [other.id])
+        await made.change(add=[other.id])
         first = made.work.commit("First")
         await made.push_as(other, {MAIN: made.work.commit("Second")})
         broken = [pack.commit(b"100644 %d\0%b" % (number, b"1" * 20)) for number in range(15)]

@@ -15,7 +15,7 @@ from lichen.apps.git.commands.issue import diff_command
 from lichen.apps.git.issues import pulls, queries
 from lichen.apps.git.issues.content import PULL
 from lichen.apps.git.pages.frame import repo_path
-from lichen.apps.git.repos.actions import change_trust, fork_repo
+from lichen.apps.git.repos.actions import fork_repo
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import message_of
 
@@ -67,7 +67,7 @@ def test_whose_changes_count(visit: Any, project: Any, writer: Any) -> None:
         assert await state() == ("open", [])
         shown = await page(site, issue_path(key))
         assert (shown.count("does not count"), "<i>Leak" in shown) == (2, False)
-        await change_trust(made.peer, made.repo, [other.id])
+        await made.change(add=[other.id])
         assert await state() == ("closed", [])
         await send(site, f"{issue_path(key)}/change", open="true", labels="Bug, roof")
         assert await state() == ("open", ["bug", "roof"])
@@ -176,7 +176,7 @@ def test_a_fork_is_merged_once_enough_agree(visit: Any, project: Any, writer: An
     async def scene(site: Any) -> None:
         made, other = await project(site, {"a": "1"}), writer(1)
         await made.push_as(other, made.work.refs())
-        await change_trust(made.peer, made.repo, [other.id], threshold=2)
+        await made.change(add=[other.id], threshold=2)
         fork = type(made)(site, await fork_repo(made.peer, made.repo), made.work)
         commit = made.work.commit("Offer", {"b": "1"})
         await fork.push()

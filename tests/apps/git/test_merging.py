@@ -11,7 +11,6 @@ from lichen.apps.git.issues import pulls, queries
 from lichen.apps.git.issues.pages import path_of_message
 from lichen.apps.git.issues.rules import Revision
 from lichen.apps.git.pages.frame import repo_path
-from lichen.apps.git.repos.actions import change_trust
 from lichen.apps.git.repos.mirror import open_mirror
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
@@ -69,7 +68,7 @@ def test_two_merge_bases_and_old_commits(visit: Any, project: Any, writer: Any) 
 def test_a_revision_keeps_the_push_of_a_colleague(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         made, other = await project(site, {"a": "1"}), writer(1)
-        await change_trust(made.peer, made.repo, [other.id])
+        await made.change(add=[other.id])
         push = await made.push({"refs/for/main": made.work.commit("Offer")})
         await made.push_as(other, {min(push.refs): made.work.commit("Theirs")})
         made.work.git("reset", "--hard", "HEAD~")
@@ -96,7 +95,7 @@ def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any)
 
     async def scene(site: Any) -> None:
         made, other = await project(site, {"a": "1"}), writer(1)
-        await change_trust(made.peer, made.repo, [other.id])
+        await made.change(add=[other.id])
         await made.peer.publish([{"type": "contact", "contact": other.id, "following": True}])
         root, key = repo_path(made.repo), other.write(request(made, head_branch="--all\0"))
         for number, odd in enumerate((None, 1e300, "\ud800\0/", [[]], {"a": {}})):

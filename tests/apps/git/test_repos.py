@@ -34,7 +34,7 @@ async def warnings(made: Any) -> str:
 def test_half_arrived_then_conflict_then_merge(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         made, other = await project(site, {"a": "1"}), writer(1)
-        await actions.change_trust(made.peer, made.repo, [other.id])
+        await made.change(add=[other.id])
         assert f"lichen follow {other.id}" in await warnings(made)
         base = (await made.mirror()).resolved.chosen[MAIN]
         theirs = made.work.commit("Theirs", {"b": "1"})
@@ -75,7 +75,7 @@ def test_proposals_and_threshold(visit: Any, project: Any, writer: Any) -> None:
         assert (merged["num_objects"], merged["refsBranch"]) == (3, [key])
         assert not (await made.mirror()).resolved.proposals
 
-        await actions.change_trust(made.peer, made.repo, [other.id], threshold=2)
+        await made.change(add=[other.id], threshold=2)
         ours = made.work.commit("Ours")
         assert "until 2 maintainers" in (await made.push()).notes[-1]
         assert not (await made.push()).published
@@ -118,7 +118,7 @@ def test_replaced_push_of_an_added_person_stays(visit: Any, project: Any, writer
         key = owner.write(type="git-repo")
         await site.receive(owner)
         made.repo = await open_repo(made.peer, key)
-        await actions.change_trust(made.peer, made.repo, [friend.id])
+        await made.change(add=[friend.id])
         base, offered = made.work.commit("Base"), made.work.commit("Offer")
         seen = await made.push_as(friend, {MAIN: offered})
         await made.push_as(owner, {MAIN: base}, refsBranch=[seen])
@@ -236,7 +236,7 @@ def test_private_repository_stays_private(visit: Any, project: Any, writer: Any)
         peer, home = made.peer, site.service.home.directory
         await made.push({"refs/heads/hush-hush": made.work.commit("hush-hush")})
         await actions.star_repo(peer, made.repo)
-        await actions.change_trust(peer, made.repo, [reader.id])
+        await made.change(add=[reader.id])
         fork = await actions.fork_repo(peer, made.repo)
         await actions.name_repo(peer, fork, "hush-hush 2")
         assert (await open_repo(peer, "Hush-hush 2")).id == fork.id
@@ -288,10 +288,11 @@ def test_lookup_explains_what_is_wrong(visit: Any, project: Any, writer: Any) ->
 def test_malformed_messages_change_nothing(visit: Any, project: Any, writer: Any) -> None:
     names = ("name", "description", "upstream", "packs", "head", "commits", "commits_more")
     names += ("repoBranch", "refsBranch", "maintainers", "threshold", "repoOwner", "vote")
+    names += ("until", "cancel", "owner", "follows", "checkers", "applied", "issues", "mentions")
 
     async def scene(site: Any) -> None:
         made, other = await project(site, {"a": "1"}), writer(1)
-        await actions.change_trust(made.peer, made.repo, [other.id])
+        await made.change(add=[other.id])
         link, half = {"link": made.repo.id}, "\ud800"
         entry = {"sha1": "1" * 40, "title": half, "key": half, **link_of(b"")}
         for odd in (True, -1, 1e300, half, [[]], link, [entry]):

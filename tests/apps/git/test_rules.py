@@ -4,8 +4,9 @@ from itertools import permutations
 
 import pytest
 
-from lichen.apps.git import rules
+from lichen.apps.git import rules, values
 from lichen.apps.git.content import Update, is_ref_name, parse_update
+from lichen.apps.git.team.rules import Trust
 
 MAIN = "refs/heads/main"
 
@@ -15,8 +16,12 @@ def push(key: str, sha: str | None, *after: str, at: int = 0) -> Update:
     return Update(key, key[0], int(key[1]), at, {MAIN: sha}, after)
 
 
+AGREED = [push("c1", "x"), push("a1", "xy", "c1"), push("b1", "xy", "a1")]
+"""Two have agreed on ``xy``, and the third is behind."""
+
+
 @pytest.mark.parametrize(
-    ("threshold", "updates", "values"),
+    ("threshold", "updates", "expected"),
     [
         (1, [push("a1", "xy", at=9), push("a2", "x")], ["x"]),
         (1, [push("a1", "xy", at=9), push("b1", "z", "a1")], ["z"]),
@@ -30,16 +35,23 @@ def push(key: str, sha: str | None, *after: str, at: int = 0) -> Update:
         (2, [push("a1", "x"), push("b1", "x"), push("b2", "z", "a1")], ["x"]),
         (2, [push("a1", "x"), push("b1", "x"), push("b2", None, "a1")], ["x"]),
         (2, [push("a1", "x"), push("b1", "x"), push("b2", None), push("a2", None)], [None]),
+        (2, [*AGREED, push("a2", "xyp", "b1"), push("b2", "xyq", "a2")], ["xy"]),
+        (2, [*AGREED, push("a2", "xp", "b1"), push("b2", "xq", "a2")], ["xy"]),
+        (2, [*AGREED, push("a2", "x", "b1")], ["xy"]),
+        (2, [*AGREED, push("a2", "x", "b1"), push("b2", "x", "a2")], ["x"]),
+        (2, [*AGREED, push("a2", "xp", "b1"), push("b2", "xpq", "a2")], ["xp"]),
+        (2, [*AGREED, push("c2", "xp", at=8), push("d1", "xp", at=9)], ["xp", "xy"]),
     ],
 )
 def test_value_is_the_same_in_any_order(
-    threshold: int, updates: list[Update], values: list
+    threshold: int, updates: list[Update], expected: list
 ) -> None:
+    trust = Trust("a", ("b", "c", "d"), (), tuple("abcd"), threshold, released=tuple("abcd"))
     for arrived in permutations(updates):
         ordered = rules.in_order(arrived)
         claims = [each for each in rules.claims_of(ordered) if each.author != "s"]
-        found = rules.decide(claims, rules.clocks_of(ordered, "abc"), threshold, str.startswith)
-        assert [each.sha for each in found] == values
+        found = values.decide(claims, rules.clocks_of(ordered, trust), trust, str.startswith)
+        assert [each.sha for each in found] == expected
 
 
 def test_names_of_refs() -> None:
@@ -53,4 +65,5 @@ def test_names_of_refs() -> None:
 @pytest.mark.parametrize("odd", [None, 1, "x", [[]], [{"link": []}], {MAIN: "--all"}, {MAIN: {}}])
 def test_members_of_the_wrong_type_are_absent(odd: object) -> None:
     content = dict.fromkeys(("refs", "packs", "indexes", "head", "repoBranch", "partial"), odd)
-    assert parse_update("k", "a", 1, 0, content) == Update("k", "a", 1)
+    content |= dict.fromkeys(("applied", "threshold", "echo"), odd)
+    assert parse_update("k", "a", 1, 0, content) == Update("k", "a", 1, threshold=1)

@@ -23,6 +23,7 @@ from lichen.apps.activity.inbox import Cursor, Inbox, inbox_of
 from lichen.apps.activity.rules import GATHERING, KINDS, UPDATE
 from lichen.apps.activity.updates import newest_number
 from lichen.feed.intervals import first_gap
+from lichen.feed.posts import is_of_repository
 from lichen.sdk import (
     ActivityItem,
     LogPage,
@@ -203,6 +204,8 @@ def _private_posts(peer: Peer, inbox: Inbox, after_no: int, oldest_ms: float) ->
             and decode_row(stored).timestamp > oldest_ms
         )
         for each in filter(None, opened):
+            if each.group and is_of_repository(each.content):
+                continue
             if each.content.get("type") == "post" and not (
                 each.is_deleted or is_request(peer, each)
             ):

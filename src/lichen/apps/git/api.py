@@ -4,32 +4,55 @@
 phrases in the form that ``lichen.words.parse_phrase`` reads.
 """
 
-from typing import Annotated, TypeVar
+from typing import Annotated, Literal, TypeVar
 
 import msgspec
 
 from lichen.apps.git.content import Refs, Repo
-from lichen.apps.git.rules import Claim, Conflict, Trust
+from lichen.apps.git.rules import Claim, Conflict
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import N_, ApiError, Json, Request, StreamRequest
+from lichen.words import Phrase
 
 Result = TypeVar("Result")
 Count = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
+Role = Literal["reader", "member", "former", "host", "removed"]
+
+ROLES: dict[Role, Phrase] = {
+    "reader": N_("reader"),
+    "member": N_("member of the circle"),
+    "former": N_("not in the circle, but has its key"),
+    "host": N_("host of a reader, and so has their key"),
+    "removed": N_("removed for good; reads only what was written before"),
+}
 
 
-class ListedRepo(Repo, frozen=True):
+class Reader(msgspec.Struct, frozen=True):
+    """Somebody who can decrypt a private repository, and why."""
+
+    id: FeedId
+    role: Role
+
+
+class ListedRepo(Repo, frozen=True, kw_only=True):
     """A repository, and whether this peer keeps it."""
 
     is_kept: bool
 
 
-class ForkedRepo(Repo, frozen=True):
+class CreatedRepo(Repo, frozen=True):
+    """A new repository, and who has its key if it is private."""
+
+    readers: list[Reader] = []
+
+
+class ForkedRepo(Repo, frozen=True, kw_only=True):
     """A repository in a tree of forks. The root has depth 0."""
 
     depth: int
 
 
-class StarredRepo(Repo, frozen=True):
+class StarredRepo(Repo, frozen=True, kw_only=True):
     """A repository, and whether the owner has starred it."""
 
     is_starred: bool
@@ -70,9 +93,17 @@ class Proposal(Claim, frozen=True):
     ref: str
 
 
-class People(Trust, frozen=True):
+class People(msgspec.Struct, frozen=True):
     """Whose pushes count, and what others have pushed."""
 
+    owner: FeedId
+    named: tuple[FeedId, ...]
+    """The maintainers on the owner's list."""
+    added: tuple[FeedId, ...]
+    """Those on the viewer's own list."""
+    counted: tuple[FeedId, ...]
+    """All of them who are not blocked."""
+    threshold: int
     pushers: list[FeedId]
     proposals: list[Proposal]
     """The last 500."""
@@ -82,6 +113,35 @@ class People(Trust, frozen=True):
     holders: dict[FeedId, float]
     """The peers that confirmed a full copy, and when."""
     warnings: list[Json]
+    former: list[FeedId] = []
+    """Former maintainers, whose earlier work still counts."""
+    checkers: tuple[FeedId, ...] = ()
+    readers: list[Reader] = []
+    """Everybody who is known to have a key, if it is private."""
+    moved: Refs = {}
+    """The new value of each ref that the call's change moves; null if it disappears."""
+    notes: list[Json] = []
+    """What that change undoes and keeps."""
+
+
+class ReleaseFile(msgspec.Struct, frozen=True):
+    """A file of a release. In a private repository, ``link`` includes the key."""
+
+    name: str
+    link: str
+
+
+class ListedRelease(msgspec.Struct, frozen=True, rename="camel"):
+    """A release. It stays at its ``commit`` when the tag moves."""
+
+    id: MsgId
+    author: FeedId
+    created_ms: float
+    tag: str
+    commit: str
+    title: str
+    text: str
+    files: list[ReleaseFile]
 
 
 class Progress(msgspec.Struct, frozen=True):
@@ -109,11 +169,13 @@ class Usage(msgspec.Struct, frozen=True):
 
 
 class Opening(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One step of opening a repository. It has exactly one member."""
+    """One step of opening a repository. It has progress, warnings or a path."""
 
     progress: list[Json] | None = None
     warnings: list[Json] | None = None
     path: str | None = None
+    scratch: bool = False
+    """``path`` was made for this fetch, and the caller removes it."""
 
 
 class Pushed(msgspec.Struct, frozen=True):
@@ -138,7 +200,7 @@ class RepoChange(Request[Result], kw_only=True):
             raise ApiError("usage", words)
 
 
-class CreateRepo(Request[Repo]):
+class CreateRepo(Request[CreatedRepo]):
     """Publish an empty repository."""
 
     METHOD = "git.create"
@@ -146,6 +208,8 @@ class CreateRepo(Request[Repo]):
     description: str = ""
     recps: list[FeedId] | None = None
     """Makes it private, for these readers and the owner. They cannot be changed later."""
+    circle: str = ""
+    """Makes it private, for all who have or get the key of this private circle."""
 
 
 class Fork(RepoChange[Repo]):
@@ -233,6 +297,50 @@ class Who(RepoChange[People]):
     remove: list[FeedId] = []
     threshold: int | None = None
     """How many maintainers must push a commit before a branch moves."""
+    from_now: bool = False
+    """Applies ``remove`` and ``threshold`` only to later pushes, and not to the whole history."""
+    cancel_from: list[str] = []
+    """Ids of pushes, or their prefixes. Removes each author, and cancels all from that push on."""
+    add_checkers: list[FeedId] = []
+    """People whose reviews are shown as checks. They need not be maintainers."""
+    remove_checkers: list[FeedId] = []
+    dry_run: bool = False
+    """Returns the result of the change, but publishes nothing."""
+
+
+class HandOver(RepoChange[People]):
+    """Make somebody else the owner. This is final, and undoes no push."""
+
+    METHOD = "git.handOver"
+    repo: str
+    to: FeedId
+    leave: bool = False
+    """The present owner does not stay a maintainer."""
+    anyway: bool = False
+    """Allows a hosted person, or a key that has no messages here or is not yet in the circle."""
+    dry_run: bool = False
+
+
+class CreateRelease(RepoChange[ListedRelease]):
+    """Publish a release of a pushed tag, as a maintainer. It replaces one of the same tag."""
+
+    METHOD = "git.releases.create"
+    repo: str
+    tag: str
+    title: str = ""
+    text: str = ""
+    """Markdown."""
+    files: list[str] = []
+    """Absolute paths on the peer's machine. The files are published unchanged."""
+
+
+class ListReleases(StreamRequest[ListedRelease]):
+    """List the releases of a repository, newest first."""
+
+    METHOD = "git.releases.list"
+    IS_PRIVATE = True
+    repo: str
+    limit: Count = 100
 
 
 class Sync(StreamRequest[Progress | Synced]):
@@ -281,6 +389,8 @@ class Open(StreamRequest[Opening]):
     """Returns a scratch repository to push to, which the caller removes."""
     wait: float | None = None
     """Seconds to wait at most for the next pack; by default until 10 after its last byte."""
+    tracked: list[str] = []
+    """Branches that a fetch needs. One that is only the owner's proposal is offered too."""
 
 
 class PublishPush(RepoChange[Pushed]):

@@ -13,7 +13,19 @@ from lichen.apps.git.repos import view
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.interface.processes import HAS_SHELL
-from lichen.sdk import ApiError, App, Kind, NavItem, Opened, Peer, StoreError, later, log
+from lichen.sdk import (
+    ActivityItem,
+    ApiError,
+    App,
+    Kind,
+    NavItem,
+    Opened,
+    Peer,
+    StoreError,
+    cached,
+    later,
+    log,
+)
 from lichen.sdk.web import Visit, Watch, segment_of
 from lichen.words import N_
 
@@ -22,6 +34,7 @@ LOOK_S = 1.0
 FAILED_S = 60.0
 """The pause after an error, such as a full disk."""
 _ANY_REPO = "SELECT key FROM git_repos WHERE received_no > 0 LIMIT 1"
+_news = later("lichen.apps.git.news:items")
 
 
 @asynccontextmanager
@@ -57,6 +70,17 @@ async def _count_use(visit: Visit) -> int:
     own = """SELECT 1 FROM git_repos WHERE owner = ?1
         UNION ALL SELECT 1 FROM git_messages WHERE author = ?1 LIMIT 1"""
     return int(bool(view.read_both(peer, own, peer.id)) or any(peer.folder().glob("*.git")))
+
+
+def _has_repos(peer: Peer) -> bool:
+    return bool(view.read_both(peer, _ANY_REPO))
+
+
+async def _list_news(peer: Peer, now_ms: float) -> list[ActivityItem]:
+    """Import the rest of the app only on a peer that has a repository."""
+    changes = peer.views.changes(view.ReposView.name)
+    private_changes = peer.private.views.changes(view.PrivateReposView.name)
+    return await _news(peer, now_ms) if cached(peer, _has_repos, changes, private_changes) else []
 
 
 def _repo_title(content: Mapping[str, JsonValue]) -> str:
@@ -101,8 +125,13 @@ def _purpose_of(content: Mapping[str, JsonValue]) -> Purpose:
 APP = App(
     name="git",
     package="lichen.apps.git",
-    views=(view.ReposView(), view.IssuesView(), view.ReleasesView()),
-    private_views=(view.PrivateReposView(), view.PrivateIssuesView(), view.PrivateReleasesView()),
+    views=(view.ReposView(), view.IssuesView(), view.ReleasesView(), view.InvolvedView()),
+    private_views=(
+        view.PrivateReposView(),
+        view.PrivateIssuesView(),
+        view.PrivateReleasesView(),
+        view.PrivateInvolvedView(),
+    ),
     methods=later("lichen.apps.git.service:METHODS"),
     pages=_PAGES,
     # Listed one by one, so that a public token can still read public repositories as JSON.
@@ -121,7 +150,10 @@ APP = App(
     purpose_of=_purpose_of,
     work=update_repos,
     ties=later("lichen.apps.git.pages.frame:ties_with"),
+    activity=_list_news,
+    open_in_group=later("lichen.apps.git.team.matters:open_in_group"),
+    open_with_member=later("lichen.apps.git.team.matters:open_with_member"),
 )
 if not HAS_SHELL:  # its messages are still passed on, and shown by their titles
     _UNLINKED = tuple(replace(each, template="", path=None) for each in APP.kinds)
-    APP = replace(APP, places=(), work=None, kinds=_UNLINKED, private_path=None)
+    APP = replace(APP, places=(), work=None, kinds=_UNLINKED, private_path=None, activity=None)

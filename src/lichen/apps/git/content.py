@@ -10,7 +10,7 @@ from typing import TypeGuard
 
 import msgspec
 
-from lichen.apps.git.limits import MAINTAINERS_MAX, REF_BYTES_MAX
+from lichen.apps.git.limits import CHECKERS_MAX, MAINTAINERS_MAX, REF_BYTES_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
@@ -22,6 +22,8 @@ Refs = dict[str, str | None]
 HEADS = "refs/heads/"
 PROPOSALS = "refs/proposals/"
 REQUESTS = "refs/for/"
+MARK_CHARACTERS = 12
+"""The beginning of an id that stands for a maintainer: 66 bits. Whole ids would not fit."""
 EMPTY_TREE = "4b825dc642cb6eb9a060e54bf8d69288fbee4904"
 _EMPTY_PACK = "&47hwmsDkBO4rXpJgiKY4dfJDoGB7oL/7wiimQsZL5wI=.sha256"
 _SHA = re.compile(r"(?!0{40})[0-9a-f]{40}")
@@ -53,6 +55,13 @@ class Update(msgspec.Struct, frozen=True):
     """More messages of the same push follow."""
     is_proposal: bool = False
     """The push did not move the refs for its author, so git did not check it against others."""
+    applied: dict[str, int] | None = None
+    """Up to which sequence its author counted each person's pushes, by ``mark_of``.
+
+    None if it is not a maintainer's push, or comes from git-ssb or Lichen 0.4.0.
+    """
+    threshold: int | None = None
+    """The threshold that its author knew: 0 if they were no maintainer, None if it is unknown."""
 
 
 class Message(msgspec.Struct, frozen=True):
@@ -80,6 +89,18 @@ class Repo(msgspec.Struct, frozen=True, rename="camel"):
     recps: tuple[str, ...]
     created_ms: float
     received_no: int
+    founder: FeedId | None = None
+    """Who created it, if that is not the present ``owner``."""
+
+    @property
+    def author(self) -> FeedId:
+        """Return who created it."""
+        return self.founder or self.owner
+
+    @property
+    def group(self) -> str | None:
+        """Return the private group that reads it, if any."""
+        return next((each for each in self.recps if not is_feed_id(each)), None)
 
     @property
     def is_private(self) -> bool:
@@ -96,6 +117,25 @@ class MaintainerList(msgspec.Struct, frozen=True):
 
     people: tuple[FeedId, ...] = ()
     threshold: int | None = None
+    checkers: tuple[FeedId, ...] = ()
+    until: dict[str, int] = {}
+    """The last sequences of the previous team, by ``mark_of``. The list applies after them."""
+    cancel: dict[str, int] = {}
+    """The last sequences that count of former maintainers, by ``mark_of``."""
+    owner: FeedId | None = None
+    """To whom it hands the repository over."""
+    follows: MsgId | None = None
+    """The list that handed the repository over to its author."""
+
+
+def mark_of(feed: str) -> str:
+    """Return the key under which a message lists a maintainer's sequence."""
+    return feed[:MARK_CHARACTERS]
+
+
+def is_echo(content: Mapping[str, JsonValue]) -> bool:
+    """Return whether an update only repeats the state, for programs that know no ``until``."""
+    return content.get("echo") is True
 
 
 def is_sha(value: object) -> TypeGuard[str]:
@@ -121,8 +161,12 @@ def parse_update(
     key: MsgId, author: FeedId, sequence: int, claimed_ms: float, content: Mapping[str, JsonValue]
 ) -> Update:
     """Parse a ``git-update``."""
-    given = content.get("refs")
-    head = content.get("head")
+    given = None if is_echo(content) else content.get("refs")
+    head = None if is_echo(content) else content.get("head")
+    is_proposal = content.get("proposal") is True
+    threshold = content.get("threshold")
+    if type(threshold) is not int or threshold < 0:
+        threshold = None if is_proposal else 1
     refs: Refs = {}
     for name, sha in given.items() if isinstance(given, dict) else ():
         if is_ref_name(name) and (sha is None or is_sha(sha)):
@@ -142,18 +186,40 @@ def parse_update(
         indexes=_files(content.get("indexes")),
         head=head if is_ref_name(head) and head.startswith(HEADS) else None,
         is_partial=content.get("partial") is True,
-        is_proposal=content.get("proposal") is True,
+        is_proposal=is_proposal,
+        applied=_sequences(content.get("applied")) or None,
+        threshold=threshold,
     )
 
 
 def parse_maintainers(content: Mapping[str, JsonValue]) -> MaintainerList:
     """Parse a ``git-maintainers``."""
-    people = dict.fromkeys(each for each in listed(content.get("maintainers")) if is_feed_id(each))
     threshold = content.get("threshold")
+    owner = content.get("owner")
+    follows = content.get("follows")
     return MaintainerList(
-        tuple(people)[:MAINTAINERS_MAX],
+        _people(content.get("maintainers"))[:MAINTAINERS_MAX],
         threshold if type(threshold) is int and threshold > 0 else None,
+        checkers=_people(content.get("checkers"))[:CHECKERS_MAX],
+        until=_sequences(content.get("until")),
+        cancel=_sequences(content.get("cancel")),
+        owner=owner if is_feed_id(owner) else None,
+        follows=follows if is_msg_id(follows) else None,
     )
+
+
+def encode_maintainers(repo: MsgId, given: MaintainerList) -> Content:
+    """Return a ``git-maintainers``."""
+    content: Content = {"type": "git-maintainers", "repo": repo}
+    content |= {"maintainers": [*given.people], "threshold": given.threshold}
+    optional: Content = {
+        "checkers": [*given.checkers],
+        "until": {**given.until},
+        "cancel": {**given.cancel},
+        "owner": given.owner,
+        "follows": given.follows,
+    }
+    return content | {name: value for name, value in optional.items() if value}
 
 
 def is_star(content: Mapping[str, JsonValue]) -> bool:
@@ -174,6 +240,15 @@ def listed(value: JsonValue) -> list[JsonValue]:
     if value is None:
         return []
     return value if isinstance(value, list) else [value]
+
+
+def _people(value: JsonValue) -> tuple[FeedId, ...]:
+    return tuple(dict.fromkeys(filter(is_feed_id, listed(value))))
+
+
+def _sequences(value: JsonValue) -> dict[str, int]:
+    pairs = value.items() if isinstance(value, dict) else ()
+    return {mark_of(feed): last for feed, last in pairs if type(last) is int and last >= 0}
 
 
 def _messages(value: JsonValue) -> tuple[MsgId, ...]:

@@ -1,4 +1,4 @@
-"""Pure rules for whose pushes count, which value each ref has, and which packs are fetched.
+"""Pure rules for the order of pushes, what each replaces, and which packs are fetched.
 
 The same updates give the same refs, in whatever order they arrived.
 
@@ -8,6 +8,8 @@ can be false, so a missing pack counts as the largest possible blob.
 """
 
 import heapq
+import math
+import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import accumulate
@@ -15,30 +17,13 @@ from itertools import accumulate
 import msgspec
 
 from lichen.apps.git import limits
-from lichen.apps.git.content import HEADS, PROPOSALS, File, Update
+from lichen.apps.git.content import HEADS, PROPOSALS, File, Update, mark_of
+from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import feed_key_bytes, msg_key_bytes
 
-Contains = Callable[[str, str], bool]
-"""Returns whether the first object is the second, or a commit that descends from it."""
-Clocks = Mapping[MsgId, Mapping[FeedId, int]]
-"""For each update, the sequence up to which it replaces each maintainer's updates."""
 Sizes = Callable[[BlobId], int | None]
-
-
-class Trust(msgspec.Struct, frozen=True):
-    """Whose pushes count: the owner, people ``named`` by the owner or ``added`` by the viewer."""
-
-    owner: FeedId
-    named: tuple[FeedId, ...]
-    added: tuple[FeedId, ...]
-    counted: tuple[FeedId, ...]
-    """All of them who are not blocked."""
-    threshold: int
-
-    def sets_head(self, feed: FeedId) -> bool:
-        """Return whether a person may set the default branch. With a threshold, only the owner."""
-        return feed in self.counted if self.threshold == 1 else feed == self.owner
+_CONFLICT = re.compile(r"(refs/[^/]+/)conflict-[0-9a-f]{8}/(.+)")
 
 
 class Claim(msgspec.Struct, frozen=True):
@@ -57,6 +42,26 @@ class Conflict(msgspec.Struct, frozen=True):
     ref: str
     chosen: Claim
     other: Claim
+
+
+class Clocks(msgspec.Struct, frozen=True):
+    """For each update, the maintainers' last sequences that it has seen, and that it replaces."""
+
+    seen: dict[MsgId, dict[FeedId, int]] = {}
+    replaced: dict[MsgId, dict[FeedId, int]] = {}
+    """A proposal replaces only what its author's earlier pushes did."""
+
+    def has_seen(self, new: Claim, old: Claim) -> bool:
+        """Return whether one claim was made knowing the other."""
+        return self.seen[new.update].get(old.author, 0) >= old.sequence
+
+    def replaces(self, new: Claim, old: Claim) -> bool:
+        """Return whether one claim was made in place of the other."""
+        return self.replaced[new.update].get(old.author, 0) >= old.sequence
+
+    def is_proposal(self, claim: Claim) -> bool:
+        """Return whether a claim did not move the ref for its own author."""
+        return not self.replaces(claim, claim)
 
 
 def in_order(updates: Iterable[Update]) -> list[Update]:
@@ -82,24 +87,68 @@ def in_order(updates: Iterable[Update]) -> list[Update]:
     return ordered
 
 
-def clocks_of(ordered: Sequence[Update], counted: Collection[FeedId]) -> Clocks:
-    """Return what each update replaces: all that its author had seen, unless it is a proposal."""
-    clocks: dict[MsgId, dict[FeedId, int]] = {}
-    known: dict[MsgId, dict[FeedId, int]] = {}
-    last: dict[FeedId, dict[FeedId, int]] = {}
-    replaced: dict[FeedId, dict[FeedId, int]] = {}
+def clocks_of(
+    ordered: Sequence[Update], trust: Trust, unreadable: Collection[MsgId] = ()
+) -> Clocks:
+    """Return what each update's author had applied: what it links, as far as it counted for them.
+
+    ``unreadable`` are the updates whose objects older programs cannot get.
+    """
+    counted = set(trust.ever)
+    ends = {each.author: each.sequence - 1 for each in reversed(ordered) if each.key in unreadable}
+    clocks = Clocks()
+    linked: dict[MsgId, dict[FeedId, int]] = {}
+    last: dict[FeedId, MsgId] = {}
     for update in ordered:
-        clock = dict(last.get(update.author, {}))
+        previous = last.get(update.author, update.key)
+        clock = dict(linked.get(previous, {}))
         for link in update.after:
-            for author, sequence in known.get(link, {}).items():
+            for author, sequence in linked.get(link, {}).items():
                 clock[author] = max(sequence, clock.get(author, 0))
         if update.author in counted:
             clock[update.author] = update.sequence
-        known[update.key] = last[update.author] = clock
-        if not update.is_proposal:
-            replaced[update.author] = clock
-        clocks[update.key] = replaced.get(update.author, {})
+        seen = dict(clocks.seen.get(previous, {}))
+        for feed, sequence in clock.items():
+            if sequence > seen.get(feed, 0):
+                applied = min(sequence, _applied_until(update, feed, trust, ends))
+                seen[feed] = max(int(applied), seen.get(feed, 0))
+        linked[update.key] = clock
+        clocks.seen[update.key] = seen
+        replaced = clocks.replaced.get(previous, {})
+        clocks.replaced[update.key] = replaced if update.is_proposal else seen
+        last[update.author] = update.key
     return clocks
+
+
+def _applied_until(update: Update, feed: FeedId, trust: Trust, ends: Mapping[FeedId, int]) -> float:
+    """Return up to which sequence an update's author may have counted somebody's pushes.
+
+    A push also links those that did not count for its author, so git never compared it with them.
+    """
+    left = trust.former.get(feed)
+    if feed == update.author or not (left or feed == trust.owner or feed in trust.named):
+        return math.inf  # maintainers push over somebody whom only the viewer has added
+    if update.applied is not None:
+        return update.applied.get(mark_of(feed), 0)
+    if feed in trust.released:
+        return ends.get(feed, math.inf)
+    if left is None:
+        return 0
+    earlier = trust.former.get(update.author)
+    was_in_team = update.sequence <= left.until.get(update.author, earlier.last if earlier else 0)
+    return ends.get(feed, math.inf) if was_in_team else 0
+
+
+def is_late(update: Update, trust: Trust) -> bool:
+    """Return whether a push counted for more until its author learned of a change of the team."""
+    if trust.counts(update):
+        return bool(trust.periods) and 0 < (update.threshold or 0) < trust.threshold_of(update)
+    left = trust.former.get(update.author)
+    if left is None or left.is_cancelled:
+        return False
+    if update.threshold is None:  # an older program's proposal may have been an approval
+        return bool(trust.periods) or trust.threshold > 1
+    return update.threshold > 0
 
 
 def claims_of(ordered: Iterable[Update]) -> list[Claim]:
@@ -111,69 +160,16 @@ def claims_of(ordered: Iterable[Update]) -> list[Claim]:
     ]
 
 
-def unreplaced(claims: Sequence[Claim], clocks: Clocks) -> list[Claim]:
-    """Return the claims on one ref that no other replaces: newest first, proposals last."""
-    latest = _latest(claims)
-
-    def covers(new: Claim, claim: Claim) -> bool:
-        return clocks[new.update].get(claim.author, 0) >= claim.sequence
-
-    left = (
-        claim
-        for index, claim in enumerate(latest)
-        if not any(covers(new, claim) for new in latest[:index])
-    )
-    return sorted(left, key=lambda claim: not covers(claim, claim))  # true of proposals only
-
-
-def decide(
-    claims: Sequence[Claim], clocks: Clocks, threshold: int, contains: Contains
-) -> list[Claim]:
-    """Return the claim that gives a ref its value, then those in conflict with it.
-
-    ``claims`` are those of maintainers, oldest first. With a threshold above 1, the value is the
-    latest one that this many people's pushes contained.
-    """
-    if threshold == 1:
-        return _furthest(unreplaced(claims, clocks), contains)
-    if len({claim.author for claim in claims}) < threshold:
-        return []
-    for end in range(len(claims), 0, -1):
-        latest = _latest(claims[:end])
-        agreed = [
-            claim
-            for claim in latest
-            if sum(_supports(other, claim, contains) for other in latest) >= threshold
-        ]
-        if agreed:
-            return _furthest(agreed, contains)
-    return []
-
-
-def _latest(claims: Sequence[Claim]) -> list[Claim]:
-    latest: dict[FeedId, Claim] = {}
-    for claim in reversed(claims):
-        latest.setdefault(claim.author, claim)
-    return list(latest.values())
-
-
-def _supports(one: Claim, other: Claim, contains: Contains) -> bool:
-    return one.sha == other.sha or bool(one.sha and other.sha and contains(one.sha, other.sha))
-
-
-def _furthest(claims: Sequence[Claim], contains: Contains) -> list[Claim]:
-    """Drop claims that another one contains. A deletion counts only if nothing else is left."""
-    kept: list[Claim] = []
-    for claim in claims:
-        if claim.sha and not any(_supports(other, claim, contains) for other in kept):
-            kept = [*(other for other in kept if not _supports(claim, other, contains)), claim]
-    return kept or list(claims[:1])
-
-
 def conflict_ref(claim: Claim) -> str:
     """Return the ref that preserves the push that lost a conflict."""
     _refs, kind, rest = claim.name.split("/", 2)
     return f"refs/{kind}/conflict-{msg_key_bytes(claim.update).hex()[:8]}/{rest}"
+
+
+def conflict_base(name: str) -> str | None:
+    """Return the ref of whose conflict a ref preserves one side; None for any other name."""
+    found = _CONFLICT.fullmatch(name)
+    return found[1] + found[2] if found else None
 
 
 def proposal_ref(author: FeedId, name: str) -> str:
@@ -217,6 +213,15 @@ def needed_by(ordered: Sequence[Update], first: Collection[MsgId]) -> set[MsgId]
         if update.key in needed:
             needed.update(update.needs)
     return needed
+
+
+def built_on(ordered: Sequence[Update], first: Collection[MsgId]) -> set[MsgId]:
+    """Return these updates and all that build on their packs."""
+    found = set(first)
+    for update in ordered if found else ():
+        if not found.isdisjoint(update.needs):
+            found.add(update.key)
+    return found
 
 
 def pack_sets_of(ordered: Sequence[Update], needed: Collection[MsgId]) -> list[PackSet]:

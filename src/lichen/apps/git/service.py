@@ -10,7 +10,7 @@ from msgspec.structs import asdict, replace
 
 from lichen.appkit.member_names import member_names
 from lichen.appkit.readers import old_key_reads, old_readers
-from lichen.apps.git import api, limits
+from lichen.apps.git import api, limits, rules
 from lichen.apps.git.content import HEADS, Repo, is_sha, listed, parse_update
 from lichen.apps.git.issues import service as issues
 from lichen.apps.git.process import no_git_hosting
@@ -18,10 +18,12 @@ from lichen.apps.git.remote.actions import publish_push, pushable_refs, set_defa
 from lichen.apps.git.repos import actions, bare, queries, replication
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.queries import open_repo
-from lichen.apps.git.repos.status import encode_phrases, progress_of, warnings_of
+from lichen.apps.git.repos.status import PRIVATE_PACKS, encode_phrases, progress_of, warnings_of
+from lichen.apps.git.team import service as team
+from lichen.apps.git.team.readers import readers_of
+from lichen.apps.git.viewer import releases
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.feed.refs import is_feed_id
 from lichen.node.interface.processes import HAS_SHELL
 from lichen.sdk import EVERYTHING, ApiError, Peer, link_of, method_table
 from lichen.words import N_
@@ -29,8 +31,6 @@ from lichen.words import N_
 PROGRESS_S = 1.0
 ASK_S = 0.5
 """The time between two rounds of asking peers whether they have a copy."""
-PROPOSALS_LISTED_MAX = 500
-"""The number of proposals in one answer, which must fit into a packet of the local socket."""
 
 
 class _InRepo(Protocol):
@@ -38,23 +38,21 @@ class _InRepo(Protocol):
 
 
 async def _open_indexed(peer: Peer, request: _InRepo) -> Repo:
-    """Find a request's repository, and wait until the view has all of its stored messages."""
-    repo = await open_repo(peer, request.repo)
+    repo = await replication.open_indexed(peer, request.repo)
     if isinstance(request, api.RepoChange):
         request.check_recps(repo)
-    await replication.wait_until_indexed(peer, repo)
     return repo
 
 
-def _check_ids(*feeds: FeedId) -> None:
-    if not all(map(is_feed_id, feeds)):
-        raise ApiError("usage", N_("Give people by their full ids."))
-
-
-async def _create(peer: Peer, request: api.CreateRepo) -> Repo:
-    return await actions.create_repo(
-        peer, request.name, description=request.description, recps=request.recps
+async def _create(peer: Peer, request: api.CreateRepo) -> api.CreatedRepo:
+    repo = await actions.create_repo(
+        peer,
+        request.name,
+        description=request.description,
+        recps=request.recps,
+        circle=request.circle,
     )
+    return api.CreatedRepo(**asdict(repo), readers=await asyncio.to_thread(readers_of, peer, repo))
 
 
 async def _fork(peer: Peer, request: api.Fork) -> Repo:
@@ -132,21 +130,26 @@ async def _star(peer: Peer, request: api.Star) -> api.StarredRepo:
     return api.StarredRepo(**asdict(repo), is_starred=request.starred)
 
 
-async def _who(peer: Peer, request: api.Who) -> api.People:
-    _check_ids(*request.add, *request.remove)
-    repo = await _open_indexed(peer, request)
-    if request.add or request.remove or request.threshold is not None:
-        await actions.change_trust(peer, repo, request.add, request.remove, request.threshold)
-    mirror = await open_mirror(peer, repo)
-    proposals = list(mirror.resolved.proposals.items())[-PROPOSALS_LISTED_MAX:]
-    return api.People(
-        **asdict(mirror.trust),
-        pushers=sorted({claim.author for claim in mirror.lineage[-1].claims}),
-        proposals=[api.Proposal(**asdict(claim), ref=ref) for ref, claim in proposals],
-        conflicts=mirror.resolved.conflicts,
-        withheld=mirror.fetch.withheld,
-        holders=replication.holders_of(peer, repo),
-        warnings=encode_phrases(warnings_of(peer, mirror)),
+async def _create_release(peer: Peer, request: api.CreateRelease) -> api.ListedRelease:
+    mirror = await open_mirror(peer, await _open_indexed(peer, request))
+    files = await asyncio.to_thread(releases.read_files, peer, mirror.repo, request.files)
+    made = await releases.publish_release(
+        peer, mirror, request.tag, request.title, request.text, files
+    )
+    return _listed_release(made)
+
+
+async def _list_releases(peer: Peer, request: api.ListReleases) -> AsyncIterator[api.ListedRelease]:
+    mirror = await open_mirror(peer, await _open_indexed(peer, request))
+    await releases.releases_folded(peer, mirror.repo)
+    for each in await asyncio.to_thread(releases.releases_of, peer, mirror, 0, request.limit):
+        yield _listed_release(each)
+
+
+def _listed_release(one: releases.Release) -> api.ListedRelease:
+    files = [api.ReleaseFile(each.name, each.link) for each in one.files]
+    return api.ListedRelease(
+        one.key, one.author, one.shown_ms, one.tag, one.commit, one.title, one.text, files
     )
 
 
@@ -168,7 +171,7 @@ def _is_complete(mirror: Mirror) -> bool:
 
 
 async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | api.Synced]:
-    _check_ids(*request.authors)
+    queries.check_ids(*request.authors)
     repo = await _open_indexed(peer, request)
     patience_s = limits.WAIT_S if request.patience is None else request.patience
     await replication.keep(peer, repo, request.authors, rechecks=True)
@@ -181,7 +184,10 @@ async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | a
         await asyncio.sleep(ASK_S)
         holders.update(await replication.ask_holders(peer, mirror))
     fetch = mirror.fetch
-    warnings = encode_phrases(warnings_of(peer, mirror))
+    notes = warnings_of(peer, mirror)
+    if repo.is_private and len(holders) < request.replicas and PRIVATE_PACKS not in notes:
+        notes.append(PRIVATE_PACKS)
+    warnings = encode_phrases(notes)
     yield api.Synced(
         fetch.packs, fetch.missing, repo.id, _is_complete(mirror), sorted(holders), warnings
     )
@@ -216,7 +222,20 @@ async def _open(peer: Peer, request: api.Open) -> AsyncIterator[api.Opening]:
             bare.write_refs(path, pushable_refs(mirror, peer.id), mirror.head)
     elif not mirror.refs and not _is_complete(mirror):
         raise ApiError("unreachable", N_("No branch of this repository is complete yet."))
-    yield api.Opening(path=str(path))
+    elif proposed := _tracked_proposals(mirror, peer.id, request.tracked):
+        await asyncio.to_thread(replication.sweep_scratch, peer)
+        with bare.disk_errors():
+            path = bare.make_scratch(path)
+            bare.write_refs(path, mirror.served | proposed, mirror.head)
+    yield api.Opening(path=str(path), scratch=not request.push and path != mirror.path)
+
+
+def _tracked_proposals(mirror: Mirror, own: FeedId, tracked: list[str]) -> dict[str, str]:
+    """Return own proposals of new branches. After ``push -u``, ``git pull`` fails without them."""
+    mine = mirror.resolved.pushed.get(own, {})
+    found = {name: str(mine[name].sha) for name in mine.keys() & {*tracked} - mirror.refs.keys()}
+    clashing = rules.clashing({*mirror.refs, *found})
+    return {name: found[name] for name in found.keys() - {*clashing, *clashing.values()}}
 
 
 def _reader_warnings(peer: Peer, repo: Repo) -> list[str]:
@@ -241,22 +260,27 @@ async def _push(peer: Peer, request: api.PublishPush) -> api.Pushed:
     return api.Pushed(done.published, done.reported, encode_phrases(done.notes))
 
 
-METHODS = issues.METHODS | method_table(
-    _create,
-    _fork,
-    _get,
-    _list,
-    _forks,
-    _log,
-    _name,
-    _default_branch,
-    _star,
-    _who,
-    _sync,
-    _forget,
-    _quota,
-    _open,
-    _push,
+METHODS = (
+    issues.METHODS
+    | team.METHODS
+    | method_table(
+        _create,
+        _fork,
+        _get,
+        _list,
+        _forks,
+        _log,
+        _name,
+        _default_branch,
+        _star,
+        _create_release,
+        _list_releases,
+        _sync,
+        _forget,
+        _quota,
+        _open,
+        _push,
+    )
 )
 
 

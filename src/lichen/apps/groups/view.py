@@ -15,6 +15,7 @@ import apsw
 from lichen.appkit.private_posts import listed_type
 from lichen.apps.groups.content import ABOUT, ADD, parse_added, parse_name
 from lichen.feed.message import MsgId
+from lichen.feed.posts import is_of_repository
 from lichen.feed.refs import msg_key_bytes
 from lichen.feed.threads import parse_place
 from lichen.sdk import FoldRow, believable_ms, feed_mark
@@ -56,7 +57,7 @@ class GroupsView:
 
     name = "groups_said"
     title = N_("Messages in private groups")
-    version = 3
+    version = 4
     schema = """
     CREATE TABLE groups_threads(
         group_id BLOB NOT NULL, thread BLOB NOT NULL,
@@ -82,7 +83,7 @@ class GroupsView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Record messages, names and invitations."""
         for row in rows:
-            if row.group is None or not isinstance(row.content, dict):
+            if row.group is None or isinstance(row.content, str) or is_of_repository(row.content):
                 continue
             mark = group_mark(row.group)
             at_ms = int(believable_ms(row.timestamp, row.received_ms))

@@ -26,6 +26,9 @@ from lichen.words.words import DAY_S
 
 TURN_S = 30.0
 """Blobs that nobody has sent within this time make way for other missing ones."""
+EARLY_S = 2.0
+"""The least pause before a daily list reports a new copy. It doubles with each such list until a
+day passes without one, so a changing list of somebody else adds only a few messages a day."""
 FAILED_S = 60.0
 """The pause after an error, such as a full disk."""
 REST_FACTOR = 10
@@ -187,6 +190,10 @@ class Replicator:
         self._paused: set[FeedId] = set()
         self._first_no = peer.log.last_no
         self._early_turns = 0
+        self._early_lists = 0
+        self._unclaimed: dict[FeedId, int] = {}
+        """The mirrored feeds of which the published list claims nothing, with their last length."""
+        self._has_new_copy = False
         self._seen: object = None
         self._reported: object = None
         self._lock = asyncio.Lock()
@@ -273,6 +280,7 @@ class Replicator:
             seen = choices, turn, messages, views, peer.replication.blob_bytes()
             if seen != self._seen:
                 self._keep(*await asyncio.to_thread(self._choose, choices, is_folded=is_folded))
+                await self._find_unclaimed()
                 await self._counts.count(self.kept)
                 await self._counts.save()
                 tallies = {feed: self.tallies[feed] for feed in self.kept}
@@ -281,6 +289,13 @@ class Replicator:
                 self._seen = seen
             await self._counts.count(self.kept)
             self._grant(choices)
+
+    async def _find_unclaimed(self) -> None:
+        claims = await asyncio.to_thread(lists.claims_by, self._peer, self._peer.id)
+        claimed = {claim.feed for claim in claims if claim.held}
+        self._unclaimed = {
+            feed: self._unclaimed.get(feed, 0) for feed in self.kept.keys() - claimed
+        }
 
     def _grant(self, choices: Choices) -> None:
         quota = choices.quota
@@ -330,12 +345,24 @@ class Replicator:
         self.kept = kept
 
     def is_list_due(self) -> bool:
-        """Return whether the list is published daily, and a day has passed."""
+        """Return whether the list is published daily, and a day has passed or a copy is new."""
         last_ms = self._peer.note("published")
-        if isinstance(last_ms, int | float) and abs(time.time() - last_ms / 1000) < DAY_S:
-            return False
-        return lists.choices_of(self._peer).is_daily
+        age_s = abs(time.time() - last_ms / 1000) if isinstance(last_ms, int | float) else DAY_S
+        pause_s = min(EARLY_S * 2**self._early_lists, DAY_S) if self._has_new_copy else DAY_S
+        return age_s >= pause_s and lists.choices_of(self._peer).is_daily
+
+    def _note_new_copies(self) -> None:
+        """Look for a feed that has finished arriving, but is not claimed in the published list."""
+        log = self._peer.log
+        before = self._unclaimed
+        self._unclaimed = {feed: log.audited(feed) for feed in before.keys() & self.kept.keys()}
+        self._has_new_copy = any(
+            0 < count == before[feed] == log.received(feed)
+            for feed, count in self._unclaimed.items()
+        )
 
     async def _publish_daily(self) -> None:
+        self._note_new_copies()
         if self.is_list_due() and not self._peer.status().is_guarded:
             await self.publish()
+            self._early_lists = self._early_lists + 1 if self._has_new_copy else 0

@@ -11,6 +11,7 @@ import time
 from base64 import b64decode, b64encode
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -18,6 +19,7 @@ from msgspec.structs import replace
 from nacl.exceptions import CryptoError
 
 from lichen.features.invites import friend_links, own_requests
+from lichen.features.recovery import move_repositories as repositories
 from lichen.features.recovery import move_texts as texts
 from lichen.features.recovery.api.move import (
     Move,
@@ -43,6 +45,7 @@ from lichen.feed.refs import is_feed_id, msg_id_from_bytes
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.page import digest_of
 from lichen.node.interface.paths import segment_of
+from lichen.node.interface.processes import HAS_SHELL
 from lichen.node.invites import pending_circles, rooms
 from lichen.node.migration import predecessor
 from lichen.node.recovery import earlier_keys, move_state
@@ -99,6 +102,9 @@ async def preview_move(service: "Service", request: PreviewMove | Move) -> MoveP
         ignored = log.audited(old) - state.sequence
         circles = await stewarded(service, old, is_cut=_is_cut(request, ignored))
         ties = await service.feed_limit.ties_of(old)
+        owned = []
+        if HAS_SHELL and any(tie.kind == "repository" for tie in ties):
+            owned = await repositories.owned(service, old, is_cut=_is_cut(request, ignored))
     entries = [
         entry
         for key, entry in reversed(state.entries.items())
@@ -119,6 +125,7 @@ async def preview_move(service: "Service", request: PreviewMove | Move) -> MoveP
         tasks=[*tasks, *_own_tasks(service, state)],
         circles=circles,
         hosting=_hosting(service) if old == keyring.id else None,
+        repositories=owned,
     )
 
 
@@ -178,14 +185,27 @@ async def move(service: "Service", request: Move) -> MoveResult:
                 "refused", N_("Something has changed since the preview."), texts.LOOK_AGAIN
             )
         entries = preview.without(request.without)[::-1]
-        if request.heirs:
+        due = repositories.due_hand_overs(
+            preview.repositories, request.repositories, has_claim=request.claim
+        )
+        if request.heirs or due:
             await _check_entries(service, entries)
+        if due:  # for the claim, which would otherwise stop the move after the hand-overs
+            service.public_network.require_consent()
         circles = await hand_over_circles(service, preview.circles, request.heirs)
         if not preview.is_lost and may_publish(service):
             for feature in used_features(service):
                 if feature.before_move is not None:
                     await feature.before_move(service)
-        step = _take_over if preview.is_lost else _change_key
+        step = _take_over
+        if not preview.is_lost:
+            new = await repositories.interrupted_key(service, preview.repositories)
+            new = new or generate_identity(os.urandom(32))
+            owned = await repositories.hand_over_repositories(
+                service, preview.repositories, due, new
+            )
+            preview = replace(preview, repositories=owned)
+            step = partial(_change_key, new)
         # The new identity could not decrypt minutes that were written during this step.
         async with service.peer_for("").circles.lock:
             with store_errors():
@@ -193,23 +213,23 @@ async def move(service: "Service", request: Move) -> MoveResult:
 
 
 async def _check_entries(service: "Service", entries: list[MoveEntry]) -> None:
-    """Raise ApiError if an entry would stop the move, before any circle is given away."""
+    """Raise ApiError if an entry would stop the move, before anything is handed over."""
     trial = generate_identity(os.urandom(32))
     contents = {each.id: each.content_for(trial.id) for each in entries}
     await asyncio.to_thread(_seal, service.format, trial, contents, int(time.time() * 1000))
 
 
 async def _change_key(
-    service: "Service", request: Move, preview: MovePreview, entries: list[MoveEntry]
+    new: Identity, service: "Service", request: Move, preview: MovePreview, entries: list[MoveEntry]
 ) -> MoveResult:
     keyring = service.keyring
     local = service.store.local
-    new = generate_identity(os.urandom(32))
     now_ms = float(int(time.time() * 1000))
     claim = encode_move(keyring.identity, new.id)
     result = MoveResult(
         keyring.id, new.id, now_ms, request.claim, claim, preview.tasks, preview.circles
     )
+    result = replace(result, repositories=preview.repositories)
     is_cut = _is_cut(request, preview.ignored)
     last = preview.sequence if is_cut else service.store.log.received(keyring.id)
     keys = earlier_keys.earlier_settings(keyring, new, last)
@@ -237,6 +257,7 @@ async def _change_key(
     if isinstance(mirror := local.setting(_MIRROR), dict):  # its list was not in the preview
         settings[_MIRROR] = {**mirror, "is_daily": False}
     await hand_over(service, new, is_new=True, settings=settings)
+    repositories.forget_next(service)
     return result
 
 
@@ -274,7 +295,7 @@ async def _take_over(
         result = MoveResult(
             old, own, time.time() * 1000, False, encode_move(old, own), preview.tasks
         )
-    result = replace(result, circles=preview.circles)
+    result = replace(result, circles=preview.circles, repositories=preview.repositories)
     claims = [result.claim] if request.claim and not preview.is_claimed else []
     await service.publish([*claims, *(each.content_for(own) for each in entries)])
     await service.peer_for("").private.facts.set(*_acceptance(result))

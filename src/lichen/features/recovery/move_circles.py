@@ -96,7 +96,7 @@ async def hand_over_circles(
     for circle, heir in due.items():
         await OfflineClient(service).call("circles.handOver", {"circle": circle, "to": heir})
     if due:
-        await wait_at_most(DELIVERY_S_MAX, _delivered(service))
+        await wait_at_most(DELIVERY_S_MAX, delivered(service))
     return [replace(each, candidates=[], heir=due.get(each.id, each.heir)) for each in circles]
 
 
@@ -109,7 +109,7 @@ def _due(circles: list[MoveCircle], heirs: Mapping[str, FeedId]) -> dict[str, Fe
     return {circle: heir for circle, heir in heirs.items() if (circle, heir) in offered}
 
 
-async def _delivered(service: "Service") -> None:
+async def delivered(service: "Service") -> None:
     """Wait until the connected peers that fetch the own feed have all of it."""
     shell = service.shell
     last = service.store.log.received(service.keyring.id)

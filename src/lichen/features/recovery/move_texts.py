@@ -1,6 +1,6 @@
 """The texts about a move that the page and the command share."""
 
-from lichen.features.recovery.api.move import MoveCircle, MoveHosting
+from lichen.features.recovery.api.move import MoveCircle, MoveHosting, MoveRepository
 from lichen.words import N_, Phrase
 
 SECTIONS = {
@@ -42,6 +42,22 @@ WAY_BACK = N_(
     "To get a circle back, join it with a link from its new steward. Once they accept your "
     "move, your new identity takes the place of the old one, and they can hand over."
 )
+REPOSITORIES = N_("Who owns your repositories")
+NEEDS_CLAIM = N_("A hand-over names both identities, so it needs the claim.")
+AFTER_RETURN = N_("You can use it again once you are back in its circle.")
+START_ANEW = N_(
+    "Without a hand-over, nobody can change a repository's maintainers any more. To start anew, "
+    "create a repository and push to it with git push --mirror from a clone made with --bare. Its "
+    "issues stay behind."
+)
+
+
+def fate_of_repository(repository: MoveRepository, *, is_chosen: bool = False) -> list[Phrase]:
+    """Return what becomes of a repository."""
+    if not (repository.is_handed_over or is_chosen):
+        return [N_("It stays with your old identity.")]
+    fate = N_("It belongs to your new identity. Its other maintainers must accept your move.")
+    return [fate, AFTER_RETURN] if repository.is_in_circle else [fate]
 
 
 def fate_of_hosting(hosting: MoveHosting) -> list[Phrase]:

@@ -142,6 +142,15 @@ class PrivateMessages:
         opened = self._open(self._context.store.log.get(key))
         return None if opened is None else self._revise(opened)
 
+    def get_silenced(self, key: MsgId) -> Opened | None:
+        """Decrypt a message even if its group hides it. Thread-safe.
+
+        Use it only for data on which a shown message depends, and never show its text.
+        """
+        stored = self._context.store.log.get(key)
+        unsealed = None if stored is None else self._unseal(stored)
+        return self._decode(stored, unsealed) if stored and unsealed else None
+
     def at_numbers(self, numbers: Sequence[int]) -> list[Opened]:
         """Return what ``get`` does for each ``received_no``, except None, with fewer queries.
 

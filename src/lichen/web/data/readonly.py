@@ -60,6 +60,9 @@ class _Sealed(_WithoutDrafts):
     def get(self, key: MsgId) -> Opened | None:
         return None
 
+    def get_silenced(self, key: MsgId) -> Opened | None:
+        return None
+
     def _tables(self) -> NoReturn:
         refuse_private()
 

@@ -13,14 +13,16 @@ import click
 
 from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.git import api
-from lichen.apps.git.commands import issue
+from lichen.apps.git.commands import issue, release, team
 from lichen.apps.git.commands.working_copy import (
     EXITS,
     before_option,
+    command,
     local_git,
     print_phrases,
     resolve_feeds,
     resolve_repo,
+    split_repo,
 )
 from lichen.apps.git.content import Repo
 from lichen.apps.git.limits import SYNC_WAIT_S
@@ -37,7 +39,6 @@ from lichen.sdk.cli import (
     Session,
     Since,
     _,
-    command,
     command_group,
     limit_option,
     safe_line,
@@ -53,29 +54,38 @@ _no_remote = click.option("--no-remote", is_flag=True, help=_("Add no remote."))
 
 @command(
     "create",
-    examples=("lichen git create", "lichen git create notes --private --to @Kwa6Ey"),
+    examples=(
+        "lichen git create",
+        "lichen git create notes --circle mill",
+        "lichen git create notes --private --to @Kwa6Ey",
+    ),
     exits=EXITS,
 )
 @click.argument("name", required=False)
 @click.option("--description", metavar="TEXT", default="", help=_("One line about the project."))
 @click.option("--private", "is_private", is_flag=True, help=_("Encrypt it."))
 @click.option("--to", metavar="WHO", multiple=True, help=_("Another reader; implies --private."))
+@click.option(
+    "--circle", metavar="CIRCLE", default="", help=_("Encrypt it for this private circle.")
+)
 @click.option("--remote", metavar="NAME", default="ssb", show_default=True, help=_REMOTE_HELP)
 @_no_remote
 @anyway_option
 async def create_command(
     session: Session,
+    *,
     name: str | None,
     description: str,
     is_private: bool,
     to: tuple[str, ...],
+    circle: str,
     remote: str,
     no_remote: bool,
 ) -> None:
     """Publish an empty repository, print its URL, and add it as a remote.
 
-    The default name is that of the working copy. What you push cannot be deleted, and the readers
-    of a private repository cannot be changed.
+    The default name is that of the working copy. What you push cannot be deleted. The readers of
+    a circle's repository change with the circle; those of --to cannot be changed.
     """
     adds_remote = not no_remote and _may_add(remote)
     if adds_remote:
@@ -86,7 +96,13 @@ async def create_command(
         name = Path(local_git("rev-parse", "--show-toplevel") or "").name
     async with session.client() as client:
         readers = await resolve_feeds(client, to, PERSON) if is_private or to else None
-        repo = await api.CreateRepo(name, description, readers).call(client)
+        repo = await api.CreateRepo(name, description, readers, circle).call(client)
+        names = Names(client)
+        await names.learn(each.id for each in repo.readers)
+    if repo.readers:
+        session.out.warning("\n".join(team.reader_lines(repo.readers, names)))
+    if repo.group:
+        session.out.info(_("Whoever joins the circle later can read all of it too."))
     _announce(session, repo, remote if adds_remote else None)
 
 
@@ -184,7 +200,7 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
 @click.argument("words", metavar="[REPO] NAME", nargs=-1, required=True)
 async def name_command(session: Session, words: tuple[str, ...]) -> None:
     """Give a repository a name. All who can read the repository can read the name."""
-    named = await api.Name(*_repo_and_name(words)).call(session)
+    named = await api.Name(*split_repo(words)).call(session)
     session.out.value(named, safe_line(named.name))
 
 
@@ -196,16 +212,9 @@ async def name_command(session: Session, words: tuple[str, ...]) -> None:
 @click.argument("words", metavar="[[REPO] BRANCH]", nargs=-1)
 async def default_branch_command(session: Session, words: tuple[str, ...]) -> None:
     """Change the branch on which clones start. Without arguments, print it."""
-    done = await api.DefaultBranch(*_repo_and_name(words or ("",))).call(session)
+    done = await api.DefaultBranch(*split_repo(words or ("",))).call(session)
     name = safe_line(done.branch or "")
     session.out.value(done, name or _("This repository has no branch yet"))
-
-
-def _repo_and_name(words: tuple[str, ...]) -> tuple[str, str]:
-    *repo, name = words
-    if len(repo) > 1:
-        raise usage_error(_("Put a name with spaces in quotes."))
-    return resolve_repo("".join(repo)), name
 
 
 async def _read_list(
@@ -309,58 +318,6 @@ async def log_command(
     _end_page(session, pushes, limit, since.if_empty(_("Nothing was pushed yet.")))
 
 
-@command(
-    "who", examples=("lichen git who", "lichen git who --add @Kwa6Ey --threshold 2"), exits=EXITS
-)
-@click.argument("repo", required=False)
-@click.option("--add", metavar="WHO", multiple=True, help=_("Let this person's pushes count."))
-@click.option("--remove", metavar="WHO", multiple=True, help=_("Remove a person whom you added."))
-@click.option(
-    "--threshold",
-    type=click.IntRange(min=1),
-    metavar="N",
-    help=_("How many of them must push a commit before a branch moves."),
-)
-async def who_command(
-    session: Session,
-    repo: str | None,
-    add: Sequence[str],
-    remove: Sequence[str],
-    threshold: int | None,
-) -> None:
-    """Show or change whose pushes count, and list the proposals of others.
-
-    A change is published. That of the owner holds for everybody, any other only for its author.
-    """
-    request = api.Who(resolve_repo(repo), threshold=threshold)
-    async with session.client() as client:
-        request.add = await resolve_feeds(client, add, PERSON)
-        request.remove = await resolve_feeds(client, remove)
-        who = await request.call(client)
-        roles = dict.fromkeys(who.pushers, _("does not count"))
-        roles |= dict.fromkeys(who.added, _("added by you"))
-        roles |= dict.fromkeys(who.named, _("named by the owner"))
-        roles[who.owner] = _("owner")
-        names = Names(client)
-        await names.learn(roles)
-    print_phrases(session, who.warnings)
-    lines = [f"{names.name(feed)}  {roles[feed]}" for feed in who.counted]
-    lines += [
-        f"{names.name(feed)}  {_('does not count')}" for feed in roles if feed not in who.counted
-    ]
-    lines.append(_("Threshold: {count}").format(count=who.threshold))
-    if who.proposals:
-        lines += ["", _("Proposals; get one with git fetch REMOTE REF:")]
-    lines += [
-        f"  {str(each.sha)[:8]}  {names.name(each.author)}  {safe_line(each.ref)}"
-        for each in who.proposals
-    ]
-    session.out.value(who, "\n".join(lines))
-    for feed in who.withheld:
-        words = _("Not all pushes by {who} were fetched. To get them: lichen git sync --from {id}")
-        session.out.info(words.format(who=names.name(feed), id=feed))
-
-
 @command("sync", examples=("lichen git sync --replicas 2",), exits=(*EXITS, Exit.PARTLY_DONE))
 @click.argument("repo", required=False)
 @click.option(
@@ -413,9 +370,10 @@ async def sync_command(
         here=state.packs - state.missing, total=state.packs, count=len(holders)
     )
     session.out.value(state, "\n  ".join([words, *map(names.name, holders)]))
+    is_private = (await api.Get(state.id).call(session)).is_private if replicas else False
     if timeout is not None and (state.missing or len(holders) < replicas):
         session.out.info(_("Without --timeout, it waits for as long as packs are transferred."))
-    if len(holders) < replicas:
+    if len(holders) < replicas and not is_private:  # for a private one, the warnings say why
         session.out.info(
             _("Too few copies. Connect to more friends, or to a pub that follows you.")
         )
@@ -472,12 +430,14 @@ git_command = command_group(
     list_command,
     forks_command,
     log_command,
-    who_command,
+    team.who_command,
+    team.hand_over_command,
     sync_command,
     star_command,
     forget_command,
     quota_command,
     issue.issue_command,
     issue.pr_command,
+    release.release_command,
     synonyms={"remove": "forget"},
 )

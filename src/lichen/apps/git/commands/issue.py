@@ -18,6 +18,7 @@ from lichen.apps.git.api import Get
 from lichen.apps.git.commands.working_copy import (
     EXITS,
     before_option,
+    command,
     local_git,
     print_phrases,
     resolve_feeds,
@@ -26,18 +27,18 @@ from lichen.apps.git.commands.working_copy import (
 from lichen.apps.git.issues import api
 from lichen.apps.git.issues.api import IssueWithRevisions
 from lichen.apps.git.issues.content import LIKE, IssueChange
-from lichen.apps.git.issues.rules import Event, Issue, Revision
+from lichen.apps.git.issues.rules import CheckResult, Event, Issue, Revision
 from lichen.apps.git.process import find_git
 from lichen.feed.texts import TextError, decode_text
 from lichen.sdk import ApiError
 from lichen.sdk.cli import (
     FEED,
     WORDS,
+    Exit,
     Names,
     Session,
     Since,
     _,
-    command,
     command_group,
     limit_option,
     read_stdin,
@@ -119,6 +120,7 @@ def _run_editor(file: Path) -> None:
 async def publish(session: Session, request: api.TextRequest | api.React) -> None:
     """Send a request that publishes, and print the id of the message."""
     published = await request.call(session)
+    print_phrases(session, published.notes, is_urgent=True)
     session.out.value(published, published.id or _("Nothing to change."))
 
 
@@ -156,6 +158,7 @@ async def _read(session: Session, key: str) -> tuple[api.IssueWithRevisions, str
         issue.events = [each for each in events if isinstance(each, Event)]
         names = Names(client)
         await names.learn([issue.author, *(each.author for each in issue.revisions)])
+        await names.learn(issue.checkers)
         await names.learn(
             feed for each in issue.events for feed in (each.author, *each.change.assignees)
         )
@@ -164,9 +167,15 @@ async def _read(session: Session, key: str) -> tuple[api.IssueWithRevisions, str
     return issue, "\n".join(_issue_lines(issue, names, texts))
 
 
+def _result_of(result: CheckResult) -> str:
+    words = {"passed": _("Checks passed"), "failed": _("Checks failed")}
+    return words.get(result, _("Waiting for checks"))
+
+
 def _state_of(issue: Issue) -> str:
     if issue.state == "open":
-        return _("Draft") if issue.is_draft else _("Open")
+        state = _("Draft") if issue.is_draft else _("Open")
+        return f"{state} · {_result_of(issue.checks)}" if issue.checks else state
     return _("Merged") if issue.state == "merged" else _("Closed")
 
 
@@ -180,6 +189,8 @@ def _issue_lines(
     for each in issue.revisions:
         label = _("Revision {number}").format(number=each.number)
         yield _byline(f"{label}  {each.commit[:8]}", each, names)
+    for feed, result in issue.checkers.items():
+        yield f"{_result_of(result)}: {names.name(feed)}"
     if issue.labels:
         yield safe_line(f"{_('Labels')}: {', '.join(issue.labels)}")
     if issue.assignees:
@@ -541,13 +552,36 @@ def _git(*arguments: str) -> None:
 @click.option(
     "--revision", metavar="N", default="", help=_("Refuse if this is not the last revision.")
 )
-async def merge_command(session: Session, key: str, revision: str) -> None:
-    """Merge a pull request and push the result, as a maintainer. Get it with git pull."""
+@click.option("--yes", is_flag=True, help=_("Do not ask."))
+async def merge_command(session: Session, key: str, revision: str, yes: bool) -> Exit:
+    """Merge a pull request and push the result, as a maintainer. Get it with git pull.
+
+    It warns of failed checks and requested changes. On a terminal it asks first, if the repository
+    has checkers.
+    """
+    if session.out.can_ask() and not yes and not await _is_agreed(session, key):
+        session.out.info(_("Nothing was published."))
+        return Exit.REFUSED
     with _explaining_wait(session):
         done = await api.Merge(key, revision).call(session)
     print_phrases(session, done.notes)
     lines = (safe_line(f"{name} {commit}") for name, commit in done.refs.items())
     session.out.value(done, "\n".join(lines))
+    return Exit.DONE
+
+
+async def _is_agreed(session: Session, key: str) -> bool:
+    """Ask before a merge over an objection. Without checkers, a merge has never had to wait."""
+    issue, _text = await _read(session, key)
+    if not (issue.checks and issue.objectors()):
+        return True
+    async with session.client() as client:
+        names = Names(client)
+        await names.learn(issue.objectors())
+    for feed in issue.objectors():
+        doubt = _("Checks failed") if feed in issue.checkers else _("Changes requested")
+        session.out.warning(f"{doubt}: {names.name(feed)}")
+    return session.out.confirm(_("Merge it all the same?"))
 
 
 def _for_pulls(shared: Any) -> Any:

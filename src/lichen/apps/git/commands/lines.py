@@ -1,6 +1,6 @@
 """One-line summaries of the git app's messages."""
 
-from lichen.apps.git.content import HEADS, listed, text_in
+from lichen.apps.git.content import HEADS, is_echo, listed, text_in
 from lichen.apps.git.issues.content import title_of
 from lichen.sdk.cli import Content, NameLookup, _, safe_line
 
@@ -14,6 +14,8 @@ def git_repo_line(content: Content, _author: str, _names: NameLookup) -> str:
 def git_update_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a push: its refs, then the titles of its commits."""
     refs = content.get("refs")
+    if is_echo(content):
+        return _("repeats the state of a repository for older programs")
     if not refs and (head := safe_line(text_in(content, "head").removeprefix(HEADS), 60)):
         return _("makes {name} the default branch").format(name=head)
     if not refs or not isinstance(refs, dict):

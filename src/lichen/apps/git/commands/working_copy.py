@@ -1,7 +1,9 @@
 """Helpers for the git commands: the working copy, its remotes, and warnings."""
 
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from functools import wraps
 from typing import TYPE_CHECKING
 
 import click
@@ -9,6 +11,7 @@ import click
 from lichen.apps.git.process import find_git
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
+from lichen.sdk import ApiError, cli
 from lichen.sdk.cli import DATA_EXITS, FEED, WORDS, Exit, Session, _, resolve_id, usage_error
 from lichen.words import parse_phrase
 
@@ -21,6 +24,24 @@ EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE, Exit.NOT_I
 before_option = click.option(
     "--before", type=click.IntRange(min=1), metavar="N", help=_("Show the next page.")
 )
+
+
+def command(
+    name: str, *, examples: Sequence[str], exits: Sequence[Exit]
+) -> Callable[[Callable[..., object]], click.Command]:
+    """Return the decorator of a command that finds its data folder as ``git-remote-ssb`` does."""
+
+    def decorate(function: Callable[..., object]) -> click.Command:
+        @wraps(function)
+        def run(session: Session, **parameters: object) -> object:
+            with suppress(ApiError):  # some commands work without git
+                if not session.named_home and (home := local_git("config", "lichen.home")):
+                    session.choose_home(home)
+            return function(session, **parameters)
+
+        return cli.command(name, examples=examples, exits=exits)(run)
+
+    return decorate
 
 
 def local_git(*arguments: str) -> str | None:
@@ -45,14 +66,26 @@ def resolve_repo(given: str | None) -> str:
     )
 
 
+def split_repo(words: Sequence[str]) -> tuple[str, str]:
+    """Resolve the arguments ``[REPO] NAME``. Raises ApiError."""
+    *repo, name = words
+    if len(repo) > 1:
+        raise usage_error(_("Put a name with spaces in quotes."))
+    return resolve_repo("".join(repo)), name
+
+
 async def resolve_feeds(client: "Client", texts: Iterable[str], kind: str = FEED) -> list[FeedId]:
     """Resolve names, ids or id prefixes of people. Raises ApiError."""
     return [FeedId(await resolve_id(client, each, kind)) for each in texts]
 
 
-def print_phrases(session: Session, phrases: list[JsonValue]) -> None:
-    """Print the phrases of a result, and translate them in place for ``--json``."""
+def print_phrases(session: Session, phrases: list[JsonValue], *, is_urgent: bool = False) -> None:
+    """Print the phrases of a result, and translate them in place for ``--json``.
+
+    Urgent ones are printed even with ``--quiet``.
+    """
+    show = session.out.warning if is_urgent else session.out.info
     for index, phrase in enumerate(phrases):
         text = WORDS.translate(parse_phrase(phrase) or str(phrase))
-        session.out.info(text)
+        show(text)
         phrases[index] = text

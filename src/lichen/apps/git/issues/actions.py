@@ -17,8 +17,11 @@ from lichen.apps.git.repos.checks import contains
 from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.queries import open_repo, trust_of
 from lichen.apps.git.repos.replication import wait_until_indexed
+from lichen.apps.git.repos.status import encode_phrases
 from lichen.apps.git.repos.view import PrivateIssuesView
+from lichen.apps.git.team.reach import unheard
 from lichen.apps.git.viewer.objects import checked_path, path_bytes
+from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError, LinkedText, Peer, link_text, to_json
 from lichen.sdk.web import segment_of
@@ -59,7 +62,9 @@ async def create(peer: Peer, request: api.CreateIssue) -> api.Published:
         if request.pulls:
             members = await _pull(peer, repo, request)
         members["text"] = content.encode_text(request.title or "", linked.text)
-        return await _publish(peer, repo, members, linked)
+        key = (await _publish(peer, repo, members, linked)).id
+    notes = await asyncio.to_thread(unheard, peer, repo, MsgId(str(key)))
+    return api.Published(key, notes=encode_phrases(notes))
 
 
 async def _pull(peer: Peer, repo: Repo, request: api.CreateIssue) -> Content:

@@ -25,12 +25,16 @@ class Published(msgspec.Struct, frozen=True, omit_defaults=True):
 
     id: MsgId | None = None
     already: bool = False
+    notes: list[Json] = []
+    """A warning and a text to send, if no maintainer is known to get a new issue."""
 
 
 class IssueWithRevisions(Issue):
     """An issue, or a pull request with its revisions."""
 
     revisions: list[Revision] = []
+    maintainers: list[FeedId] = []
+    """Those of its repository, as the owner lists them."""
 
 
 class DiffPiece(msgspec.Struct, frozen=True):
@@ -196,7 +200,8 @@ class Merge(RepoChange[Merged]):
     """Merge the latest revision of a pull request and push the result, as a maintainer.
 
     Drafts, conflicts and branches with several merge bases are refused. So is a revision newer
-    than ``revision``, or else than the owner's last review.
+    than ``revision``, or else than the owner's last review. Failed checks and requested changes
+    only add to ``notes``.
     """
 
     METHOD = "git.pulls.merge"

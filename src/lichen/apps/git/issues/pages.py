@@ -11,6 +11,7 @@ import msgspec
 from lichen.apps.git.app import issue_path
 from lichen.apps.git.content import HEADS, Repo
 from lichen.apps.git.issues import actions, api, pulls, queries
+from lichen.apps.git.issues.checks import doubts_about
 from lichen.apps.git.issues.content import ISSUE, PULL, label_of
 from lichen.apps.git.issues.rules import Event, Issue
 from lichen.apps.git.pages.frame import NO_PAGE, mirror_of, repo_of, repo_path, show_in_repo
@@ -18,6 +19,7 @@ from lichen.apps.git.remote.actions import pushable_refs
 from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.queries import forks_of, trust_of
 from lichen.apps.git.repos.view import read
+from lichen.apps.git.team.reach import unheard
 from lichen.apps.git.viewer.diffs import read_diff
 from lichen.apps.git.viewer.objects import text_of
 from lichen.feed.canonical import JsonValue
@@ -39,6 +41,7 @@ from lichen.sdk.web import (
     segment_of,
 )
 from lichen.text.lines import split_commas
+from lichen.words import Phrase
 
 ISSUES_SHOWN_MAX = 50
 EVENTS_SHOWN_MAX = 100
@@ -95,7 +98,7 @@ async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
         "source": pulls.head_of(peer, issue) if issue.pull else None,
         "maintainers": maintainers,
         "involved": sorted(
-            {*maintainers, *queries.people_in(issue), *(each.author for each in known)}
+            {*maintainers, *issue.checkers, *queries.people_in(issue), *(e.author for e in known)}
         ),
         "version": digest_of([issue, known]),
     }
@@ -252,10 +255,19 @@ async def comment_form(visit: Visit) -> FormPage:
         "span": (max(0, end - EVENTS_SHOWN_MAX), end),
         "is_proposed": "proposed" in visit.query,
         "is_writing": "text" in visit.form,
+        "unheard": [] if visit.is_twin else await asyncio.to_thread(_unheard, visit.peer, issue),
     }
     return FormPage(
         issue.repo, path, "git/issues/one.html", {"text": "", "verdict": ""}, publish, data, issue
     )
+
+
+def _unheard(peer: Peer, issue: Issue) -> list[Phrase]:
+    """Return the warning for the author, until a maintainer has answered."""
+    trust = trust_of(peer, issue.repo)
+    is_answered = any(each.author in trust.ever for each in issue.events)
+    is_waiting = issue.author == peer.id and issue.state == "open" and not is_answered
+    return unheard(peer, issue.repo, issue.id) if is_waiting else []
 
 
 async def edit_form(visit: Visit) -> FormPage:
@@ -324,10 +336,17 @@ async def react(visit: Visit) -> Answer:
 
 
 async def merge(visit: Visit) -> Answer:
-    """Merge the revision that the page showed."""
+    """Merge the revision that the page showed. Ask first if somebody objects."""
+    peer = visit.peer
     issue = await issue_at(visit)
+    seen = visit.form.get("revision", "")
+    if issue.state == "open" and issue.objectors() and "sure" not in visit.form:
+        data = await describe(peer, issue)
+        data |= {"seen": seen, "doubts": await asyncio.to_thread(doubts_about, peer, issue)}
+        mirror = await open_mirror(peer, issue.repo)
+        return await show_in_repo(visit, mirror, "git/issues/merge.html", data, data["involved"])
     try:
-        await actions.merge(visit.peer, issue, visit.form.get("revision", ""))
+        await actions.merge(peer, issue, seen)
     except ApiError as error:
         return await (await comment_form(visit)).show(visit, error=error)
     path = issue_path(issue.id)

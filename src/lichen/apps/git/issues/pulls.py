@@ -14,6 +14,7 @@ from lichen.apps.git.repos import bare, checks, queries
 from lichen.apps.git.repos.mirror import Mirror, builder_of, open_mirror
 from lichen.apps.git.repos.replication import POLL_S, may_arrive
 from lichen.apps.git.rules import in_order
+from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import MsgId
 from lichen.sdk import ApiError, Peer
 from lichen.text.lines import clean_line
@@ -55,18 +56,18 @@ def head_of(peer: Peer, issue: Issue) -> Repo | None:
 def read_revisions(peer: Peer, issues: Iterable[Issue]) -> dict[MsgId, list[Revision]]:
     """Return the revisions of pull requests, using only messages. Blocking."""
     updates: dict[MsgId, list[Update]] = {}
+    trusts: dict[MsgId, Trust] = {}
     found = {}
     for issue in issues:
         if issue.pull and (head := head_of(peer, issue)):
             if head.id not in updates:
                 keys = queries.keys_of(peer, head, "git-update")
+                trusts[head.id] = queries.trust_of(peer, head)
                 updates[head.id] = in_order(
                     parse_update(each.key, each.author, each.sequence, each.shown_ms, each.content)
-                    for each in queries.messages_in(peer, head, keys)
+                    for each in queries.messages_in(peer, head, keys, trusts[head.id])
                 )
-            found[issue.id] = revisions_of(
-                issue, updates[head.id], queries.trust_of(peer, head).counted
-            )
+            found[issue.id] = revisions_of(issue, updates[head.id], trusts[head.id])
     return found
 
 
@@ -137,7 +138,7 @@ def _tips(peer: Peer, base: Mirror, branch: str) -> list[str]:
         claim.sha
         for history in base.lineage
         for claim in history.claims
-        if claim.name == HEADS + branch and claim.author in history.trust.counted
+        if claim.name == HEADS + branch and history.counts(claim)
     ]
     if tips := [sha for sha in (*claimed, base.refs.get(HEADS + branch)) if sha and sha in whole]:
         return tips

@@ -2,9 +2,11 @@
 
 import asyncio
 from collections.abc import Mapping
+from itertools import chain
 
 from lichen.apps.git.content import HEADS, REQUESTS, Content, Repo, is_sha
 from lichen.apps.git.issues import content, pulls, queries
+from lichen.apps.git.issues.checks import add_checks, doubts_about
 from lichen.apps.git.issues.content import ISSUE, PULL, IssueChange
 from lichen.apps.git.issues.rules import Issue, encode_change, latest_of
 from lichen.apps.git.process import read_git
@@ -12,6 +14,8 @@ from lichen.apps.git.remote.push import Push
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.actions import publish_to
 from lichen.apps.git.repos.mirror import open_mirror
+from lichen.apps.git.rules import Conflict
+from lichen.apps.git.team.reach import unheard
 from lichen.feed.canonical import encode_compact
 from lichen.feed.refs import feed_key_bytes
 from lichen.sdk import ApiError, Peer
@@ -46,6 +50,7 @@ def _open_pulls(peer: Peer, push: Push) -> _Open:
         each for each in queries.issues_of(peer, push.mirror.repo, PULL) if each.state == "open"
     ]
     known = pulls.read_revisions(peer, found)
+    add_checks(peer, found)
     return [(each, known[each.id][-1].commit) for each in found if known.get(each.id)]
 
 
@@ -75,6 +80,7 @@ async def _request(peer: Peer, push: Push, base: str, sha: str, offered: _Open) 
         await _check_head(peer, push, pulls.pull_of(revised).head, base, sha)
         push.members |= {"root": revised.id, "branch": [*latest_of(revised)]}
         push.notes.append(N_("Updated pull request {id}", id=revised.id))
+        push.notes += await asyncio.to_thread(unheard, peer, repo, revised.id)
         is_renamed = push.options.get("title", revised.title) != revised.title
         if is_renamed or push.options.keys() & {"description", "draft"}:
             push.notes.append(N_("Its text and state are unchanged; see lichen git pr --help."))
@@ -90,6 +96,7 @@ async def _request(peer: Peer, push: Push, base: str, sha: str, offered: _Open) 
         stored = await publish_to(peer, repo, pull)
         push.notes.append(N_("Opened pull request {id}", id=stored.key))
         push.notes.append(N_("To update it, push with -o pr={id}", id=stored.key[:9]))
+        push.notes += await asyncio.to_thread(unheard, peer, repo, stored.key)
 
     push.callbacks.append(publish)
     return prefix + sha[:8]
@@ -141,7 +148,11 @@ async def _close(peer: Peer, push: Push, offered: _Open) -> None:
     repo = push.mirror.repo
     refs = {name: sha for name, sha in push.refs.items() if is_sha(sha)}
     is_decisive = push.mirror.trust.threshold == 1
-    items = await _ended(peer, push, refs, offered) if is_decisive else []
+    added = await _added(push, refs, offered)
+    for each, last in offered:
+        if last in added.get(HEADS + pulls.pull_of(each).base, ()):
+            push.notes += await asyncio.to_thread(doubts_about, peer, each)
+    items = await _ended(peer, push, refs, offered, added) if is_decisive else []
     if items:
         push.members["issues"] = [*items]
 
@@ -149,41 +160,81 @@ async def _close(peer: Peer, push: Push, offered: _Open) -> None:
         if not is_decisive:
             after = (await open_mirror(peer, repo)).refs
             agreed = {name: after[name] for name in refs if name in after}
-            items.extend(await _ended(peer, push, agreed, offered))
+            moved = await _added(push, agreed, offered)
+            items.extend(await _ended(peer, push, agreed, offered, moved))
         for item in items:
-            key = str(item["link"])
             if not (is_decisive and push.published):
                 await publish_item(peer, repo, item)
-            push.notes.append(
-                N_("Merged {id}", id=key) if "merged" in item else N_("Closed {id}", id=key)
-            )
+            push.notes.append(_note_of(item))
 
     push.callbacks.append(finish)
 
 
-async def _ended(peer: Peer, push: Push, refs: Mapping[str, str], offered: _Open) -> list[Content]:
-    mirror = push.mirror
-    items = {}
-    # Only new commits count: anybody can propose old ones, and the owner publishes each item.
+def _note_of(item: Content) -> str:
+    key = str(item["link"])
+    if item.get("open"):
+        return N_("Reopened {id}, because its commits are not in the branch.", id=key)
+    return N_("Merged {id}", id=key) if "merged" in item else N_("Closed {id}", id=key)
+
+
+async def _added(push: Push, refs: Mapping[str, str], offered: _Open) -> dict[str, set[str]]:
+    """Return the new commits of the branches that pull requests are for.
+
+    Only those count: anybody can propose old ones, and the owner publishes each item.
+    """
     added = {}
     for name in refs.keys() & {HEADS + pulls.pull_of(each).base for each, _last in offered}:
         output = await read_git(push.path, "rev-list", _new_in(push, name, refs[name]))
         added[name] = set(output.decode().split())
+    return added
+
+
+async def _ended(
+    peer: Peer, push: Push, refs: Mapping[str, str], offered: _Open, added: Mapping[str, set[str]]
+) -> list[Content]:
+    mirror = push.mirror
+    items = {}
     for each, last in offered:
         if last in added.get(HEADS + pulls.pull_of(each).base, ()):
             items[each.id] = merged_item(each, last)
     has_issues = bool(offered) or await asyncio.to_thread(
         any, queries.issues_of(peer, mirror.repo, ISSUE)
     )
-    if has_issues and mirror.head in refs:
-        for start, (commit, title) in (await _closing(push, refs[mirror.head])).items():
-            found = queries.with_prefix(peer, start)
-            if list(found.values()) == [mirror.repo.id]:
-                issue = await asyncio.to_thread(queries.get_issue, peer, mirror.repo, min(found))
-                if issue and issue.state == "open":
-                    item = encode_change(issue, IssueChange(open=False, object=commit))
-                    items.setdefault(issue.id, {**item, "label": title})
+    closing = await _closing(push, refs[mirror.head]) if has_issues and mirror.head in refs else {}
+    for start, (commit, title) in closing.items():
+        found = queries.with_prefix(peer, start)
+        if list(found.values()) == [mirror.repo.id]:
+            issue = await asyncio.to_thread(queries.get_issue, peer, mirror.repo, min(found))
+            if issue and issue.state == "open":
+                item = encode_change(issue, IssueChange(open=False, object=commit))
+                items.setdefault(issue.id, {**item, "label": title})
+    for conflict in mirror.resolved.conflicts:
+        tip = refs.get(conflict.chosen.name) or conflict.chosen.sha
+        for issue in await _closed_in_vain(peer, push, conflict, str(tip)):
+            if not issue.id.startswith(tuple(closing)):  # a rebased commit fixes it again
+                items[issue.id] = encode_change(issue, IssueChange(open=True))
     return list(items.values())
+
+
+async def _closed_in_vain(peer: Peer, push: Push, conflict: Conflict, tip: str) -> list[Issue]:
+    """Return what only the loser of a conflict has closed. Merging it closes them again."""
+    mirror = push.mirror
+    name = conflict.other.name
+    if not name.startswith(HEADS) or name != conflict.chosen.name:
+        return []
+    output = await read_git(push.path, "rev-list", f"{tip}..{conflict.other.sha}")
+    lost = set(output.decode().split())
+
+    def is_undone(issue: Issue) -> bool:
+        end = issue.closed_by
+        closings = issue.events[issue.events.index(end) :] if end else []
+        commits = {each.change.object for each in closings if each.change.open is False}
+        is_merge = issue.pull is not None and issue.state == "merged"
+        branch = HEADS + pulls.pull_of(issue).base if is_merge else mirror.head
+        return bool(commits) and commits <= lost and branch == name
+
+    every = chain(*(queries.issues_of(peer, mirror.repo, kind) for kind in (ISSUE, PULL)))
+    return await asyncio.to_thread(lambda: list(filter(is_undone, every))) if lost else []
 
 
 def _new_in(push: Push, name: str, tip: str) -> str:

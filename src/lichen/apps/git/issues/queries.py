@@ -5,12 +5,16 @@ from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
 
-from lichen.apps.git.content import Message, Repo, is_star, text_in
+from msgspec.structs import replace
+
+from lichen.apps.git.content import Message, Repo, is_echo, is_star, text_in
+from lichen.apps.git.issues.checks import add_checks
 from lichen.apps.git.issues.content import LIKE, label_of
 from lichen.apps.git.issues.rules import Issue, resolve_issue
 from lichen.apps.git.repos import queries as repos
 from lichen.apps.git.repos.queries import SHOWN_MAX, open_repo
 from lichen.apps.git.repos.view import IssuesView, PrivateIssuesView, read, read_both
+from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import RefError, extract_ref
@@ -54,6 +58,7 @@ async def open_issue(peer: Peer, text: str) -> Issue:
         raise ApiError("usage", N_("Several ids begin with {text}.", text=text), hint)
     for key, repo in found.items():
         if issue := await asyncio.to_thread(get_issue, peer, await open_repo(peer, repo), key):
+            await asyncio.to_thread(add_checks, peer, [issue])
             return issue
     raise ApiError(
         "not-found",
@@ -62,41 +67,49 @@ async def open_issue(peer: Peer, text: str) -> Issue:
     )
 
 
-def get_issue(peer: Peer, repo: Repo, key: object) -> Issue | None:
+def get_issue(peer: Peer, repo: Repo, key: object, trust: Trust | None = None) -> Issue | None:
     """Return an issue of a repository, without reactions; None if it must not be shown."""
     for root in repos.messages_in(peer, repo, [key]):
-        maintainers = repos.trust_of(peer, repo).counted
+        trust = trust or repos.trust_of(peer, repo)
+        spared = {root.author, *trust.counted, *trust.checkers}
         hidden = network_of(peer, peer.id).hidden
-        answers = (
-            each
-            for each in _answers(peer, repo, root.key)
-            if each.author not in hidden or each.author in (root.author, *maintainers)
-        )
-        return resolve_issue(repo, root, answers, maintainers)
+        answers = []
+        for each in _answers(peer, repo, root.key, trust):
+            if is_echo(each.content):
+                continue
+            if each.author not in hidden or each.author in spared:
+                answers.append(each)
+            elif trust.counts(each):  # a former maintainer's changes stay, without their words
+                answers.append(replace(each, content={**each.content, "text": None}))
+        return resolve_issue(repo, root, answers, trust)
     return None
 
 
-def _answers(peer: Peer, repo: Repo, target: MsgId) -> Iterator[Message]:
+def _answers(
+    peer: Peer, repo: Repo, target: MsgId, trust: Trust | None = None
+) -> Iterator[Message]:
     if repo.is_private:
         sql = "SELECT key FROM private_git_answers WHERE target = ?"
-        yield from repos.messages_in(
-            peer, repo, [key for (key,) in peer.private.views.read(sql, (target,))]
-        )
+        keys = [key for (key,) in peer.private.views.read(sql, (target,))]
+        yield from repos.messages_in(peer, repo, keys, trust)
         return
     after = 0
     while found := peer.views.by_link(target, LogPage(ROWS_AT_ONCE, after, newest_first=False)):
-        yield from repos.messages_in(peer, repo, [each.key for each in found])
+        yield from repos.messages_in(peer, repo, [each.key for each in found], trust)
         after = found[-1].received_no
 
 
-def issues_of(peer: Peer, repo: Repo, kind: str, before: int = EVERYTHING) -> Iterator[Issue]:
+def issues_of(
+    peer: Peer, repo: Repo, kind: str, before: int = EVERYTHING, trust: Trust | None = None
+) -> Iterator[Issue]:
     """Yield the issues or the pull requests of a repository, last received first."""
     sql = (
         "SELECT received_no, key FROM git_issues WHERE repo = ? AND type = ? AND received_no < ?"
         " ORDER BY received_no DESC LIMIT ?"
     )
     while rows := read(peer, repo.is_private, sql, repo.id, kind, before, ROWS_AT_ONCE):
-        yield from filter(None, (get_issue(peer, repo, key) for _number, key in rows))
+        trust = trust or repos.trust_of(peer, repo)
+        yield from filter(None, (get_issue(peer, repo, key, trust) for _number, key in rows))
         before = int(str(rows[-1][0]))
 
 
@@ -123,6 +136,7 @@ def filter_issues(
         and all(word in f"{each.title} {each.text}".casefold() for word in words)
     )
     found = list(islice(fitting, limit))
+    add_checks(peer, found)
     for each in found:
         each.events = []
     return found

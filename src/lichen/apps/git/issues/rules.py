@@ -3,9 +3,9 @@
 The same messages and maintainers give the same state, in whatever order they arrived.
 """
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import takewhile
-from typing import TypeVar
+from typing import Literal, TypeVar
 
 import msgspec
 
@@ -13,10 +13,13 @@ from lichen.apps.git.content import HEADS, Content, Message, Repo, Update, is_sh
 from lichen.apps.git.issues import content
 from lichen.apps.git.issues.content import PULL, IssueChange, LinePosition, Review, parse_as
 from lichen.apps.git.rules import in_order
+from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 
 _Name = TypeVar("_Name", bound=str)
+CheckResult = Literal["failed", "waiting", "passed"]
+_WORST_FIRST: tuple[CheckResult, ...] = ("failed", "waiting", "passed")
 
 
 class Event(msgspec.Struct, rename="camel"):
@@ -75,11 +78,32 @@ class Issue(msgspec.Struct, rename="camel"):
     reviews: dict[FeedId, Review] = {}
     reactions: dict[str, list[FeedId]] = {}
     events: list[Event] = []
+    checkers: dict[FeedId, CheckResult] = {}
+    """For an open pull request, what each checker says of its latest revision."""
+    checks: CheckResult | None = None
+    """The worst of those results; null if there are no checkers."""
+
+    def objectors(self) -> list[FeedId]:
+        """Return the checkers whose check has failed, and the others who request changes."""
+        failed = [feed for feed, result in self.checkers.items() if result == "failed"]
+        asking = (feed for feed, review in self.reviews.items() if review.verdict == "changes")
+        return [*failed, *(feed for feed in asking if feed not in self.checkers)]
 
 
-def resolve_issue(
-    repo: Repo, root: Message, answers: Iterable[Message], maintainers: Collection[FeedId]
-) -> Issue:
+def apply_checks(issue: Issue, commit: str, checkers: Iterable[FeedId]) -> None:
+    """Set the results for a revision. The author has none, since they cannot review it."""
+    reviews = ((each.author, each.review) for each in issue.events if each.review)
+    verdicts = {feed: review.verdict for feed, review in reviews if review.commit == commit}
+    results: dict[str | None, CheckResult] = {"approve": "passed", "changes": "failed"}
+    issue.checkers = {
+        feed: results.get(verdicts.get(feed), "waiting")
+        for feed in checkers
+        if feed != issue.author
+    }
+    issue.checks = next((each for each in _WORST_FIRST if each in issue.checkers.values()), None)
+
+
+def resolve_issue(repo: Repo, root: Message, answers: Iterable[Message], trust: Trust) -> Issue:
     """Return the state of an issue after applying all its answers."""
     title, text = content.parse_text(root.content)
     title = title or root.key[:9]
@@ -94,7 +118,7 @@ def resolve_issue(
         issue.pull = Pull(base, source, head, first if is_sha(first) else None, root.sequence)
         issue.is_draft = root.content.get("draft") is True
     for message in _ordered(root.key, answers):
-        event = _event_of(issue, message, message.author in maintainers)
+        event = _event_of(issue, message, trust.counts(message))
         if (
             event.text
             or event.review
@@ -188,16 +212,18 @@ def _changed(names: Iterable[_Name], changes: Mapping[_Name, bool]) -> list[_Nam
     return sorted(name for name in {*names, *changes} if changes.get(name, True))
 
 
-def revisions_of(
-    issue: Issue, updates: Sequence[Update], maintainers: Collection[FeedId]
-) -> list[Revision]:
+def revisions_of(issue: Issue, updates: Sequence[Update], trust: Trust) -> list[Revision]:
     """Return the revisions of a pull request, from the updates of its head repository in order."""
     pull = issue.pull
     assert pull is not None, "an issue has no revisions"
     is_to_itself = (pull.head_repo, pull.head) == (issue.repo.id, pull.base)
-    people = {issue.author, *(() if is_to_itself else maintainers)}
     name = HEADS + pull.head
-    updates = [each for each in updates if each.author in people and each.refs.get(name)]
+    updates = [
+        each
+        for each in updates
+        if each.refs.get(name)
+        if each.author == issue.author or (trust.counts(each) and not is_to_itself)
+    ]
     pushes = [(str(each.refs[name]), each.author, each.claimed_ms) for each in updates]
 
     # Order by the author's feed: a false date must not take over a revision's number.

@@ -9,7 +9,7 @@ from lichen.apps.git.issues import actions, api, pulls, queries
 from lichen.apps.git.issues.content import ISSUE, PULL
 from lichen.apps.git.issues.rules import Event, Issue
 from lichen.apps.git.limits import WAIT_S
-from lichen.apps.git.repos.queries import open_repo
+from lichen.apps.git.repos.queries import open_repo, trust_of
 from lichen.apps.git.repos.status import encode_phrases
 from lichen.sdk import EVERYTHING, Peer, method_table
 
@@ -32,7 +32,12 @@ async def _read(peer: Peer, request: api.Read) -> AsyncIterator[api.IssueWithRev
     issue = await queries.open_issue(peer, request.id)
     await asyncio.to_thread(queries.add_reactions, peer, issue)
     events, issue.events = issue.events, []
-    yield api.IssueWithRevisions(**asdict(issue), revisions=await pulls.revisions(peer, issue))
+    trust = await asyncio.to_thread(trust_of, peer, issue.repo)
+    yield api.IssueWithRevisions(
+        **asdict(issue),
+        revisions=await pulls.revisions(peer, issue),
+        maintainers=[trust.owner, *trust.named],
+    )
     for event in events:
         yield event
 

@@ -15,11 +15,13 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
+from lichen.apps.git.api import ROLES
 from lichen.apps.git.content import Repo
 from lichen.apps.git.pages.frame import mirror_of, repo_path, show_in_repo
 from lichen.apps.git.process import find_git, read_git
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.status import warnings_of
+from lichen.apps.git.team.readers import roles_of
 from lichen.apps.git.viewer import objects
 from lichen.apps.git.viewer.objects import Item, file_text, highlight, render_markdown
 from lichen.feed.media_types import OTHER, media_type
@@ -68,7 +70,10 @@ async def show_code(visit: Visit, mirror: Mirror) -> Answer:
             data |= await _folder(visit, mirror, commit.sha, item, path)
         elif item.kind != "submodule":
             data["file"] = await _file(visit, mirror, item)
-    return await show_in_repo(visit, mirror, "git/code.html", data)
+    # A new repository opens on this page, which names its readers before anything is pushed.
+    readers = {} if mirror.refs else await asyncio.to_thread(roles_of, visit.peer, mirror.repo)
+    data["roles"] = {feed: ROLES[role] for feed, role in readers.items()}
+    return await show_in_repo(visit, mirror, "git/code.html", data, readers)
 
 
 async def _folder(

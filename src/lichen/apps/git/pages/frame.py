@@ -7,13 +7,15 @@ import msgspec
 
 from lichen.apps.git.content import Repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
-from lichen.apps.git.repos.queries import get_repo, keys_of, open_repo, stars_of
+from lichen.apps.git.repos.queries import get_repo, handed_to, keys_of, open_repo, stars_of
 from lichen.apps.git.repos.status import warnings_of
 from lichen.apps.git.repos.view import read_both
 from lichen.feed.message import FeedId
-from lichen.feed.refs import RefError
-from lichen.sdk import ApiError, Peer, Tie
+from lichen.feed.pasted import clean_pasted, feed_in
+from lichen.feed.refs import RefError, is_feed_id
+from lichen.sdk import ApiError, Peer, Tie, feeds_named, network_of
 from lichen.sdk.web import Answer, Shown, Visit, digest_of, message_of, segment_of
+from lichen.text.lines import clean_line, split_commas
 from lichen.words import N_
 
 NO_PAGE = N_("This page does not exist.")
@@ -100,8 +102,32 @@ def in_repo(
     return show
 
 
+async def people_in(peer: Peer, form: Mapping[str, str], field: str) -> list[FeedId]:
+    """Resolve the names or ids in a form field. Raises ApiError."""
+    texts = filter(None, map(clean_pasted, split_commas(form.get(field, ""))))
+    return [await asyncio.to_thread(_person, peer, text) for text in texts]
+
+
+def _person(peer: Peer, text: str) -> FeedId:
+    """Resolve a name or id. Only known people match by name, since anybody can take a name."""
+    if feed := text if is_feed_id(text) else feed_in(text):
+        return FeedId(feed)
+    named = feeds_named(peer, peer.id, text.removeprefix("@"))
+    newest = {*map(network_of(peer, peer.id).preferred, named)}
+    followed = [each for each in newest if each == peer.id or peer.relation(each) == 1]
+    found = followed or [each for each in newest if each in peer.known()]
+    if len(found) != 1:
+        words = N_(
+            "You know nobody called {name}, or several people. Enter the person's id.",
+            name=clean_line(text, 60),
+        )
+        raise ApiError("usage", words)
+    return found[0]
+
+
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
     """Return the repositories that would lack commits without a feed."""
     rows = [row for sql in (_PUSHED, _OWNED) for row in read_both(peer, sql, feed, REPOS_MAX)]
+    rows += [(repo.id,) for repo in handed_to(peer, feed)]
     repos = filter(None, (get_repo(peer, key) for (key,) in dict.fromkeys(rows)))
     return [Tie("repository", N_("Repository"), repo.name, repo_path(repo)) for repo in repos]

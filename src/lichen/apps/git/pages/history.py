@@ -78,7 +78,7 @@ async def show_branches(visit: Visit, mirror: Mirror) -> Answer:
     }
     end = skip + PAGE_REFS
     shown = {name: dict(found[skip:end]) for name, found in lists.items()}
-    conflicts = resolved.conflicts[:PAGE_REFS]
+    conflicts = [*resolved.conflicts, *resolved.unmerged][:PAGE_REFS]
     claims = [claim for found in shown.values() for claim in found.values()]
     claims += [claim for each in conflicts for claim in (each.chosen, each.other)]
     data = {
@@ -107,7 +107,7 @@ async def show_activity(visit: Visit, mirror: Mirror) -> Answer:
         {
             "author": message.author,
             "shown_ms": message.shown_ms,
-            "counts": message.author in mirror.trust.counted,
+            "counts": mirror.trust.counts(message),
             **{name: message.content.get(name) for name in ("refs", "commits", "commits_more")},
         }
         for message in found[:PAGE_ITEMS]

@@ -1,34 +1,35 @@
-"""The pages that list and manage repositories: forks, stars, people and releases."""
+"""The pages that list and manage repositories: forks, stars and releases."""
 
 import asyncio
-import re
 from contextlib import suppress
 
 from lichen.appkit.forms import shown_form
+from lichen.appkit.own_circles import own_circles
 from lichen.apps.git.content import Repo
-from lichen.apps.git.pages.frame import NO_PAGE, repo_of, repo_path, show_in_repo, state_of
+from lichen.apps.git.pages.frame import (
+    NO_PAGE,
+    people_in,
+    repo_of,
+    repo_path,
+    show_in_repo,
+    state_of,
+)
 from lichen.apps.git.repos import actions, queries
-from lichen.apps.git.repos.actions import change_trust
 from lichen.apps.git.repos.mirror import Mirror, builders_of, has_new_packs
-from lichen.apps.git.repos.queries import SEARCHED_MAX, get_repo, open_repo, stars_of
-from lichen.apps.git.repos.replication import ask_holders, holders_of, keep, kept_repos
-from lichen.apps.git.repos.view import PrivateReleasesView, ReleasesView
+from lichen.apps.git.repos.queries import SEARCHED_MAX, get_repo, open_repo
+from lichen.apps.git.repos.replication import kept_repos
 from lichen.apps.git.viewer.objects import TAGS, newest_first
-from lichen.apps.git.viewer.releases import publish_release, releases_of
+from lichen.apps.git.viewer.releases import publish_release, releases_folded, releases_of
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId
-from lichen.feed.pasted import clean_pasted, feed_in
-from lichen.feed.refs import RefError, extract_ref, is_feed_id, is_msg_id
-from lichen.sdk import EVERYTHING, ApiError, Peer, feeds_named, network_of
+from lichen.feed.pasted import clean_pasted
+from lichen.feed.refs import RefError, extract_ref, is_msg_id
+from lichen.sdk import EVERYTHING, ApiError, Peer, network_of
 from lichen.sdk.web import Answer, Moved, Visit, message_of, query_number, segment_of
-from lichen.text.lines import clean_line, split_commas
-from lichen.words import N_
 
 PAGE_REPOS = 50
 FORKS_MAX = 200
 NAMES_MAX = 100
 """The number of repositories that one page may ask about."""
-PEOPLE_MAX = 100
 PAGE_RELEASES = 20
 
 
@@ -44,7 +45,8 @@ async def show_repos(visit: Visit, error: ApiError | None) -> Answer:
     repos, after = await asyncio.to_thread(_page, peer, search.casefold(), is_kept, before)
     data = {"repos": repos, "next": after, "q": search, "is_kept": is_kept}
     faces = await peer.faces({repo.owner for repo in repos})
-    return shown_form(visit, "git/list.html", data | {"faces": faces}, error)
+    circles = {} if visit.is_twin else {each.id: each.name for each in await own_circles(peer)}
+    return shown_form(visit, "git/list.html", data | {"faces": faces, "circles": circles}, error)
 
 
 def _page(peer: Peer, search: str, is_kept: bool, before: int) -> tuple[list[Repo], int]:
@@ -61,11 +63,14 @@ def _page(peer: Peer, search: str, is_kept: bool, before: int) -> tuple[list[Rep
 
 
 async def create(visit: Visit) -> Answer:
-    """Publish a repository. Naming readers makes it private."""
+    """Publish a repository. Naming readers or a circle makes it private."""
     name, description = (visit.form.get(each, "").strip() for each in ("name", "description"))
-    readers = await people_in(visit, "readers")
+    readers = await people_in(visit.peer, visit.form, "readers")
     recps = readers if readers or "private" in visit.form else None
-    repo = await actions.create_repo(visit.peer, name, description=description, recps=recps)
+    circle = visit.form.get("circle", "")
+    repo = await actions.create_repo(
+        visit.peer, name, description=description, recps=recps, circle=circle
+    )
     return Moved(repo_path(repo))
 
 
@@ -139,88 +144,11 @@ async def watch_names(visit: Visit) -> JsonValue:
     return await asyncio.to_thread(read)
 
 
-async def people_in(visit: Visit, field: str) -> list[FeedId]:
-    """Resolve the names or ids in a form field. Raises ApiError."""
-    texts = filter(None, map(clean_pasted, split_commas(visit.form.get(field, ""))))
-    return [await asyncio.to_thread(_person, visit.peer, text) for text in texts]
-
-
-def _person(peer: Peer, text: str) -> FeedId:
-    """Resolve a name or id. Only followed people match by name, since anybody can take a name."""
-    if feed := text if is_feed_id(text) else feed_in(text):
-        return FeedId(feed)
-    named = feeds_named(peer, peer.id, text.removeprefix("@"))
-    newest = {*map(network_of(peer, peer.id).preferred, named)}
-    found = [each for each in newest if each == peer.id or peer.relation(each) == 1]
-    if len(found) != 1:
-        words = N_(
-            "You follow nobody called {name}, or several people. Enter the person's id.",
-            name=clean_line(text, 60),
-        )
-        raise ApiError("usage", words)
-    return found[0]
-
-
-async def show_people(visit: Visit, mirror: Mirror, error: ApiError | None = None) -> Answer:
-    """Show the people of a repository."""
-    peer = visit.peer
-    repo = mirror.repo
-    trust = mirror.trust
-    pushers = {claim.author for claim in mirror.lineage[-1].claims} - {*trust.counted}
-    lists = {
-        "maintainers": list(dict.fromkeys((trust.owner, *trust.named, *trust.added))),
-        "pushers": sorted(pushers)[:PEOPLE_MAX],
-        "stars": (await asyncio.to_thread(stars_of, peer, repo))[:PEOPLE_MAX],
-        "readers": [each for each in repo.recps if is_feed_id(each)],
-    }
-    holders = await asyncio.to_thread(holders_of, peer, repo)
-    data = {
-        **lists,
-        "trust": trust,
-        "holders": holders,
-        "withheld": mirror.fetch.withheld,
-        "is_kept": mirror.fetch.is_kept,
-        "was_asked": "asked" in visit.query,
-        "typed": visit.form,
-        "fault": error,
-    }
-    people = [*holders, *(feed for found in lists.values() for feed in found)]
-    return await show_in_repo(visit, mirror, "git/people.html", data, people, 400 if error else 200)
-
-
-async def change_people(visit: Visit, mirror: Mirror) -> Answer:
-    """Add or remove maintainers, or set the threshold."""
-    threshold = None
-    if (typed := visit.form.get("threshold")) is not None:
-        threshold = int(typed) if re.fullmatch(r"\s*\d{1,9}\s*", typed) else 0
-    try:
-        add, remove = await people_in(visit, "add"), await people_in(visit, "remove")
-        await change_trust(visit.peer, mirror.repo, add, remove, threshold)
-    except ApiError as error:
-        return await show_people(visit, mirror, error)
-    return Moved(f"{repo_path(mirror.repo)}/people")
-
-
-async def ask_for_copies(visit: Visit, mirror: Mirror) -> Answer:
-    """Ask the connected peers whether they have a copy."""
-    await ask_holders(visit.peer, mirror)
-    return Moved(f"{repo_path(mirror.repo)}/people?asked#copies")
-
-
-async def keep_repo(visit: Visit, mirror: Mirror) -> Answer:
-    """Keep the repository, including all packs of the people in ``from``."""
-    await keep(visit.peer, mirror.repo, await people_in(visit, "from"))
-    return Moved(f"{repo_path(mirror.repo)}/people")
-
-
 async def show_releases(visit: Visit, mirror: Mirror, error: ApiError | None = None) -> Answer:
     """List releases, newest first."""
     peer = visit.peer
     skip = query_number(visit, "skip") or 0
-    if mirror.repo.is_private:
-        await peer.private.folded(PrivateReleasesView.name)
-    else:
-        await peer.folded(ReleasesView.name)
+    await releases_folded(peer, mirror.repo)
     found = await asyncio.to_thread(releases_of, peer, mirror, skip, PAGE_RELEASES + 1)
     data = {
         "releases": found[:PAGE_RELEASES],

@@ -9,6 +9,7 @@ from lichen.apps.git.issues import pages as issues
 from lichen.apps.git.pages import code, history, repos
 from lichen.apps.git.pages.frame import in_repo
 from lichen.apps.git.process import no_git_hosting
+from lichen.apps.git.team import pages as team
 from lichen.node.interface.processes import HAS_SHELL
 from lichen.sdk.web import Page, Visit, Watch, everyday
 
@@ -34,10 +35,11 @@ PAGES = _EXPORTS + everyday(
     Page("/git/{repo}/forks", in_repo(repos.show_forks)),
     Page("/git/{repo}/forks", repos.fork, "POST"),
     Page("/git/{repo}/star", repos.star, "POST"),
-    Page("/git/{repo}/people", in_repo(repos.show_people)),
-    Page("/git/{repo}/people", in_repo(repos.change_people), "POST"),
-    Page("/git/{repo}/copies", in_repo(repos.ask_for_copies), "POST"),
-    Page("/git/{repo}/keep", in_repo(repos.keep_repo), "POST"),
+    Page("/git/{repo}/people", in_repo(team.show_people)),
+    Page("/git/{repo}/people", in_repo(team.change_people), "POST"),
+    Page("/git/{repo}/people/change", in_repo(team.show_change)),
+    Page("/git/{repo}/copies", in_repo(team.ask_for_copies), "POST"),
+    Page("/git/{repo}/keep", in_repo(team.keep_repo), "POST"),
 )
 WATCHES = everyday(
     *issues.WATCHES,

@@ -26,11 +26,12 @@ from lichen.apps.git.issues.pulls import no_branch
 from lichen.apps.git.issues.push_hook import before_push
 from lichen.apps.git.process import lines_of, read_git
 from lichen.apps.git.remote.packs import ids_in, refusal, write_packs
-from lichen.apps.git.remote.push import Push, basis_of, encode_chain, interrupted
+from lichen.apps.git.remote.push import Push, basis_of, encode_chain, interrupted, is_shared
 from lichen.apps.git.repos import bare, checks, queries
 from lichen.apps.git.repos.mirror import Mirror, builder_of, lock_of, open_mirror
 from lichen.apps.git.repos.replication import keep
 from lichen.apps.git.repos.status import QUOTA_HINT
+from lichen.apps.git.team.reach import unheard
 from lichen.feed.boxes.blobs import box_blob
 from lichen.feed.message import FeedId
 from lichen.node.net.blobs import UNSENT
@@ -52,11 +53,15 @@ def pushable_refs(mirror: Mirror, own: FeedId) -> dict[str, str]:
     """Return the refs that the owner's next push starts from.
 
     If the owner's push alone does not move a ref, that is the value which the owner pushed last.
+    For a maintainer it must still be a proposal, so that git refuses a push that is out of date.
     """
     if decides(mirror, own):
         return mirror.refs
-    mine = mirror.resolved.pushed.get(own, {})
-    return mirror.refs | {name: str(claim.sha) for name, claim in mine.items()}
+    mine = mirror.resolved.pushed.get(own, {}).values()
+    if own in mirror.trust.counted:
+        proposed = set(mirror.resolved.proposals.values())
+        return mirror.refs | {claim.name: str(claim.sha) for claim in mine if claim in proposed}
+    return mirror.refs | {claim.name: str(claim.sha) for claim in mine}
 
 
 async def publish_push(
@@ -77,7 +82,7 @@ async def publish_push(
     """
 
     async def run() -> Push:
-        async with peer.lock(f"git.push {repo.id}"):
+        async with push_lock(peer, repo):
             await queries.folded(peer)
             mirror = await keep(peer, repo)
             push = Push(mirror, path, {}, options={**(options or {})}, members={**(members or {})})
@@ -88,6 +93,17 @@ async def publish_push(
             return push
 
     return await finish(run())
+
+
+async def publish_echo(peer: Peer, mirror: Mirror, refs: Refs, members: Content) -> None:
+    """Publish values that only older programs apply. Hold the lock of pushes. Raises ApiError."""
+    with bare.disk_errors():
+        await _send(peer, Push(mirror, mirror.path, refs, members=members, is_echo=True))
+
+
+def push_lock(peer: Peer, repo: Repo) -> asyncio.Lock:
+    """Return the lock that a push holds from reading the refs to its last message."""
+    return peer.lock(f"git.push {repo.id}")
 
 
 async def set_default_branch(peer: Peer, repo: Repo, branch: str) -> Push:
@@ -119,13 +135,16 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None], curr
         _set_head(peer, push, {**before, **push.refs}, current)
     if push.refs or push.members.get("head", mirror.head) != mirror.head:
         push.is_proposal = not decides(mirror, peer.id)
-        if push.refs and not push.is_proposal:
-            await _restate(push, peer.id)
+        if push.refs and peer.id in mirror.trust.counted:
+            await restate(push, peer.id)
         await _send(peer, push)
         push.notes.append(N_("Published as {id}", id=push.published[-1]))
         after = await open_mirror(peer, mirror.repo)
         if any(after.refs.get(name) != push.refs[name] for name in direct if name in push.refs):
             push.notes += _why_not_moved(after, peer.id)
+            push.notes += await _what_it_lacks(push, after, peer.id)
+        if peer.id not in mirror.trust.counted and not push.requests:
+            push.notes += await asyncio.to_thread(unheard, peer, mirror.repo, push.published[-1])
     for step in push.callbacks:
         await step()
 
@@ -164,22 +183,28 @@ def _set_head(peer: Peer, push: Push, refs: Refs, current: str) -> None:
             push.notes.append(note)
 
 
-async def _restate(push: Push, own: FeedId) -> None:
-    """Resolve conflicts for git-ssb too, by restating both values unless the push merged them."""
+async def restate(push: Push, own: FeedId) -> None:
+    """Resolve conflicts for git-ssb too, by restating both values unless the push merged them.
+
+    A proposal restates only the losing one, which so becomes a branch when the winner moves on.
+    """
     mirror = push.mirror
 
     def is_ours(claim: rules.Claim) -> bool:
         """Exclude values from an upstream, and from people whom only the owner added."""
-        is_shared = claim.author in {own, mirror.trust.owner, *mirror.trust.named}
-        return claim.name in push.refs or (is_shared and claim.update in mirror.lineage[-1].clocks)
+        is_common = claim.author == own or is_shared(mirror.trust, claim)
+        is_here = claim.update in mirror.lineage[-1].clocks.seen
+        return claim.name in push.refs or (is_common and is_here)
 
-    for claim in filter(is_ours, mirror.resolved.concurrent):
+    for claim in () if push.is_proposal else filter(is_ours, mirror.resolved.concurrent):
         push.refs.setdefault(claim.name, claim.sha)
     for each in mirror.resolved.conflicts:
         if not is_ours(each.chosen) and each.ref not in push.refs:
             continue
-        value = push.refs.setdefault(each.chosen.name, each.chosen.sha)
-        push.refs.setdefault(each.other.name, None)  # the names differ only if they clash
+        value = push.refs.get(each.chosen.name, each.chosen.sha)
+        if not push.is_proposal:
+            push.refs[each.chosen.name] = value
+            push.refs.setdefault(each.other.name, None)  # the names differ only if they clash
         is_branch = each.ref.startswith(HEADS)
         if not (
             value and is_branch and await checks.contains(push.path, value, str(each.other.sha))
@@ -195,6 +220,21 @@ def _why_not_moved(mirror: Mirror, own: FeedId) -> list[str]:
             N_("Your push is a proposal until {count} maintainers have pushed it.", count=count)
         ]
     return []
+
+
+async def _what_it_lacks(push: Push, after: Mirror, own: FeedId) -> list[str]:
+    """Warn a maintainer whose proposal would take commits off a branch. Git has not checked it."""
+    notes: list[str] = []
+    for name, sha in push.refs.items() if own in after.trust.counted else ():
+        tip = after.refs.get(name, sha)
+        is_compared = name.startswith(HEADS) and tip != sha and after.trust.threshold > 1
+        if is_compared and sha and tip and not await checks.contains(after.path, sha, tip):
+            words = N_(
+                "Your proposal lacks commits of {name}. If it is approved, they leave that branch.",
+                name=name.removeprefix(HEADS),
+            )
+            notes.append(words)
+    return notes
 
 
 async def _send(peer: Peer, push: Push) -> None:

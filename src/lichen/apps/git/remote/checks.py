@@ -43,6 +43,12 @@ def current_branch(commands: Sequence[Sequence[str]]) -> str:
     return name if name in at_head or not renamed else renamed[0]
 
 
+def tracked_branches() -> list[str]:
+    """Return the remote branches from which the user's branches pull."""
+    lines = ask_git("config", "--get-regexp", r"^branch\..*\.merge$").splitlines()
+    return [name for line in lines if (name := line.partition(" ")[2]).isprintable()]
+
+
 def is_cloning() -> bool:
     """Return whether this is a clone rather than a fetch. Git does not pass that to the helper."""
     folder = os.environ.get("GIT_DIR")

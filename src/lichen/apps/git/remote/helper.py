@@ -77,12 +77,8 @@ def _serve(url: str) -> None:
                     asyncio.run(_push(url, is_quiet))
                     return
                 case ["connect", "git-upload-pack" | "git-upload-archive" as service]:
-                    path = asyncio.run(_fetch(url, is_quiet))
-                    if checks.is_cloning():
-                        _print(*checks.clone_warnings(path, _environment()))
-                    os.write(1, b"\n")
-                    command = ["git", service.removeprefix("git-"), str(path)]
-                    os.execvpe("git", command, _environment())  # noqa: S606, S607 (the user's git)
+                    _fetch(url, is_quiet, service.removeprefix("git-"))
+                    return
                 case _:
                     os.write(1, b"unsupported\n")
 
@@ -108,24 +104,37 @@ async def _connect() -> AsyncIterator["Client"]:
         yield client
 
 
-async def _open(client: "Client", url: str, is_quiet: bool, *, is_push: bool) -> Path:
+async def _open(client: "Client", url: str, is_quiet: bool, **members: Any) -> tuple[Path, bool]:
+    """Return the path of a repository, and whether it was made for this fetch."""
     wait = os.environ.get("LICHEN_GIT_WAIT", "")
     state: Any = {}
-    async for state in client.source(
-        "git.open", {"repo": url, "push": is_push, "wait": int(wait) if wait.isdecimal() else None}
-    ):
+    request = {"repo": url, "wait": int(wait) if wait.isdecimal() else None, **members}
+    async for state in client.source("git.open", request):
         _print(*(() if is_quiet else state.get("progress", ())), *state.get("warnings", ()))
-    return Path(state["path"])
+    return Path(state["path"]), state.get("scratch", False)
 
 
-async def _fetch(url: str, is_quiet: bool) -> Path:
-    async with _connect() as client:
-        return await _open(client, url, is_quiet, is_push=False)
+def _fetch(url: str, is_quiet: bool, program: str) -> None:
+    async def open_repo() -> tuple[Path, bool]:
+        async with _connect() as client:
+            return await _open(client, url, is_quiet, tracked=checks.tracked_branches())
+
+    path, is_scratch = asyncio.run(open_repo())
+    if checks.is_cloning():
+        _print(*checks.clone_warnings(path, _environment()))
+    os.write(1, b"\n")
+    command = ["git", program, str(path)]
+    if not is_scratch:
+        os.execvpe("git", command, _environment())  # noqa: S606, S607 (the user's git)
+    try:
+        sys.exit(subprocess.call(command, env=_environment()))  # noqa: S603 (our path)
+    finally:
+        shutil.rmtree(path, ignore_errors=True)
 
 
 async def _push(url: str, is_quiet: bool) -> None:
     async with _connect() as client:
-        path = await _open(client, url, is_quiet, is_push=True)
+        path, _is_scratch = await _open(client, url, is_quiet, push=True)
         try:
             os.write(1, b"\n")
             with receive_pack(path, _environment()) as hook:

@@ -1,9 +1,8 @@
 """A push and its messages: a pack in each, then the refs, and the commits in the last. Pure.
 
-A push builds only on the updates of its author, the repository's owner and the maintainers whom
-that owner named, because other readers may not have anybody else's feed. git-ssb stops following
-``repoBranch`` at a message whose refs it has, so every update whose objects are left out is linked
-directly.
+A push builds only on its author's updates and on those that count for everybody, because other
+readers may not have anybody else's feed. git-ssb stops following ``repoBranch`` at a message whose
+refs it has, so every update whose objects are left out is linked directly.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
@@ -12,10 +11,11 @@ from pathlib import Path
 
 import msgspec
 
-from lichen.apps.git.content import Content, Refs, Update, listed
-from lichen.apps.git.limits import LINKS_MAX
+from lichen.apps.git.content import Content, Refs, Update, listed, mark_of
+from lichen.apps.git.limits import LINKS_MAX, MAINTAINERS_MAX
 from lichen.apps.git.repos.actions import addressed
 from lichen.apps.git.repos.mirror import Mirror
+from lichen.apps.git.team.rules import Signed, Trust
 from lichen.feed.canonical import JsonValue, encode_compact, encode_indented
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError
@@ -51,6 +51,8 @@ class Push(msgspec.Struct):
     published: list[MsgId] = []
     is_proposal: bool = False
     """The push does not move the refs by itself."""
+    is_echo: bool = False
+    """The push only repeats the state after a change of the team, for older programs."""
 
 
 class Basis(msgspec.Struct, frozen=True):
@@ -59,14 +61,21 @@ class Basis(msgspec.Struct, frozen=True):
     tips: list[str]
     needs: list[MsgId]
     after: list[MsgId]
+    applied: dict[str, int] = {}
+    """The members of an update with these names; see ``Update``."""
+    threshold: int = 0
 
 
 def basis_of(mirror: Mirror, own: FeedId, refs: Refs) -> Basis:
     """Return the objects that a push of these refs need not publish, and the updates to link."""
     seen = _seen(mirror, own)
-    trusts = [each.trust for each in mirror.lineage]
-    shared = {own, *(feed for each in trusts for feed in (each.owner, *each.named))}
-    places = {update.key: place for place, update in enumerate(seen) if update.author in shared}
+    unreadable = {key for each in mirror.lineage for key in each.unreadable}
+    places = {
+        update.key: place
+        for place, update in enumerate(seen)
+        if update.author == own or any(is_shared(each.trust, update) for each in mirror.lineage)
+        if update.key not in unreadable
+    }
     pushed = [claim for each in mirror.resolved.pushed.values() for claim in each.values()]
     claims = [each for each in (*mirror.resolved.chosen.values(), *pushed) if each.update in places]
     values = set(refs.values())
@@ -80,12 +89,22 @@ def basis_of(mirror: Mirror, own: FeedId, refs: Refs) -> Basis:
         # git-ssb links no packs from a push that only sets refs.
         with_packs = [each for each in seen if each.key in places and each.packs]
         needs += [key for key in _heads(with_packs, lambda each: each.needs) if key not in needs]
-    here = [each for each in seen if each.key in mirror.lineage[-1].clocks]
+    here = [each for each in seen if each.key in mirror.lineage[-1].clocks.seen]
     # Link the maintainers' updates directly: a reader may lack the feeds in between.
-    latest = {each.author: each.key for each in here if each.author in mirror.trust.counted}
-    counted = [each.key for each in here if latest.get(each.author) == each.key][-LINKS_MAX:]
-    after = dict.fromkeys([*counted, *_heads(here, lambda each: each.after)])
-    return Basis(tips, needs, [key for key in after if key not in needs])
+    latest = {each.author: each for each in here if mirror.trust.counts(each)}
+    counted = [each for each in here if latest.get(each.author) is each]
+    after = [each.key for each in counted[-LINKS_MAX:]] + _heads(here, lambda each: each.after)
+    after = [key for key in dict.fromkeys(after) if key not in needs]
+    if own not in mirror.trust.counted:
+        return Basis(tips, needs, after)
+    applied = {mark_of(each.author): each.sequence for each in counted[-MAINTAINERS_MAX:]}
+    return Basis(tips, needs, after, {mark_of(own): 0, **applied}, mirror.trust.threshold)
+
+
+def is_shared(trust: Trust, push: Signed) -> bool:
+    """Return whether a push counts for everybody, and not just by the viewer's own list."""
+    is_named = push.author == trust.owner or push.author in trust.named
+    return is_named or (push.author in trust.former and trust.counts(push))
 
 
 def _seen(mirror: Mirror, own: FeedId) -> list[Update]:
@@ -128,11 +147,15 @@ def encode_chain(
     The caller must set ``repoBranch`` of each later update to the id of the previous one.
     """
     repo = push.mirror.repo
-    blank: Content = {"type": "git-update", "repo": repo.id, "repoOwner": repo.owner}
+    blank: Content = {"type": "git-update", "repo": repo.id, "repoOwner": repo.author}
     # No refs are an empty list: go-ssb rejects `{}`, and git-ssb-web crashes without the member.
     blank |= {"refs": [], "refsBranch": [], "repoBranch": [repo.id], "partial": True}
+    if basis.applied:
+        blank["applied"] = {**basis.applied}
     if push.is_proposal:
-        blank["proposal"] = True
+        blank |= {"proposal": True, "threshold": basis.threshold}
+    if push.is_echo:
+        blank["echo"] = True
     blank = addressed(repo.recps, blank)
     chain = [blank | pack for pack in packs] or [dict(blank)]
     chain[0] |= {"refsBranch": [*basis.after], "repoBranch": [*basis.needs]}

@@ -3,10 +3,8 @@
 import asyncio
 from collections.abc import Sequence
 
-from lichen.apps.git.content import Content, MaintainerList, Repo
-from lichen.apps.git.limits import MAINTAINERS_MAX
-from lichen.apps.git.repos.queries import folded, get_message, get_repo, maintainer_list, stars_of
-from lichen.feed.message import FeedId
+from lichen.apps.git.content import Content, Repo
+from lichen.apps.git.repos.queries import folded, get_message, get_repo, stars_of
 from lichen.people.abouts import encode_name
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk import ApiError, Peer, Stored
@@ -26,14 +24,29 @@ async def publish_to(peer: Peer, repo: Repo, content: Content) -> Stored:
 
 
 async def create_repo(
-    peer: Peer, name: str, *, description: str = "", recps: Sequence[str] | None = None
+    peer: Peer,
+    name: str,
+    *,
+    description: str = "",
+    recps: Sequence[str] | None = None,
+    circle: str = "",
 ) -> Repo:
-    """Publish a repository; with ``recps``, privately to them and the owner. Raises ApiError."""
+    """Publish a repository for all, for ``recps`` and the owner, or a circle. Raises ApiError."""
     content: Content = {"type": "git-repo", "name": _checked(name)}
     if description:
         content["description"] = description
     readers = () if recps is None else [*dict.fromkeys([*recps, peer.id])]
-    return await _create(peer, content, readers)
+    if circle and recps:
+        raise ApiError("usage", N_("Name either a circle or readers, not both."))
+    return await _create(peer, content, [await _group_of(peer, circle)] if circle else readers)
+
+
+async def _group_of(peer: Peer, name: str) -> str:
+    circle = await peer.circles.find(name)
+    if circle.group is None:
+        words = N_("This circle is public, so it has no key for a private repository.")
+        raise ApiError("usage", words, N_("Choose a private circle, or leave it out."))
+    return circle.group
 
 
 async def fork_repo(peer: Peer, upstream: Repo, name: str = "") -> Repo:
@@ -44,7 +57,7 @@ async def fork_repo(peer: Peer, upstream: Repo, name: str = "") -> Repo:
         content["name"] = _checked(name)
     elif message and isinstance(first := message.content.get("name"), str):
         content["name"] = clean_line(first, NAME_CHARACTERS_MAX)
-    return await _create(peer, {**content, "repoOwner": upstream.owner}, upstream.recps)
+    return await _create(peer, {**content, "repoOwner": upstream.author}, upstream.recps)
 
 
 async def _create(peer: Peer, content: Content, recps: Sequence[str]) -> Repo:
@@ -80,42 +93,4 @@ async def star_repo(peer: Peer, repo: Repo, is_starred: bool = True) -> None:
             expression = "Dig" if is_starred else "Undig"
             vote: Content = {"link": repo.id, "value": int(is_starred), "expression": expression}
             await publish_to(peer, repo, {"type": "vote", "vote": vote})
-            await folded(peer)
-
-
-async def change_trust(
-    peer: Peer,
-    repo: Repo,
-    add: Sequence[FeedId] = (),
-    remove: Sequence[FeedId] = (),
-    threshold: int | None = None,
-) -> None:
-    """Change whose pushes count. The owner's list applies to everybody. Raises ApiError."""
-    async with peer.lock("git.writing"):
-        await folded(peer)
-        before = maintainer_list(peer, repo, peer.id)
-        fixed = {repo.owner}
-        if repo.owner != peer.id:
-            fixed |= {*maintainer_list(peer, repo, repo.owner).people}
-        if fixed & ({*remove} - {*before.people}):
-            raise ApiError("refused", N_("You can only remove people whom you added."))
-        if peer.id in repo.recps and not {*add} <= {*repo.recps}:
-            raise ApiError("refused", N_("Only readers of a private repository can push to it."))
-        dropped = {*remove, repo.owner}
-        people = tuple(
-            each for each in dict.fromkeys((*before.people, *add)) if each not in dropped
-        )
-        if len(people) > MAINTAINERS_MAX:
-            raise ApiError("limit", N_("You can add at most {most} people.", most=MAINTAINERS_MAX))
-        most = len({*fixed, *people})
-        if threshold is not None and not 1 <= threshold <= most:
-            raise ApiError("usage", N_("The threshold must be between 1 and {most}.", most=most))
-        after = MaintainerList(people, threshold or before.threshold)
-        if after != before:
-            members: Content = {
-                "repo": repo.id,
-                "maintainers": [*people],
-                "threshold": after.threshold,
-            }
-            await publish_to(peer, repo, {"type": "git-maintainers", **members})
             await folded(peer)

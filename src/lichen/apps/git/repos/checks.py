@@ -207,3 +207,11 @@ async def _are_listable(path: Path, shas: Sequence[str]) -> bool:
 async def contains(path: Path, commit: str, earlier: str) -> bool:
     """Return whether ``commit`` is ``earlier`` or descends from it."""
     return (await run_git(path, "merge-base", "--is-ancestor", earlier, commit)).code == 0
+
+
+async def find_unmerged(path: Path, commits: Collection[str], tip: str) -> set[str]:
+    """Return those commits that ``tip`` does not contain."""
+    ended = await run_git(path, "rev-list", "--stdin", data=lines_of(*commits, f"^{tip}"))
+    if ended.code != 0:  # a proposal beyond the limits must not break the repository
+        return set(commits)
+    return set(commits) & set(ended.output.decode().split())

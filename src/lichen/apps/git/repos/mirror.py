@@ -13,10 +13,11 @@ from weakref import WeakKeyDictionary
 import msgspec
 
 from lichen.apps.git import limits, rules
-from lichen.apps.git.content import Repo, Update, parse_update
+from lichen.apps.git.content import Message, Repo, Update, parse_update
 from lichen.apps.git.repos import bare, checks, queries
-from lichen.apps.git.repos.refs import History, RefResolver, ResolvedRefs
+from lichen.apps.git.repos.refs import History, RefResolver, ResolvedRefs, history_of
 from lichen.apps.git.rules import PackSet
+from lichen.apps.git.team.rules import Trust
 from lichen.feed.boxes.blobs import BLOB_BYTES_MAX
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.node.net.blobs import PINNED, UNSENT
@@ -65,7 +66,12 @@ class Mirror(msgspec.Struct, frozen=True):
         return self.resolved.head
 
     @property
-    def trust(self) -> rules.Trust:
+    def served(self) -> dict[str, str]:
+        """Return the refs that git can fetch, including the proposals."""
+        return self.refs | {name: str(claim.sha) for name, claim in self.resolved.proposals.items()}
+
+    @property
+    def trust(self) -> Trust:
         """Return whose pushes count."""
         return self.lineage[-1].trust
 
@@ -73,10 +79,11 @@ class Mirror(msgspec.Struct, frozen=True):
 class _Inputs(msgspec.Struct, frozen=True):
     """Everything that a mirror depends on, except blobs."""
 
-    lineage: list[tuple[Repo, rules.Trust, list[MsgId]]]
+    lineage: list[tuple[Repo, Trust, list[MsgId]]]
     relations: dict[FeedId, int | None]
     is_kept: bool
     quota: int
+    silenced: set[MsgId]
 
 
 class MirrorBuilder:
@@ -115,14 +122,26 @@ class MirrorBuilder:
                 break
             await self._add_all(peer, batches)
         resolved = await self._resolver.decide(lineage)
-        refs = {name: str(claim.sha) for name, claim in sorted(resolved.chosen.items())}
-        proposed = {name: str(claim.sha) for name, claim in resolved.proposals.items()}
-        bare.write_refs(self.path, refs | proposed, resolved.head)
+        refs = _refs_of(resolved)
+        mirror = Mirror(repo, self.path, refs, resolved, fetch, lineage, pack_sets)
+        bare.write_refs(self.path, mirror.served, resolved.head)
         self.save()
         await checks.repack(self.path)
         self._inputs = inputs
-        self.mirror = Mirror(repo, self.path, refs, resolved, fetch, lineage, pack_sets)
-        return self.mirror
+        self.mirror = mirror
+        return mirror
+
+    async def preview(self, peer: Peer, repo: Repo, trust: Trust) -> Mirror:
+        """Return what the mirror would be with another team, as far as its packs are here."""
+        mirror = await self.update(peer, repo)
+        assert self._inputs is not None, "the update has read them"
+        *upstreams, (_repo, _trust, keys) = self._inputs.lineage
+        inputs = msgspec.structs.replace(self._inputs, lineage=[*upstreams, (repo, trust, keys)])
+        lineage = await asyncio.to_thread(self._histories, inputs)
+        resolved = await self._resolver.decide(lineage)
+        return msgspec.structs.replace(
+            mirror, refs=_refs_of(resolved), resolved=resolved, lineage=lineage
+        )
 
     def _share_own(self, peer: Peer, updates: Sequence[Update]) -> None:
         """Share the blobs of a push that was killed right after it published their message."""
@@ -134,29 +153,46 @@ class MirrorBuilder:
 
     def _read(self, peer: Peer, repo: Repo) -> _Inputs:
         lineage = []
+        silenced: set[MsgId] = set()
         for each in queries.lineage_of(peer, repo):
+            trust = queries.trust_of(peer, each)
             keys = queries.keys_of(peer, each, "git-update")
             for key in keys:
                 if key not in self._updates and (message := queries.get_message(peer, key)):
-                    update = parse_update(
-                        key, message.author, message.sequence, message.claimed_ms, message.content
-                    )
-                    self._updates[key] = update if queries.belongs(each, message) else None
-            lineage.append((each, queries.trust_of(peer, each), keys))
+                    self._updates[key] = _update_of(each, message)
+            hidden = self._read_silenced(peer, each, trust, keys) if each.group else []
+            silenced.update(hidden)
+            lineage.append((each, trust, [*hidden, *keys]))
         authors = {update.author for update in self._updates.values() if update}
-        is_kept = self.record.is_cloned or queries.is_owned_or_starred(peer, repo)
+        is_kept = self.record.is_cloned or queries.is_made_or_starred(peer, repo)
         relations = {author: peer.real_relation(author) for author in authors}
-        return _Inputs(lineage, relations, is_kept, bare.quota_of(peer))
+        return _Inputs(lineage, relations, is_kept, bare.quota_of(peer), silenced)
+
+    def _read_silenced(
+        self, peer: Peer, repo: Repo, trust: Trust, shown: Sequence[MsgId]
+    ) -> list[MsgId]:
+        """Return the pushes that a circle hides, but that were applied here or are built on."""
+        updates = filter(None, map(self._updates.get, shown))
+        links = [key for each in updates if trust.counts(each) for key in each.needs]
+        links += sorted(self.record.taken)
+        known = set(shown)
+        found = []
+        for key in links:  # the links of hidden ones are appended
+            message = None if key in known else queries.get_silenced(peer, key)
+            known.add(key)
+            is_here = message is not None and message.content.get("repo") == repo.id
+            if message and is_here and (update := _update_of(repo, message)):
+                self._updates[key] = update
+                links += update.needs
+                found.append(key)
+        return found
 
     def _histories(self, inputs: _Inputs) -> list[History]:
-        found = []
-        for _repo, trust, keys in inputs.lineage:
-            updates = rules.in_order(filter(None, map(self._updates.get, keys)))
-            claims = rules.claims_of(
-                each for each in updates if inputs.relations[each.author] != -1
-            )
-            found.append(History(trust, updates, rules.clocks_of(updates, trust.counted), claims))
-        return found
+        blocked = {feed for feed, relation in inputs.relations.items() if relation == -1}
+        return [
+            history_of(trust, filter(None, map(self._updates.get, keys)), blocked, inputs.silenced)
+            for _repo, trust, keys in inputs.lineage
+        ]
 
     def _choose(
         self, peer: Peer, inputs: _Inputs, lineage: Sequence[History], fetch: FetchStatus
@@ -168,12 +204,13 @@ class MirrorBuilder:
             update.key
             for history in lineage
             for update in history.updates
-            if update.author in history.trust.counted or update.author in asked
+            if update.key not in inputs.silenced
+            if history.trust.counts(update) or update.author in asked
         ]
         needed = rules.needed_by(updates, first)
         unknown = sorted(needed - self._updates.keys())
         fetch.unknown = peer.log.missing([*filter(None, [inputs.lineage[0][0].upstream]), *unknown])
-        own = {update.key for update in lineage[-1].updates}
+        own = {update.key for update in lineage[-1].updates} - inputs.silenced
         chosen: list[PackSet] = []
         others: list[PackSet] = []
         for each in rules.pack_sets_of(updates, needed):
@@ -262,6 +299,18 @@ class MirrorBuilder:
             self.record.refused[batch[0].key] = str(reason)
 
 
+def _update_of(repo: Repo, message: Message) -> Update | None:
+    if message.content.get("type") != "git-update" or not queries.belongs(repo, message):
+        return None
+    return parse_update(
+        message.key, message.author, message.sequence, message.claimed_ms, message.content
+    )
+
+
+def _refs_of(resolved: ResolvedRefs) -> dict[str, str]:
+    return {name: str(claim.sha) for name, claim in sorted(resolved.chosen.items())}
+
+
 # Keyed by blobs: a page's JSON twin has its own Peer, but all Peers share one PeerBlobs.
 _BUILDERS: WeakKeyDictionary[PeerBlobs, dict[MsgId, MirrorBuilder]] = WeakKeyDictionary()
 
@@ -300,3 +349,10 @@ async def open_mirror(peer: Peer, repo: Repo) -> Mirror:
     async with lock_of(peer, repo.id):
         with bare.disk_errors():
             return await builder_of(peer, repo.id).update(peer, repo)
+
+
+async def preview_mirror(peer: Peer, repo: Repo, trust: Trust) -> Mirror:
+    """Return what the mirror would be with another team. Nothing moves. Raises ApiError."""
+    async with lock_of(peer, repo.id):
+        with bare.disk_errors():
+            return await builder_of(peer, repo.id).preview(peer, repo, trust)

@@ -5,22 +5,33 @@ its readers wrote it privately.
 """
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from functools import cache, partial
 
 import msgspec
 
 from lichen.apps.git.content import (
+    Content,
     MaintainerList,
     Message,
     Repo,
+    is_echo,
     is_star,
     parse_maintainers,
     text_in,
 )
 from lichen.apps.git.limits import UPSTREAMS_MAX
-from lichen.apps.git.repos.view import PrivateReposView, ReposView, Rows, read, read_both
-from lichen.apps.git.rules import Trust
+from lichen.apps.git.repos.view import (
+    InvolvedView,
+    PrivateInvolvedView,
+    PrivateReposView,
+    ReposView,
+    Rows,
+    read,
+    read_both,
+)
+from lichen.apps.git.team.rules import Team, Trust, read_team, trust_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import RefError, extract_ref, is_feed_id, is_msg_id
@@ -30,10 +41,13 @@ from lichen.people.rules import NAME_CHARACTERS_MAX, Claim, rank_names
 from lichen.sdk import (
     EVERYTHING,
     ApiError,
+    FoldRow,
     LogPage,
+    Opened,
     Peer,
     believable_ms,
     decode_row,
+    feed_mark,
     names_of,
     network_of,
 )
@@ -47,20 +61,28 @@ VOTES_MAX = 5_000
 NAMES_MAX = 500
 SEARCHED_MAX = 10_000
 """The number of newest repositories searched for a name. The main network has about 1,000."""
+TEAMS_MAX = 1_000
+"""The number of repositories whose teams stay in memory."""
 SHOWN_MAX = 5
 """The number of people or repositories named in one sentence."""
 
 
 async def folded(peer: Peer) -> None:
     """Wait briefly for the views to catch up with the log."""
-    await peer.folded(ReposView.name, "abouts", "index")
+    await peer.folded(ReposView.name, InvolvedView.name, "abouts", "index")
     with suppress(ApiError):
-        await peer.private.folded(PrivateReposView.name)
+        await peer.private.folded(PrivateReposView.name, PrivateInvolvedView.name)
 
 
 def is_blocked(peer: Peer, feed: FeedId) -> bool:
     """Return whether the viewer blocks a feed."""
     return peer.relation(feed) == -1
+
+
+def check_ids(*feeds: FeedId) -> None:
+    """Raise ApiError unless a request gives people by their ids."""
+    if not all(map(is_feed_id, feeds)):
+        raise ApiError("usage", N_("Give people by their full ids."))
 
 
 def get_message(peer: Peer, key: object) -> Message | None:
@@ -69,14 +91,24 @@ def get_message(peer: Peer, key: object) -> Message | None:
     if stored is None:
         return None
     row = decode_row(stored)
-    content = row.content
-    recps: tuple[str, ...] = ()
-    if isinstance(content, str):
-        opened = peer.private.get(row.key)
-        if opened is None:
-            return None
-        content = opened.content
-        recps = (opened.group,) if opened.group else opened.recps
+    if isinstance(row.content, str):
+        return _decrypted(peer.private.get(row.key))
+    return _message_of(row, row.content, ())
+
+
+def get_silenced(peer: Peer, key: MsgId) -> Message | None:
+    """Return a private message even if its circle hides it. Never show its text."""
+    return _decrypted(peer.private.get_silenced(key))
+
+
+def _decrypted(opened: Opened | None) -> Message | None:
+    if opened is None:
+        return None
+    recps = (opened.group,) if opened.group else opened.recps
+    return _message_of(decode_row(opened.stored), opened.content, recps)
+
+
+def _message_of(row: FoldRow, content: Content, recps: tuple[str, ...]) -> Message:
     times = row.timestamp, believable_ms(row.timestamp, row.received_ms)
     return Message(row.key, row.author, row.sequence, row.received_no, *times, content, recps)
 
@@ -86,11 +118,19 @@ def belongs(repo: Repo, message: Message) -> bool:
     return message.recps == repo.recps or (bool(message.recps) and message.author in repo.recps)
 
 
-def messages_in(peer: Peer, repo: Repo, keys: Iterable[object]) -> list[Message]:
-    """Return those messages that belong to a repository, except those of blocked people."""
+def messages_in(
+    peer: Peer, repo: Repo, keys: Iterable[object], trust: Trust | None = None
+) -> list[Message]:
+    """Return those messages that belong to a repository, except those of blocked people.
+
+    With ``trust``, the messages that count are returned even if their author is blocked.
+    """
     found = (get_message(peer, key) for key in keys)
     return [
-        each for each in found if each and belongs(repo, each) and not is_blocked(peer, each.author)
+        each
+        for each in found
+        if each and belongs(repo, each)
+        if not is_blocked(peer, each.author) or (trust and trust.counts(each))
     ]
 
 
@@ -111,11 +151,14 @@ def get_repo(peer: Peer, key: object) -> Repo | None:
         message.shown_ms,
         message.received_no,
     )
-    return msgspec.structs.replace(repo, name=_name_of(peer, repo) or repo.id[:9])
+    team = team_of(peer, repo)
+    if team.owner != repo.owner:
+        repo = msgspec.structs.replace(repo, owner=team.owner, founder=repo.owner)
+    return msgspec.structs.replace(repo, name=_name_of(peer, repo, [*team.owners]) or repo.id[:9])
 
 
-def _name_of(peer: Peer, repo: Repo) -> str:
-    """Return the name to display. The owner's name for it defaults to the original one."""
+def _name_of(peer: Peer, repo: Repo, earlier: Sequence[FeedId]) -> str:
+    """Return the name to display. The owner's defaults to an ``earlier`` one's, or the original."""
     given: dict[object, object] = {}
     if repo.is_private:
         for message in messages_in(peer, repo, keys_of(peer, repo, "about", NAMES_MAX)[::-1]):
@@ -124,11 +167,12 @@ def _name_of(peer: Peer, repo: Repo) -> str:
     else:
         sql = (
             "SELECT author, value FROM abouts WHERE subject = ? AND field = 'name'"
-            " ORDER BY author NOT IN (?, ?) LIMIT ?"
+            " ORDER BY author NOT IN (?, ?, ?) LIMIT ?"
         )
-        rows = peer.views.read(sql, (repo.id, peer.id, repo.owner, NAMES_MAX))
+        rows = peer.views.read(sql, (repo.id, peer.id, repo.owner, repo.author, NAMES_MAX))
         given = {row[0]: row[1] for row in rows}
-    given[repo.owner] = given.get(repo.owner) or repo.name
+    named = (given.get(feed) for feed in (repo.owner, *reversed(earlier)))
+    given[repo.owner] = next(filter(None, named), repo.name)
     claims = [
         Claim(FeedId(str(author)), clean_line(str(value or ""), NAME_CHARACTERS_MAX))
         for author, value in given.items()
@@ -154,11 +198,24 @@ def list_repos(
         " ORDER BY received_no DESC LIMIT ?3"
     )
     found: list[Repo] = []
+    end = before
     while len(found) < limit and (rows := read_both(peer, sql, owner, before, limit)):
         rows = sorted(rows, reverse=True)[:limit]
-        found += _repos(peer, rows)
+        found += [each for each in _repos(peer, rows) if owner in {None, each.owner}]
         before = int(str(rows[-1][0]))
-    return found[:limit]
+    handed = [each for each in handed_to(peer, owner) if each.received_no < end] if owner else []
+    return sorted([*found, *handed], key=lambda repo: -repo.received_no)[:limit]
+
+
+def naming(peer: Peer, feed: FeedId) -> list[Repo]:
+    """Return the repositories in whose lists somebody has appeared, whoever wrote the list."""
+    sql = "SELECT DISTINCT 0, subject FROM git_involved WHERE feed = ? AND is_list = 1 LIMIT ?"
+    return _repos(peer, read_both(peer, sql, feed_mark(feed), SEARCHED_MAX))
+
+
+def handed_to(peer: Peer, owner: FeedId) -> list[Repo]:
+    """Return the repositories that somebody owns, but has not created."""
+    return [repo for repo in naming(peer, owner) if repo.owner == owner and repo.founder]
 
 
 def forks_of(peer: Peer, repo: Repo, limit: int = 200) -> list[Repo]:
@@ -215,30 +272,63 @@ def pushes_of(
             its = repo or get_repo(peer, target)
             if its and not is_blocked(peer, its.owner):
                 found += [
-                    each for each in messages_in(peer, its, [key]) if each.content.get("refs")
+                    each
+                    for each in messages_in(peer, its, [key])
+                    if each.content.get("refs") and not is_echo(each.content)
                 ]
     return found[:limit]
 
 
-def maintainer_list(peer: Peer, repo: Repo, author: FeedId) -> MaintainerList:
-    """Return an author's latest list of maintainers."""
-    sql = (
-        "SELECT key FROM git_messages WHERE author = ? AND type = 'git-maintainers' AND repo = ?"
-        " ORDER BY received_no DESC LIMIT 1"
-    )
-    rows = read(peer, repo.is_private, sql, author, repo.id)
-    found = messages_in(peer, repo, [key for (key,) in rows])
-    return parse_maintainers(found[0].content) if found else MaintainerList()
+class _Teams:
+    """The teams that were read, each with the keys of the lists that it was read from."""
+
+    def __init__(self, _peer: Peer) -> None:
+        self.known: dict[MsgId, tuple[dict[FeedId, list[MsgId]], Team]] = {}
+
+
+def _list_keys(peer: Peer, repo: Repo, author: FeedId) -> list[MsgId]:
+    sql = "SELECT key FROM git_messages WHERE author = ? AND type = 'git-maintainers' AND repo = ?"
+    rows = read(peer, repo.is_private, f"{sql} ORDER BY received_no", author, repo.id)
+    return [MsgId(str(key)) for (key,) in rows]
+
+
+def _lists(peer: Peer, repo: Repo, keys: Iterable[MsgId]) -> dict[MsgId, MaintainerList]:
+    found = filter(None, (get_message(peer, key) for key in keys))
+    return {each.key: parse_maintainers(each.content) for each in found if belongs(repo, each)}
+
+
+def team_of(peer: Peer, repo: Repo) -> Team:
+    """Return a repository's team. Blocks play no part in it. Do not change the result."""
+    known = peer.shared(_Teams).known
+    sources, team = known.get(repo.id, ({}, None))
+    if team and all(_list_keys(peer, repo, feed) == keys for feed, keys in sources.items()):
+        return team
+    sources = {}
+
+    @cache
+    def lists_of(author: FeedId) -> dict[MsgId, MaintainerList]:
+        sources[author] = _list_keys(peer, repo, author)
+        return _lists(peer, repo, sources[author])
+
+    team = read_team(repo.author, lists_of)
+    if len(known) >= TEAMS_MAX:
+        known.clear()
+    known[repo.id] = sources, team
+    return team
+
+
+def own_list(peer: Peer, repo: Repo, team: Team) -> MaintainerList:
+    """Return the list that applies only to the viewer. One written as an owner does not."""
+    if peer.id in (team.owner, repo.author):
+        return MaintainerList()
+    last = _lists(peer, repo, _list_keys(peer, repo, peer.id)[-1:]).values()
+    return next((each for each in last if each.follows is None), MaintainerList())
 
 
 def trust_of(peer: Peer, repo: Repo) -> Trust:
     """Return whose pushes count for the viewer."""
-    owners = maintainer_list(peer, repo, repo.owner)
-    own = MaintainerList() if repo.owner == peer.id else maintainer_list(peer, repo, peer.id)
-    people = dict.fromkeys((repo.owner, *owners.people, *own.people))
-    counted = tuple(each for each in people if not is_blocked(peer, each))
-    threshold = min(own.threshold or owners.threshold or 1, len(people))
-    return Trust(repo.owner, owners.people, own.people, counted, threshold)
+    team = team_of(peer, repo)
+    return trust_in(team, own_list(peer, repo, team), partial(is_blocked, peer))
 
 
 def stars_of(peer: Peer, repo: Repo) -> list[FeedId]:
@@ -253,9 +343,9 @@ def stars_of(peer: Peer, repo: Repo) -> list[FeedId]:
     return [author for author, is_given in latest.items() if is_given]
 
 
-def is_owned_or_starred(peer: Peer, repo: Repo) -> bool:
+def is_made_or_starred(peer: Peer, repo: Repo) -> bool:
     """Return whether the viewer created or starred a repository."""
-    return repo.owner == peer.id or peer.id in stars_of(peer, repo)
+    return repo.author == peer.id or peer.id in stars_of(peer, repo)
 
 
 async def open_repo(peer: Peer, text: object, *, allows_blocked: bool = False) -> Repo:
@@ -292,6 +382,15 @@ def _find(peer: Peer, text: str) -> Repo:
         for repo in (list_repos(peer, limit=SEARCHED_MAX) if text else ())
         if (repo.id.startswith(text) if is_id else repo.name.casefold() == text.casefold())
     ]
+    if (
+        not is_id
+    ):  # a fork has the name of its upstream, which is meant unless the fork is one's own
+        named = {repo.id: repo for repo in found}
+        found = [
+            repo
+            for repo in found
+            if repo.upstream not in named or repo.owner == peer.id != named[repo.upstream].owner
+        ]
     if len(found) == 1:
         return found[0]
     text = clean_line(text, 60)

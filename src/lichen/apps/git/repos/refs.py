@@ -1,19 +1,24 @@
 """Resolves the refs of a repository by applying the rules to the objects that git has."""
 
+import asyncio
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
 
 import msgspec
 
-from lichen.apps.git import rules
+from lichen.apps.git import rules, values
 from lichen.apps.git.content import HEADS, Update
 from lichen.apps.git.limits import PROPOSALS_MAX, STRANGER_HALVINGS_MAX
-from lichen.apps.git.process import lines_of, run_git
 from lichen.apps.git.repos import checks
+from lichen.apps.git.repos.ancestry import Ancestry
 from lichen.apps.git.repos.bare import Record
-from lichen.apps.git.rules import Claim, Conflict, Trust
-from lichen.feed.message import FeedId
+from lichen.apps.git.rules import Claim, Conflict
+from lichen.apps.git.team.rules import Trust
+from lichen.feed.message import FeedId, MsgId
+
+INLINE_CLAIMS_MAX = 100
+"""A ref with more claims is decided in a thread."""
 
 
 class History(msgspec.Struct, frozen=True):
@@ -23,7 +28,36 @@ class History(msgspec.Struct, frozen=True):
     updates: list[Update]
     clocks: rules.Clocks
     claims: list[Claim]
-    """The claims of everybody who is not blocked."""
+    """The claims that count, and the others of everybody who is not blocked."""
+    late: set[MsgId]
+    """Updates that counted for more until their author learned of a change of the team."""
+    silenced: set[MsgId]
+    """Updates that the circle hides, since their author was removed for good. They do not count."""
+    unreadable: set[MsgId]
+    """Updates that need the packs of those. The next push repeats their objects."""
+
+    def counts(self, claim: Claim) -> bool:
+        """Return whether a claim is a maintainer's, or was when it was made."""
+        return self.trust.counts(claim) and claim.update not in self.silenced
+
+
+def history_of(
+    trust: Trust,
+    updates: Iterable[Update],
+    blocked: Collection[FeedId] = (),
+    silenced: Collection[MsgId] = (),
+) -> History:
+    """Return the history that these updates make."""
+    ordered = rules.in_order(updates)
+    unreadable = rules.built_on(ordered, silenced)
+    shown = [each for each in ordered if each.author not in blocked or trust.counts(each)]
+    late = {
+        each.key
+        for each in shown
+        if rules.is_late(each, trust) or (each.key in silenced and trust.counts(each))
+    }
+    clocks = rules.clocks_of(ordered, trust, unreadable)
+    return History(trust, ordered, clocks, rules.claims_of(shown), late, {*silenced}, unreadable)
 
 
 class ResolvedRefs(msgspec.Struct):
@@ -41,6 +75,10 @@ class ResolvedRefs(msgspec.Struct):
     """The values of refs with concurrent pushes, even where one contains the other."""
     behind: list[Claim] = []
     """Newer values of refs that would count, but whose objects are missing or refused."""
+    unmerged: list[Conflict] = []
+    """Earlier conflicts whose losing side has become an ordinary ref, and is still not merged."""
+    late: dict[str, Claim] = {}
+    """The proposals that had moved a ref for some people, before a change of the team."""
 
 
 class RefResolver:
@@ -49,7 +87,7 @@ class RefResolver:
     def __init__(self, path: Path, record: Record) -> None:
         self._path = path
         self._record = record
-        self._contains: dict[tuple[str, str], bool] = {}
+        self._ancestry = Ancestry(path)
         self._broken: set[tuple[str, str]] = set()
         self._taken_count = 0
 
@@ -64,15 +102,17 @@ class RefResolver:
             named[claim.name].append(claim)
             if len(named) > PROPOSALS_MAX and claim.author not in own.trust.counted:
                 del named[next(iter(named))]
-        counting = [c for each in lineage for c in each.claims if c.author in each.trust.counted]
+        counting = [c for each in lineage for c in each.claims if each.counts(c)]
         others: dict[str, list[Claim]] = {
             author: [claim for each in named.values() for claim in each]
             for author, named in by_author.items()
             if author not in own.trust.counted
         }
         await self._check_complete(counting, others)
+        deleted: set[str] = set()
         for history in lineage:
-            await self._apply(history, resolved)
+            deleted |= await self._apply(history, resolved)
+        resolved.conflicts = [each for each in resolved.conflicts if each.ref not in deleted]
         for name, above in rules.clashing(resolved.chosen).items():
             upper = resolved.chosen[above]
             claim = resolved.chosen[name]
@@ -84,7 +124,9 @@ class RefResolver:
         for author, named in by_author.items():
             latest = [next(filter(self._is_usable, each[::-1]), None) for each in named.values()]
             resolved.pushed[author] = {each.name: each for each in latest if each and each.sha}
-        resolved.proposals = await self._proposals(own.trust, resolved)
+        resolved.proposals = await self._proposals(own, resolved)
+        resolved.unmerged = await self._unmerged(own, resolved)
+        resolved.late = await self._late(own, resolved)
         return resolved
 
     async def _check_complete(
@@ -120,15 +162,17 @@ class RefResolver:
         kind = self._record.whole.get(claim.sha)
         return kind == "commit" if claim.name.startswith(HEADS) else kind is not None
 
-    async def _apply(self, history: History, resolved: ResolvedRefs) -> None:
+    async def _apply(self, history: History, resolved: ResolvedRefs) -> set[str]:
+        """Apply the pushes of one repository, and return the refs that they delete."""
+        deleted = set()
         by_name = defaultdict(list)
         for claim in history.claims:
-            if claim.author in history.trust.counted:
+            if history.counts(claim):
                 by_name[claim.name].append(claim)
         resolved.conflicts = [each for each in resolved.conflicts if each.other.name not in by_name]
         for name, claims in by_name.items():
             found = await self._decide_ref(history, claims)
-            current = rules.unreplaced(claims, history.clocks)
+            current = values.unreplaced(claims, history.clocks)
             resolved.behind += [claim for claim in current if not self._is_usable(claim)]
             if len(list(filter(self._is_usable, current))) > 1:
                 resolved.concurrent += found[:1]
@@ -136,53 +180,98 @@ class RefResolver:
                 resolved.chosen[name] = found[0]
             elif found:
                 resolved.chosen.pop(name, None)
+                deleted.add(name)
             resolved.conflicts += [
                 Conflict(rules.conflict_ref(other), found[0], other) for other in found[1:]
             ]
         for update in history.updates:
-            if update.head and history.trust.sets_head(update.author):
+            may_set = history.trust.has_set_head(update) and update.key not in history.silenced
+            if update.head and may_set:
                 resolved.head = update.head
+        return deleted
 
     async def _decide_ref(self, history: History, claims: Sequence[Claim]) -> list[Claim]:
         """Apply the rule repeatedly, until git has answered every ancestry query it makes."""
         asked: set[tuple[str, str]] = set()
         usable = list(filter(self._is_usable, claims))
+        is_branch = claims[0].name.startswith(HEADS)
 
         def contains(commit: str, earlier: str) -> bool:
-            if (commit, earlier) not in self._contains:
+            known = self._ancestry.known(commit, earlier) if is_branch else False
+            if known is None:
                 asked.add((commit, earlier))
-            is_branch = claims[0].name.startswith(HEADS)
-            return is_branch and self._contains.get((commit, earlier), True)
+            return known is not False
 
+        def decide() -> list[Claim]:
+            return values.decide(usable, history.clocks, history.trust, contains)
+
+        count = 0
         while True:
-            found = rules.decide(usable, history.clocks, history.trust.threshold, contains)
+            found = await asyncio.to_thread(decide) if usable[INLINE_CLAIMS_MAX:] else decide()
             if not asked:
                 return found
+            count += len(asked)
+            if count > Ancestry.SINGLE_QUERIES_MAX:
+                await self._ancestry.load({claim.sha for claim in usable if claim.sha})
             while asked:
-                pair = asked.pop()
-                self._contains[pair] = await checks.contains(self._path, *pair)
+                await self._ancestry.contains(*asked.pop())
 
-    async def _proposals(self, trust: Trust, resolved: ResolvedRefs) -> dict[str, Claim]:
+    async def _proposals(self, history: History, resolved: ResolvedRefs) -> dict[str, Claim]:
+        trust = history.trust
         by_name = defaultdict(list)
         shown = {each.other for each in resolved.conflicts}
         for author, claims in resolved.pushed.items():
-            proposes = author not in trust.counted or trust.threshold > 1
             # Other maintainers push without force over somebody whom only the viewer added.
-            is_added = author != trust.owner and author not in trust.named
+            is_added = author in trust.added and author not in (trust.owner, *trust.named)
             for name, claim in claims.items():
                 base = resolved.chosen.get(name)
+                proposes = not history.counts(claim) or trust.threshold_of(claim) > 1
                 is_replaced = is_added and base is not None and claim not in shown
                 if (proposes or is_replaced) and (base is None or base.sha != claim.sha):
                     by_name[name].append(claim)
         found: dict[str, Claim] = {}
         for name, offered in by_name.items():
             unmerged = {str(claim.sha) for claim in offered}
-            base = resolved.chosen.get(name)
+            base = resolved.chosen.get(name) or resolved.chosen.get(rules.conflict_base(name) or "")
             if base and name.startswith(HEADS):
-                asked = lines_of(*unmerged, f"^{base.sha}")
-                ended = await run_git(self._path, "rev-list", "--stdin", data=asked)
-                if ended.code == 0:  # a proposal beyond the limits must not break the repository
-                    unmerged &= set(ended.output.decode().split())
+                unmerged = await checks.find_unmerged(self._path, unmerged, str(base.sha))
             found |= {rules.proposal_ref(c.author, name): c for c in offered if c.sha in unmerged}
         clashing = rules.clashing(found)
         return {ref: claim for ref, claim in found.items() if ref not in clashing}
+
+    async def _unmerged(self, history: History, resolved: ResolvedRefs) -> list[Conflict]:
+        fresh = {each.ref for each in resolved.conflicts}
+        found = []
+        for ref, kept in resolved.chosen.items():
+            name = rules.conflict_base(ref)
+            if name is None or ref in fresh or kept.update not in history.clocks.seen:
+                continue
+            base = resolved.chosen.get(name) or resolved.chosen.get(resolved.head)
+            if base and not await self._has(base, kept):
+                # Whoever pushed next has made the ref. It is named after the push that lost.
+                lost = (
+                    c for c in history.claims if c.name == name and rules.conflict_ref(c) == ref
+                )
+                found.append(Conflict(ref, base, next(lost, kept)))
+        return found
+
+    async def _late(self, history: History, resolved: ResolvedRefs) -> dict[str, Claim]:
+        last = {
+            (claim.author, claim.name): claim
+            for claim in history.claims
+            if claim.update in history.late and claim.sha and self._is_usable(claim)
+        }
+        found = {}
+        for ref, proposal in resolved.proposals.items() if last else ():
+            claim = last.get((proposal.author, proposal.name))
+            base = resolved.chosen.get(proposal.name) or resolved.chosen.get(resolved.head)
+            is_offered = claim is not None and await self._has(proposal, claim)
+            if claim and is_offered and not (base and await self._has(base, claim)):
+                found[ref] = claim
+        return found
+
+    async def _has(self, one: Claim, other: Claim) -> bool:
+        """Return whether a value has the commits of another. A tag has only itself."""
+        if one.name.startswith(HEADS) and other.name.startswith(HEADS):
+            return await self._ancestry.contains(str(one.sha), str(other.sha))
+        return one == other

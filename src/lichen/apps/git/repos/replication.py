@@ -47,6 +47,13 @@ async def wait_until_indexed(peer: Peer, repo: Repo, *more: str) -> None:
         await asyncio.sleep(POLL_S)
 
 
+async def open_indexed(peer: Peer, text: str) -> Repo:
+    """Find a repository, and wait until the view has all of its stored messages."""
+    repo = await queries.open_repo(peer, text)
+    await wait_until_indexed(peer, repo)
+    return repo
+
+
 async def keep(
     peer: Peer, repo: Repo, authors: Collection[FeedId] = (), *, rechecks: bool = False
 ) -> Mirror:
@@ -91,7 +98,7 @@ def may_arrive(peer: Peer, mirror: Mirror, wait: TransferWait) -> bool:
 async def forget(peer: Peer, repo: Repo) -> None:
     """Remove the bare repository, and unpin other people's blobs. Raises ApiError."""
     is_starred = peer.id in await asyncio.to_thread(queries.stars_of, peer, repo)
-    if repo.owner == peer.id or (is_starred and not queries.is_blocked(peer, repo.owner)):
+    if repo.author == peer.id or (is_starred and not queries.is_blocked(peer, repo.owner)):
         raise ApiError("refused", N_("A repository that you made or starred is always kept."))
     await _remove(peer, repo.id)
 
@@ -185,7 +192,7 @@ class Updater:
             repo
             for repo in sorted(filter(None, found), key=lambda repo: -repo.received_no)
             if not queries.is_blocked(peer, repo.owner)
-            and (repo.id in cloned or queries.is_owned_or_starred(peer, repo))
+            and (repo.id in cloned or queries.is_made_or_starred(peer, repo))
         ]
 
     async def refresh(self) -> None:

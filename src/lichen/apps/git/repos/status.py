@@ -1,16 +1,22 @@
 """Warnings and progress messages about the state of a repository."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from lichen.apps.git.content import HEADS
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import SHOWN_MAX, name_people
+from lichen.apps.git.team.readers import roles_of
 from lichen.feed.canonical import JsonValue
 from lichen.sdk import Peer, to_json
 from lichen.words import N_, N_many, Phrase
 
 QUOTA_HINT = N_("Raise the quota with lichen git quota, or free space with lichen git forget.")
+PRIVATE_PACKS = N_(
+    "A mirror cannot see which files a private repository has. It keeps them only if it follows "
+    "the readers, from before they push. It then learns who pushes, when and how much, and its "
+    "follows are public. It cannot read the files."
+)
 _REASONS = {str(each): each for each in (checks.TOO_LARGE, checks.NO_PACK, checks.NO_MODULES)}
 
 
@@ -35,18 +41,53 @@ def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
                 count=count,
             )
         )
-    warnings += [
-        N_(
-            "{one} and {other} pushed to {name} without knowing of each other. The push of {other} "
-            "is kept as {kept}. Merge it and push.",
-            one=name_people(peer, each.chosen.author),
-            other=name_people(peer, each.other.author),
-            name=each.chosen.name.removeprefix(HEADS),
-            kept=each.ref.removeprefix(HEADS),
+    return [*warnings, *_of_conflicts(peer, mirror), *_of_late_pushes(peer, mirror)]
+
+
+def _of_conflicts(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
+    resolved = mirror.resolved
+    conflicts = [*resolved.conflicts, *resolved.unmerged]
+    for each in sorted(conflicts, key=lambda each: each.other.author != peer.id)[:SHOWN_MAX]:
+        name = each.chosen.name.removeprefix(HEADS)
+        kept = each.ref.removeprefix(HEADS)
+        other = name_people(peer, each.other.author)
+        if each in resolved.conflicts:
+            yield N_(
+                "{one} and {other} pushed to {name} without knowing of each other. The push of "
+                "{other} is kept as {kept}. Merge it and push.",
+                one=name_people(peer, each.chosen.author),
+                other=other,
+                name=name,
+                kept=kept,
+            )
+        else:
+            yield N_(
+                "{name} still lacks a push by {other}, which is kept as {kept}. Merge it and push, "
+                "or delete it.",
+                name=name,
+                other=other,
+                kept=kept,
+            )
+        if each.other.author == peer.id and each.ref.startswith(HEADS):
+            yield N_(
+                "That push is yours. git pull --rebase drops its commits from your branch. To get "
+                "them back: {command}",
+                command=f"git merge {each.other.sha}",
+            )
+
+
+def _of_late_pushes(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
+    for ref, claim in list(mirror.resolved.late.items())[:SHOWN_MAX]:
+        yield N_(
+            "{who} pushed to {name} without knowing that the team had changed. That push does not "
+            "count, and is kept as {kept}.",
+            who=name_people(peer, claim.author),
+            name=claim.name.split("/", 2)[-1],
+            kept=ref,
         )
-        for each in mirror.resolved.conflicts[:SHOWN_MAX]
-    ]
-    return warnings
+        if peer.id == mirror.trust.owner and claim.author not in mirror.trust.counted:
+            command = f"lichen git who --cancel-from {claim.update[:9]}"
+            yield N_("Merge it and push, or reject it: {command}", command=command)
 
 
 def progress_of(peer: Peer, mirror: Mirror) -> Phrase:
@@ -65,6 +106,8 @@ def _of_packs(peer: Peer, mirror: Mirror) -> list[Phrase]:
     warnings = [progress_of(peer, mirror)] if fetch.missing else []
     if fetch.is_over_quota:
         warnings += [N_("The quota for repositories is used up."), QUOTA_HINT]
+    elif fetch.missing and mirror.repo.is_private and not _has_reader_connected(peer, mirror):
+        warnings += [N_("Connect to a reader who has them."), PRIVATE_PACKS]
     elif fetch.missing and (asked := peer.neighbours()):
         who = name_people(peer, *asked)
         warnings.append(
@@ -87,10 +130,12 @@ def _of_packs(peer: Peer, mirror: Mirror) -> list[Phrase]:
     return warnings
 
 
+def _has_reader_connected(peer: Peer, mirror: Mirror) -> bool:
+    return not roles_of(peer, mirror.repo).keys().isdisjoint(peer.neighbours())
+
+
 def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
-    absent = [
-        feed for feed in mirror.trust.counted if feed != peer.id and not peer.log.received(feed)
-    ]
+    absent = [feed for feed in mirror.trust.ever if feed != peer.id and not peer.log.received(feed)]
     warnings = [
         N_("A maintainer's messages are missing. To get them: lichen follow {id}", id=feed)
         for feed in absent[:SHOWN_MAX]

@@ -4,13 +4,15 @@ Private ones have the same tables in private.db, with the prefix ``private_``. P
 names and answers to issues are in the views that all apps share.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 import apsw
 
-from lichen.feed.refs import is_msg_id
-from lichen.sdk import ApiError, FoldRow, Peer, SqlValue, link_of
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.sdk import ApiError, FoldRow, Peer, SqlValue, feed_mark, link_of
 from lichen.words import N_
 
 Rows = list[tuple[SqlValue, ...]]
@@ -164,3 +166,61 @@ class PrivateIssuesView(IssuesView):
                 for target in filter(is_msg_id, map(link_of, links)):
                     sql = "INSERT OR IGNORE INTO private_git_answers VALUES (?, ?)"
                     db.execute(sql, (target, row.key))
+
+
+class InvolvedView:
+    """Who appears in each message about a public issue or team: its author, and whom it names.
+
+    Public posts are left out. There are many, and Activity finds those of an issue by itself.
+    """
+
+    name = "git_involved"
+    title = N_("Issues and pull requests")
+    version = 1
+    types = IssuesView.types | {"issue-edit", "git-update", "git-maintainers"}
+    schema = """
+    CREATE TABLE git_involved(
+        subject TEXT NOT NULL, received_no INTEGER NOT NULL, feed INTEGER NOT NULL,
+        is_list INTEGER NOT NULL, PRIMARY KEY (subject, received_no, feed)) STRICT, WITHOUT ROWID;
+    CREATE INDEX git_involved_by_feed ON git_involved(feed, is_list);
+    """
+    _add = "INSERT OR IGNORE INTO git_involved VALUES (?, ?, ?, ?)"
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add a row for each subject and person of a message."""
+        for row in rows:
+            if isinstance(row.content, str) or row.type not in self.types:
+                continue
+            is_list = row.type == "git-maintainers"
+            for place, subject in enumerate(_subjects_of(row, row.content)):
+                # Only a push has several subjects, and it names nobody.
+                for feed in [row.author] if place else _people_in(row, row.content):
+                    db.execute(self._add, (subject, row.received_no, feed_mark(feed), is_list))
+
+
+class PrivateInvolvedView(InvolvedView):
+    """The same for private repositories, with their comments."""
+
+    name = "private_git_involved"
+    title = N_("Private issues and pull requests")
+    types = InvolvedView.types | {"post"}
+    schema = private_sql(InvolvedView.schema)
+    _add = private_sql(InvolvedView._add)
+
+
+def _subjects_of(row: FoldRow, content: Mapping[str, JsonValue]) -> list[MsgId]:
+    """Return the issues that a message opens or answers, or the repository of a list."""
+    if row.type in IssuesView.types:
+        return [row.key]
+    links = [content.get("repo")] if row.type == "git-maintainers" else _listed(content, "issues")
+    return [*filter(is_msg_id, map(link_of, [content.get("issue"), *links]))]
+
+
+def _people_in(row: FoldRow, content: Mapping[str, JsonValue]) -> list[FeedId]:
+    named = [content.get("owner"), *_listed(content, "maintainers"), *_listed(content, "mentions")]
+    return [row.author, *filter(is_feed_id, map(link_of, named))]
+
+
+def _listed(content: Mapping[str, JsonValue], name: str) -> list[JsonValue]:
+    found = content.get(name)
+    return found if isinstance(found, list) else []

@@ -2,14 +2,15 @@
 
 import os
 from collections.abc import Sequence
+from pathlib import Path
 
 import msgspec
 
-from lichen.apps.git.content import Content, Message, is_ref_name, is_sha, listed, text_in
+from lichen.apps.git.content import Content, Message, Repo, is_ref_name, is_sha, listed, text_in
 from lichen.apps.git.repos.actions import publish_to
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.apps.git.repos.queries import messages_in
-from lichen.apps.git.repos.view import read
+from lichen.apps.git.repos.queries import get_message, messages_in
+from lichen.apps.git.repos.view import PrivateReleasesView, ReleasesView, read
 from lichen.apps.git.viewer.objects import LINE_CHARACTERS_MAX, TAGS, find_commit
 from lichen.feed.boxes.blobs import box_blob, plain_size
 from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
@@ -49,19 +50,29 @@ class Release(msgspec.Struct, frozen=True):
     files: list[Asset]
 
 
+async def releases_folded(peer: Peer, repo: Repo) -> None:
+    """Wait briefly until the view has a repository's newest releases."""
+    if repo.is_private:
+        await peer.private.folded(PrivateReleasesView.name)
+    else:
+        await peer.folded(ReleasesView.name)
+
+
 def releases_of(peer: Peer, mirror: Mirror, skip: int, limit: int) -> list[Release]:
     """Return the latest release of each tag, newest first. Blocking."""
     sql = (
         "SELECT key FROM git_releases WHERE repo = ? AND author = ? ORDER BY sequence DESC LIMIT ?"
     )
     repo = mirror.repo
+    trust = mirror.trust
     keys = [
         key
-        for author in mirror.trust.counted
+        for author in trust.ever
         for (key,) in read(peer, repo.is_private, sql, repo.id, author, RELEASES_MAX)
     ]
     last: dict[str, Message] = {}
-    for message in sorted(messages_in(peer, repo, keys), key=lambda each: -each.shown_ms):
+    counting = filter(trust.counts, messages_in(peer, repo, keys, trust))
+    for message in sorted(counting, key=lambda each: -each.shown_ms):
         tag = text_in(message.content, "tag")
         if is_ref_name(TAGS + tag) and is_sha(message.content.get("commit")):
             last.setdefault(tag, message)
@@ -85,33 +96,51 @@ def _release(peer: Peer, message: Message) -> Release:
 
 async def publish_release(
     peer: Peer, mirror: Mirror, tag: str, title: str, text: str, files: Sequence[Upload]
-) -> None:
+) -> Release:
     """Publish a release of a pushed tag. Its files are stored unmodified. Raises ApiError."""
     repo = mirror.repo
     if peer.id not in mirror.trust.counted:
         raise ApiError("refused", N_("Only maintainers can publish a release."))
+    if TAGS + tag not in mirror.refs:
+        words = N_("There is no tag {name}.", name=clean_line(tag, 100))
+        raise ApiError("not-found", words, N_("Push it first."))
     commit = await find_commit(mirror, TAGS + tag)
-    _check(files, plain_size(peer.blobs.bytes_max) if repo.is_private else peer.blobs.bytes_max)
+    _check(peer, repo, [(each.name, len(each.data)) for each in files])
     added = [await _add(peer, each, is_private=repo.is_private) for each in files]
     content: Content = {"type": "git-release", "repo": repo.id, "tag": tag, "commit": commit.sha}
     content |= {"title": clean_line(title, LINE_CHARACTERS_MAX) or tag, "text": text}
-    await publish_to(peer, repo, content | {"mentions": [mention for _blob, mention in added]})
+    content["mentions"] = [mention for _blob, mention in added]
+    stored = await publish_to(peer, repo, content)
     for blob, _mention in added:
         peer.blobs.share(blob)
+    message = get_message(peer, stored.key)
+    assert message is not None, "an own message can be read"
+    return _release(peer, message)
 
 
-def _check(files: Sequence[Upload], bytes_max: int) -> None:
-    if len(files) > FILES_MAX:
-        raise ApiError("limit", N_("A release has at most {most} files.", most=FILES_MAX))
+def read_files(peer: Peer, repo: Repo, paths: Sequence[str]) -> list[Upload]:
+    """Read the files of a release from this machine. Blocking. Raises ApiError."""
+    files = [Path(each) for each in paths]
     for file in files:
-        name = shown_name(file.name)
-        if not file.data:
+        if not (file.is_absolute() and os.access(file, os.R_OK) and file.is_file()):
+            raise ApiError("not-found", N_("The file {name} cannot be read.", name=str(file)))
+    _check(peer, repo, [(each.name, each.stat().st_size) for each in files])
+    return [Upload(each.name, each.read_bytes()) for each in files]
+
+
+def _check(peer: Peer, repo: Repo, sizes: Sequence[tuple[str, int]]) -> None:
+    bytes_max = plain_size(peer.blobs.bytes_max) if repo.is_private else peer.blobs.bytes_max
+    if len(sizes) > FILES_MAX:
+        raise ApiError("limit", N_("A release has at most {most} files.", most=FILES_MAX))
+    for given, size in sizes:
+        name = shown_name(given)
+        if not size:
             raise ApiError("usage", N_("The file {name} is empty.", name=name))
-        if len(file.data) > bytes_max:
+        if size > bytes_max:
             words = N_(
                 "The file {name} has {size} bytes; a message can take at most {most}.",
                 name=name,
-                size=len(file.data),
+                size=size,
                 most=bytes_max,
             )
             raise ApiError("limit", words, RAISE_LIMIT)

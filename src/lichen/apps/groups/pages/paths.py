@@ -12,6 +12,7 @@ from lichen.apps.groups.actions import folded
 from lichen.apps.groups.circles import circle_of, circle_path, name_of
 from lichen.apps.groups.queries import Cursor, Group, find_group, groups_of, read_talk
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posts import is_of_repository
 from lichen.sdk import ApiError, Invitation, Opened, Peer, Tie
 from lichen.sdk.web import Visit, message_at, number_in, segment_of
 from lichen.words import N_
@@ -26,7 +27,7 @@ def path_of(root: MsgId, thread: MsgId | None = None) -> str:
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
     """Return the link to a message in its group's chat, or None if it belongs to no group."""
     info = None if opened.group is None else peer.groups.get(opened.group)
-    if info is None:
+    if info is None or is_of_repository(opened.content):
         return None
     if peer.circles.get(opened.stored.key) is not None:
         return circle_path(opened.stored.key)

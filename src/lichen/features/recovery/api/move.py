@@ -8,6 +8,7 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
+from lichen.node.interface.paths import segment_of
 from lichen.node.interface.requests import Json, Result
 from lichen.words import N_
 
@@ -63,6 +64,17 @@ class MoveCircle(Record, Hidden, frozen=True):
     """If it has a poster: the members whose peers may not show its requests to a steward."""
 
 
+class MoveRepository(Record, Hidden, frozen=True):
+    """A git repository that the old identity owns, or has just handed to the new one."""
+
+    id: MsgId
+    name: str
+    is_offered: bool = False
+    """The move can hand it over, if it has a claim."""
+    is_in_circle: bool = False
+    is_handed_over: bool = False
+
+
 class MoveHosting(Record, frozen=True):
     """The site of an owner who hosts members."""
 
@@ -91,6 +103,8 @@ class MovePreview(Record, frozen=True):
     """Empty without ``private``."""
     hosting: MoveHosting | None = None
     """Null unless the old identity is a host on this computer."""
+    repositories: list[MoveRepository] = []
+    """Empty without ``private``."""
 
     def without(self, names: Sequence[str]) -> list[MoveEntry]:
         """Return the entries that are not named. Raises ApiError for an unknown name."""
@@ -114,6 +128,14 @@ class MoveResult(Record, frozen=True):  # also the stored form, in local.db
     """Empty without ``private``."""
     circles: list[MoveCircle] = []
     """Empty without ``private``."""
+    repositories: list[MoveRepository] = []
+    """Empty without ``private``."""
+
+
+def other_tasks(move: MovePreview | MoveResult) -> list[MoveTask]:
+    """Return the tasks of a move, except for the repositories that it lists separately."""
+    paths = {f"/git/{segment_of(each.id)}" for each in move.repositories}
+    return [each for each in move.tasks if each.path not in paths]
 
 
 class _MoveChoices(PrivateRequest[Result], kw_only=True):
@@ -145,6 +167,8 @@ class Move(_MoveChoices[MoveResult], kw_only=True):
     """Name the old identity in public."""
     heirs: dict[str, FeedId] = {}
     """The circles to hand over first: for the id of each, one of its ``candidates``."""
+    repositories: tuple[str, ...] = ()
+    """The ids of the repositories to hand to the new identity. Each must be offered."""
 
 
 class GetLastMove(PrivateRequest[MoveResult | None]):

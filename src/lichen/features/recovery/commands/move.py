@@ -1,6 +1,7 @@
 """``identity move``: preview a move to a new identity, and carry it out."""
 
 import time
+from collections.abc import Sequence
 
 import click
 
@@ -43,6 +44,9 @@ from lichen.node.errors import ApiError
     multiple=True,
     help=_("First make a member the steward of your circle."),
 )
+@click.option(
+    "--hand-over-repos", is_flag=True, help=_("Hand your git repositories to the new identity.")
+)
 @click.option("--claim/--no-claim", default=None, help=_("Name the old identity in public."))
 @click.option("--again", is_flag=True, help=_("Move although you have moved before."))
 @click.option("--dry-run", is_flag=True, help=_("Only show the preview."))
@@ -54,6 +58,7 @@ async def move_command(
     as_of: str | None,
     without: tuple[str, ...],
     hand_over: tuple[tuple[str, str], ...],
+    hand_over_repos: bool,
     claim: bool | None,
     again: bool,
     dry_run: bool,
@@ -83,7 +88,11 @@ async def move_command(
             raise ApiError(Exit.NOT_FOUND.slug, texts.NOT_HERE, texts.HOW_TO_FETCH)
         heirs = await move_circles.parse_heirs(client, preview.circles, hand_over)
         names = await move_circles.names_in(client, preview.circles)
-        text = await _format_preview(preview, names, heirs, has_claim=has_claim)
+        offered = tuple(each.id for each in preview.repositories if each.is_offered and has_claim)
+        if hand_over_repos and not offered and not _has_handed_over(preview):
+            raise usage_error(WORDS.translate(texts.NOT_OFFERED), "lichen identity move --dry-run")
+        repositories = offered if hand_over_repos else ()
+        text = await _format_preview(preview, names, heirs, repositories, has_claim=has_claim)
     hosting = texts.fate_of_hosting(preview.hosting) if preview.hosting else []
     if dry_run:
         out.value(preview, "\n".join([text, *map(WORDS.translate, hosting)]))
@@ -99,6 +108,9 @@ async def move_command(
     if not yes:
         undecided = [each for each in preview.circles if each.id not in heirs]
         heirs |= move_circles.ask_heirs(out, undecided, names)
+        question = _("Hand your repositories over to your new identity?")
+        if offered and not repositories and out.confirm(question):
+            repositories = offered
     if not yes and not out.confirm(_("Move now?")):
         out.info(_("Nothing was published."))
         return Exit.REFUSED
@@ -110,6 +122,7 @@ async def move_command(
         digest=preview.digest,
         claim=has_claim,
         heirs=heirs,
+        repositories=repositories,
         private=True,
     )
     result = await session.ask(move)
@@ -118,8 +131,17 @@ async def move_command(
     return Exit.DONE
 
 
+def _has_handed_over(preview: api.MovePreview) -> bool:
+    return any(each.is_handed_over for each in preview.repositories)
+
+
 async def _format_preview(
-    preview: api.MovePreview, names: Names, heirs: dict[str, FeedId], *, has_claim: bool
+    preview: api.MovePreview,
+    names: Names,
+    heirs: dict[str, FeedId],
+    repositories: Sequence[str],
+    *,
+    has_claim: bool,
 ) -> str:
     entries = preview.entries
     await names.learn(filter(is_feed_id, (each.subject for each in entries)))
@@ -136,8 +158,9 @@ async def _format_preview(
                 if (each.kind, each.is_private) == (kind, is_private)
             ]
             lines += [f"  {WORDS.translate(title)}", *rows] if rows else []
-    lines += _format_tasks(preview.tasks)
+    lines += _format_tasks(api.other_tasks(preview))
     lines += move_circles.format_circles(preview.circles, names, heirs)
+    lines += _format_repositories(preview.repositories, repositories, has_claim=has_claim)
     if not preview.is_lost:
         if preview.ignored:
             lines.append(WORDS.translate(texts.IGNORED))
@@ -163,6 +186,22 @@ def _format_tasks(tasks: list[api.MoveTask]) -> list[str]:
     return [heading, *rows] if rows else []
 
 
+def _format_repositories(
+    repositories: Sequence[api.MoveRepository], chosen: Sequence[str], *, has_claim: bool
+) -> list[str]:
+    lines = []
+    for each in repositories:
+        fate = texts.fate_of_repository(each, is_chosen=each.id in chosen)
+        lines.append(f"  {safe_line(each.name)}: {' '.join(map(WORDS.translate, fate))}")
+    left = [each for each in repositories if not each.is_handed_over and each.id not in chosen]
+    if any(each.is_offered for each in left):
+        offer = _("To hand over those that can be, add --hand-over-repos.")
+        lines.append(f"  {offer if has_claim else WORDS.translate(texts.NEEDS_CLAIM)}")
+    if left:
+        lines.append(f"  {WORDS.translate(texts.START_ANEW)}")
+    return [WORDS.translate(texts.REPOSITORIES), *lines] if lines else []
+
+
 def _show_result(out: Output, result: api.MoveResult, names: Names) -> None:
     out.value(result, result.new)
     out.flush()
@@ -176,7 +215,9 @@ def _show_result(out: Output, result: api.MoveResult, names: Names) -> None:
         steps[WORDS.translate(texts.CLAIM)] = "lichen identity move --claim"
     moved = _("You have moved from {id}.").format(id=result.old)
     lines = (f"  {step}: {typed}" for step, typed in steps.items())
-    left = _format_tasks(result.tasks) + move_circles.format_circles(result.circles, names, {})
+    left = _format_tasks(api.other_tasks(result))
+    left += move_circles.format_circles(result.circles, names, {})
+    left += _format_repositories(result.repositories, (), has_claim=result.is_claimed)
     out.info("\n".join([moved, *lines, WORDS.translate(texts.THIEF), *left]))
 
 

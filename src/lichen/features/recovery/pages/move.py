@@ -28,6 +28,7 @@ PATH = "/recovery/move"
 DONE = f"{PATH}/done"
 _WITHOUT = "without-"
 _HEIR = "heir-"
+_REPOSITORY = "repository-"
 
 
 async def card(visit: OwnVisit) -> api.MoveResult | None:
@@ -56,6 +57,9 @@ def _read_move(visit: OwnVisit) -> api.Move:
             for name, feed in visit.form.items()
             if name.startswith(_HEIR) and is_feed_id(feed)
         },
+        repositories=tuple(
+            name.removeprefix(_REPOSITORY) for name in visit.form if name.startswith(_REPOSITORY)
+        ),
     )
 
 
@@ -89,6 +93,7 @@ async def show_preview(visit: OwnVisit, fault: ApiError | None) -> Answer:
     people |= _people_of(preview)
     data = {
         "preview": preview,
+        "tasks": api.other_tasks(preview),
         "texts": texts,
         "typed": typed,
         "fault": fault,
@@ -129,6 +134,7 @@ async def show_done(visit: OwnVisit) -> Answer:
         return Moved(PATH)
     data = {
         "move": last,
+        "tasks": api.other_tasks(last),
         "texts": texts,
         "is_checked": is_checked(service.store.local, service.keyring.id),
         "faces": await visit.peer.faces(_people_of(last)),

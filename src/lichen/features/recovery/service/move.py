@@ -25,7 +25,7 @@ async def preview_move(service: Service, request: api.PreviewMove) -> api.MovePr
     if request.private:
         return replace(preview, entries=entries)
     public = [each for each in entries if not each.is_private]
-    return replace(preview, entries=public, tasks=[], circles=[])
+    return replace(preview, entries=public, tasks=[], circles=[], repositories=[])
 
 
 async def move(service: Service, request: api.Move) -> api.MoveResult:
@@ -47,7 +47,7 @@ async def claim_move(service: Service, request: api.ClaimMove) -> api.MoveResult
 
 
 def _public_part(result: api.MoveResult) -> api.MoveResult:
-    return replace(result, tasks=[], circles=[])
+    return replace(result, tasks=[], circles=[], repositories=[])
 
 
 METHODS = own_methods(preview_move, move, last_move, claim_move)

@@ -1,0 +1,205 @@
+"""The app's items in Activity: issues, pull requests, hand-overs, and own pushes that are left out.
+
+Maintainers hear of what is opened and merged. Whoever has written in an issue, or is mentioned or
+assigned there, hears of the rest. Activity itself lists public comments, and the chat has those of
+a repository with fixed readers.
+"""
+
+import asyncio
+from collections.abc import Iterator
+
+import orjson
+
+from lichen.appkit.mentions import mentioned_in
+from lichen.apps.git.app import issue_path
+from lichen.apps.git.content import Message, Repo
+from lichen.apps.git.issues.queries import get_issue, people_in
+from lichen.apps.git.issues.rules import Event, Issue
+from lichen.apps.git.pages.frame import repo_path
+from lichen.apps.git.repos import queries
+from lichen.apps.git.repos.mirror import Mirror, builders_of
+from lichen.apps.git.repos.view import InvolvedView, PrivateInvolvedView, ReposView, read_both
+from lichen.apps.git.team.rules import Trust
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk import ActivityItem, Peer, cached, feed_mark, network_of
+from lichen.words import N_, Phrase
+
+NEWS_MS = 30 * 86_400_000
+"""How long an item about an issue is listed."""
+ISSUES_MAX = 200
+"""The number of last changed issues that are read, of public and of private repositories."""
+EVENTS_MAX = 50
+"""The number of an issue's newest events that are listed."""
+
+_CONCERNING = """
+SELECT max(involved.received_no), count(*), subject, issue.repo FROM git_involved involved
+CROSS JOIN git_issues issue ON issue.key = subject
+WHERE subject IN (
+    SELECT subject FROM git_involved WHERE feed = ?1 AND is_list = 0
+    UNION SELECT own.key FROM json_each(?2) CROSS JOIN git_issues own ON own.repo = value)
+GROUP BY subject ORDER BY 1 DESC LIMIT ?3
+"""
+
+_OPENS_ISSUE = N_("{name} opened an issue", name="{name}")
+_OPENS_PULL = N_("{name} opened a pull request", name="{name}")
+_MENTIONS = N_("{name} mentioned you", name="{name}")
+_ASSIGNS = N_("{name} assigned this to you", name="{name}")
+_COMMENTS = N_("{name} commented", name="{name}")
+_VERDICTS = {
+    "approve": N_("{name} approved a pull request", name="{name}"),
+    "changes": N_("{name} requested changes", name="{name}"),
+}
+_MERGES = N_("{name} merged a pull request", name="{name}")
+_CLOSES = N_("{name} closed this", name="{name}")
+_REOPENS = N_("{name} reopened this", name="{name}")
+_HANDS_OVER = N_("{name} made you the owner of a repository", name="{name}")
+_LOST = N_("The branch that {name} pushed lacks your push. Merge it again", name="{name}")
+_LATE = N_("Your push has become a proposal, because {name} changed the team", name="{name}")
+
+
+class _Memory:
+    """The items of each issue, with what they depend on. Every page counts them."""
+
+    def __init__(self, _peer: Peer) -> None:
+        self.issues: dict[object, tuple[object, list[ActivityItem]]] = {}
+
+
+async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
+    """Return the news of all repositories."""
+    await peer.folded(InvolvedView.name)
+    await peer.private.folded(PrivateInvolvedView.name)
+    mirrors = [each.mirror for each in builders_of(peer).values() if each.mirror]
+
+    def read() -> list[ActivityItem]:
+        changes = [peer.views.changes(view.name) for view in (InvolvedView, ReposView)]
+        changes.append(peer.private.views.changes(PrivateInvolvedView.name))
+        found = cached(peer, _read_news, changes, network_of(peer, peer.id).hidden)
+        recent = [each for each in found if now_ms < each.at_ms + NEWS_MS]
+        return [*recent, *(item for each in mirrors for item in _of_pushes(peer, each))]
+
+    return await asyncio.to_thread(read)
+
+
+def _read_news(peer: Peer) -> list[ActivityItem]:
+    listed = queries.naming(peer, peer.id)
+    repos = {each.id: each for each in (*queries.list_repos(peer, owner=peer.id), *listed)}
+    trusts = {key: queries.trust_of(peer, repo) for key, repo in repos.items()}
+    own = [key for key, trust in trusts.items() if _is_maintainer(peer.id, trust)]
+    hidden = network_of(peer, peer.id).hidden
+    memory = peer.shared(_Memory)
+    known: dict[object, tuple[object, list[ActivityItem]]] = {}
+    bindings = (feed_mark(peer.id), orjson.dumps(own).decode(), ISSUES_MAX)
+    for newest, count, key, repo_id in read_both(peer, _CONCERNING, *bindings):
+        repo = repos.get(MsgId(str(repo_id))) or queries.get_repo(peer, repo_id)
+        if repo is None or queries.is_blocked(peer, repo.owner):
+            continue
+        repos[repo.id] = repo
+        trust = trusts.get(repo.id) or trusts.setdefault(repo.id, queries.trust_of(peer, repo))
+        basis = (newest, count, repo, trust, hidden, peer.known())
+        known[key] = memory.issues.get(key, (None, []))
+        if known[key][0] != basis:
+            issue = get_issue(peer, repo, key, trust)
+            known[key] = basis, [*_of_issue(peer, issue, trust)] if issue else []
+    memory.issues = known
+    found = [item for _basis, its in known.values() for item in its]
+    found += [item for repo in listed for item in _of_hand_over(peer, repo)]
+    return [each for each in found if each.author not in hidden]
+
+
+def _is_maintainer(feed: FeedId, trust: Trust) -> bool:
+    return feed == trust.owner or feed in trust.named
+
+
+def _of_issue(peer: Peer, issue: Issue, trust: Trust) -> Iterator[ActivityItem]:
+    is_maintainer = _is_maintainer(peer.id, trust)
+    events = {each.id: each for each in issue.events[-EVENTS_MAX:]}
+    messages = queries.messages_in(peer, issue.repo, [issue.id, *events])
+    is_involved = peer.id in people_in(issue)
+    is_own = is_maintainer or peer.id == issue.author or issue.repo.group is not None
+    for message in messages:
+        is_mentioned = peer.id in mentioned_in(message.content)
+        is_involved |= is_mentioned
+        if event := events.get(message.key):
+            sentence = _of_event(peer.id, issue.repo, event, is_mentioned=is_mentioned)
+            is_told = is_involved or (is_maintainer and sentence is _MERGES)
+        else:
+            sentence = _MENTIONS if is_mentioned else _OPENS_PULL if issue.pull else _OPENS_ISSUE
+            is_told = is_mentioned or is_maintainer
+        if sentence and is_told:
+            text = f"{issue.repo.name}: {issue.title}"
+            is_request = not is_own and message.author not in peer.known()
+            yield from _item(peer, message, sentence, text, issue_path(issue.id), is_request)
+
+
+def _of_event(own: FeedId, repo: Repo, event: Event, *, is_mentioned: bool) -> Phrase | None:
+    change = event.change
+    is_post = bool(event.text or event.review)
+    if change.merged:
+        return _MERGES
+    if change.assignees.get(own):
+        return _ASSIGNS
+    if change.open is not None:
+        return _REOPENS if change.open else _CLOSES
+    if is_post and not repo.is_private:
+        return None
+    if event.review:
+        return _VERDICTS[event.review.verdict]
+    if is_post and repo.group is None:
+        return None
+    return _MENTIONS if is_mentioned else _COMMENTS if is_post else None
+
+
+def _of_hand_over(peer: Peer, repo: Repo) -> Iterator[ActivityItem]:
+    key = queries.team_of(peer, repo).follows if repo.owner == peer.id else None
+    if message := queries.get_message(peer, key):
+        is_request = message.author not in peer.known()
+        path = f"{repo_path(repo)}/people"
+        yield from _item(peer, message, _HANDS_OVER, repo.name, path, is_request)
+
+
+def _item(
+    peer: Peer, message: Message, sentence: Phrase, text: str, path: str, is_request: bool
+) -> Iterator[ActivityItem]:
+    """Yield the item for somebody else's message, unless that was old when it arrived."""
+    stored = peer.log.get(message.key)
+    if stored is None or message.author in peer.private.own_ids:
+        return
+    if stored.received_ms < message.shown_ms + NEWS_MS:
+        yield ActivityItem(
+            id=f"{message.key} {path}",
+            message=message.key,
+            author=message.author,
+            sentence=sentence,
+            text=text,
+            path=path,
+            at_ms=stored.received_ms,
+            is_private=bool(message.recps),
+            is_request=is_request,
+        )
+
+
+def _of_pushes(peer: Peer, mirror: Mirror) -> Iterator[ActivityItem]:
+    """Yield an item for each own push that a branch lacks, for as long as that is so."""
+    resolved = mirror.resolved
+    lost = [
+        (each.other, each.chosen.update, each.chosen.author, _LOST)
+        for each in (*resolved.conflicts, *resolved.unmerged)
+        if each.other.author == peer.id
+    ]
+    lost += [
+        (claim, claim.update, mirror.trust.owner, _LATE)
+        for claim in resolved.late.values()
+        if claim.author == peer.id
+    ]
+    for claim, cause, author, sentence in lost:
+        if stored := peer.log.get(cause):
+            yield ActivityItem(
+                id=f"lost {claim.update} {claim.name}",
+                message=claim.update,
+                author=author,
+                sentence=sentence,
+                text=f"{mirror.repo.name}: {claim.name.split('/', 2)[-1]}",
+                path=f"{repo_path(mirror.repo)}/branches",
+                at_ms=stored.received_ms,
+                is_private=mirror.repo.is_private,
+            )

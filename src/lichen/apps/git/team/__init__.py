@@ -1,0 +1,1 @@
+"""The team of a repository: its owner, maintainers, checkers and readers."""

@@ -1,0 +1,111 @@
+"""The methods for the team of a repository. ``api.py`` of the app documents them."""
+
+import asyncio
+from collections.abc import Iterator
+
+from msgspec.structs import asdict
+
+from lichen.apps.git import api
+from lichen.apps.git.repos import replication
+from lichen.apps.git.repos.mirror import Mirror, open_mirror
+from lichen.apps.git.repos.queries import check_ids, name_people
+from lichen.apps.git.repos.status import encode_phrases, warnings_of
+from lichen.apps.git.team import actions
+from lichen.apps.git.team.actions import Outcome
+from lichen.apps.git.team.readers import readers_of
+from lichen.apps.git.team.rules import Change
+from lichen.sdk import Peer, method_table, network_of
+from lichen.words import N_, Phrase
+
+PROPOSALS_LISTED_MAX = 500
+"""The number of proposals in one answer, which must fit into a packet of the local socket."""
+
+
+async def _who(peer: Peer, request: api.Who) -> api.People:
+    check_ids(*request.add, *request.remove, *request.add_checkers, *request.remove_checkers)
+    repo = await replication.open_indexed(peer, request.repo)
+    request.check_recps(repo)
+    change = Change(
+        add=request.add,
+        remove=request.remove,
+        threshold=request.threshold,
+        cancel=await actions.cancelling(peer, repo, request.cancel_from),
+        add_checkers=request.add_checkers,
+        remove_checkers=request.remove_checkers,
+        is_from_now=request.from_now,
+    )
+    lists = (change.add, change.remove, change.cancel, change.add_checkers, change.remove_checkers)
+    if any(lists) or change.threshold is not None:
+        outcome = await actions.change_team(peer, repo, change, is_dry_run=request.dry_run)
+    else:
+        outcome = Outcome(await open_mirror(peer, repo))
+    return await asyncio.to_thread(_people, peer, outcome)
+
+
+async def _hand_over(peer: Peer, request: api.HandOver) -> api.People:
+    check_ids(request.to)
+    repo = await replication.open_indexed(peer, request.repo)
+    request.check_recps(repo)
+    outcome = await actions.hand_over(
+        peer,
+        repo,
+        request.to,
+        leaves=request.leave,
+        anyway=request.anyway,
+        is_dry_run=request.dry_run,
+    )
+    return await asyncio.to_thread(_people, peer, outcome)
+
+
+def _people(peer: Peer, outcome: Outcome) -> api.People:
+    mirror = outcome.mirror
+    trust = mirror.trust
+    proposals = list(mirror.resolved.proposals.items())[-PROPOSALS_LISTED_MAX:]
+    return api.People(
+        trust.owner,
+        trust.named,
+        trust.added,
+        trust.counted,
+        trust.threshold,
+        pushers=sorted({claim.author for claim in mirror.lineage[-1].claims}),
+        proposals=[api.Proposal(**asdict(claim), ref=ref) for ref, claim in proposals],
+        conflicts=mirror.resolved.conflicts,
+        withheld=mirror.fetch.withheld,
+        holders=replication.holders_of(peer, mirror.repo),
+        warnings=encode_phrases([*warnings_of(peer, mirror), *team_warnings(peer, mirror)]),
+        former=[feed for feed in trust.ever if feed in trust.former],
+        checkers=trust.checkers,
+        readers=readers_of(peer, mirror.repo),
+        moved=outcome.moved,
+        notes=encode_phrases(outcome.notes),
+    )
+
+
+def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
+    """Yield what is wrong with the list of people itself. Thread-safe."""
+    trust = mirror.trust
+    repo = mirror.repo
+    gone = {each.id for each in readers_of(peer, repo) if each.role == "removed"}
+    gone.update(network_of(peer, peer.id).successors)
+    if trust.owner in gone:
+        yield N_(
+            "The owner, {who}, has left this identity or the circle without a hand-over. Nobody "
+            "can change the team any more. To go on, run: lichen git fork",
+            who=name_people(peer, trust.owner),
+        )
+    if left := [feed for feed in trust.named if feed in gone]:
+        yield N_(
+            "Still a maintainer, though gone from this identity or the circle: {who}. The owner "
+            "should run: {command}",
+            who=name_people(peer, *left),
+            command=f"lichen git who --from-now --remove {left[0]}",
+        )
+    for feed in trust.checkers:
+        if feed != peer.id and not peer.log.received(feed):
+            yield N_("A checker's messages are missing. To get them: lichen follow {id}", id=feed)
+    group = peer.groups.get(repo.group) if repo.group else None
+    if group and group.may_have_more:
+        yield N_("Somebody's invitations do not arrive here, so more people may have the key.")
+
+
+METHODS = method_table(_who, _hand_over)

@@ -1,0 +1,178 @@
+"""Pure rules for the value of one ref, given the claims that maintainers have made on it.
+
+With a threshold of 1, a push replaces what its author had applied, and the others are in conflict.
+With a higher one, a commit is *agreed* while that many people's last pushes contain it. It then
+stays until that many people who knew of it agree on something else. To go back, they must push the
+same commit, since any two proposals contain some old one.
+
+Each period of a threshold starts from the values that the one before it has left.
+"""
+
+from collections.abc import Callable, Iterable, Sequence
+
+import msgspec
+
+from lichen.apps.git.rules import Claim, Clocks
+from lichen.apps.git.team.rules import Trust
+from lichen.feed.message import FeedId
+
+Contains = Callable[[str, str], bool]
+"""Returns whether the first object is the second, or a commit that descends from it."""
+
+
+class _Value(msgspec.Struct, frozen=True):
+    """A claim that has counted, and the pushes by which it did."""
+
+    claim: Claim
+    votes: tuple[Claim, ...]
+
+
+def decide(
+    claims: Sequence[Claim], clocks: Clocks, trust: Trust, contains: Contains
+) -> list[Claim]:
+    """Return the claim that gives a ref its value, then those in conflict with it.
+
+    ``claims`` are those that count, oldest first.
+    """
+    periods = {claim: trust.period_of(claim) for claim in claims}
+    thresholds = [*(each.threshold for each in trust.periods), trust.threshold]
+    values: list[_Value] = []
+    for index, threshold in enumerate(thresholds):
+        current = [claim for claim in claims if periods[claim] == index]
+        earlier = unreplaced([claim for claim in claims if periods[claim] < index], clocks)
+        waiting = [
+            claim
+            for claim in reversed(earlier)
+            if thresholds[periods[claim]] > 1 and claim.author in trust.periods[index - 1].staying
+        ]
+        if threshold == 1:
+            values = _pushed(values, waiting, current, clocks, contains)
+        else:
+            values = _agreed(values, [*waiting, *current], clocks, threshold, contains)
+    return [each.claim for each in values]
+
+
+def unreplaced(claims: Sequence[Claim], clocks: Clocks) -> list[Claim]:
+    """Return the claims on one ref that no other replaces: newest first, proposals last."""
+    latest = _latest(claims)
+    left = (
+        claim
+        for index, claim in enumerate(latest)
+        if not any(clocks.replaces(new, claim) for new in latest[:index])
+    )
+    return sorted(left, key=clocks.is_proposal)
+
+
+def _pushed(
+    values: Sequence[_Value],
+    waiting: Sequence[Claim],
+    claims: Sequence[Claim],
+    clocks: Clocks,
+    contains: Contains,
+) -> list[_Value]:
+    """Apply the pushes of a period in which each one counts by itself."""
+    latest = _latest(claims)
+    current = unreplaced(claims, clocks)
+    earlier = [each.claim for each in values]
+    tip = earlier[0] if earlier and earlier[0].sha else None
+    ahead = [
+        claim
+        for claim in reversed(waiting)
+        if all(new.author != claim.author for new in latest)
+        if tip is None or _supports(claim, tip, contains)
+    ]
+    kept = [old for old in (*earlier, *ahead) if not any(clocks.replaces(n, old) for n in latest)]
+    direct = [claim for claim in current if not clocks.is_proposal(claim)]
+    found = _furthest([*direct, *kept, *current[len(direct) :]], contains)
+    return [_Value(claim, (claim,)) for claim in found]
+
+
+def _agreed(
+    values: list[_Value],
+    claims: Sequence[Claim],
+    clocks: Clocks,
+    threshold: int,
+    contains: Contains,
+) -> list[_Value]:
+    """Apply the pushes of a period with a threshold, one after the other."""
+    start = _last_unanimous(values, claims, clocks, threshold)
+    if start:
+        values = []
+    latest = {claim.author: claim for claim in reversed(_latest(claims[:start]))}
+    for claim in claims[start:]:
+        latest.pop(claim.author, None)
+        latest[claim.author] = claim
+        votes = [*reversed(latest.values())]
+        agreed = [
+            _Value(one, backing)
+            for one in votes
+            if len(backing := tuple(v for v in votes if _supports(v, one, contains))) >= threshold
+        ]
+        if agreed:
+            kept = [
+                old
+                for old in values
+                if not any(_overrules(new, old, clocks, threshold, contains) for new in agreed)
+            ]
+            # A value keeps its first claim, after which the branch of a conflict is named.
+            by_sha = {each.claim.sha: each for each in (*reversed(agreed), *values)}
+            found = _furthest([each.claim for each in (*agreed, *kept)], contains)
+            values = [by_sha[each.sha] for each in found]
+    return values
+
+
+def _overrules(
+    new: _Value, old: _Value, clocks: Clocks, threshold: int, contains: Contains
+) -> bool:
+    """Return whether enough people who knew of a value have chosen another in its place."""
+    goes_back = _supports(old.claim, new.claim, contains)
+    voters = {vote.author for vote in old.votes}
+    against = [
+        vote
+        for vote in new.votes
+        if not (goes_back and vote.sha != new.claim.sha)
+        if vote.author in voters or all(clocks.has_seen(vote, each) for each in old.votes)
+        if not _supports(vote, old.claim, contains)
+    ]
+    return len(against) >= threshold
+
+
+def _last_unanimous(
+    values: Sequence[_Value], claims: Sequence[Claim], clocks: Clocks, threshold: int
+) -> int:
+    """Return the index from which enough people last pushed the same, knowing all before it.
+
+    Nothing before that can keep a value, so git need not compare those commits. 0 if there is none.
+    """
+    found = 0
+    before: dict[FeedId, Claim] = {}
+    carried = [vote for each in values for vote in each.votes]
+    for index, claim in enumerate(claims):
+        run = claims[index : index + threshold]
+        if len({each.author for each in run if each.sha == claim.sha}) == threshold:
+            known = [*carried, *before.values()]
+            if all(clocks.has_seen(vote, each) for vote in run for each in known):
+                found = index
+        before[claim.author] = claim
+    return found
+
+
+def _latest(claims: Sequence[Claim]) -> list[Claim]:
+    latest: dict[FeedId, Claim] = {}
+    for claim in reversed(claims):
+        latest.setdefault(claim.author, claim)
+    return list(latest.values())
+
+
+def _supports(one: Claim, other: Claim, contains: Contains) -> bool:
+    return one.sha == other.sha or bool(one.sha and other.sha and contains(one.sha, other.sha))
+
+
+def _furthest(claims: Iterable[Claim], contains: Contains) -> list[Claim]:
+    """Drop claims that another one contains. A deletion counts only if nothing else is left."""
+    given = list(claims)
+    kept: list[Claim] = []
+    for claim in given:
+        if claim.sha and not any(_supports(other, claim, contains) for other in kept):
+            kept = [*(other for other in kept if not _supports(claim, other, contains)), claim]
+    return kept or given[:1]
