@@ -2,7 +2,8 @@
 
 Five people push, approve, merge and force, while the owner changes the team in every way. Each has
 only a beginning of the others' feeds. The real rules, resolver and messages run on a made-up git.
-One person's program may be older: it obeys the founder's last list, and says nothing new.
+One person's program may be older: it obeys the founder's last list, and says nothing new. That
+person syncs before each push, since such a push can replace what it links but never had.
 """
 
 import asyncio
@@ -51,13 +52,17 @@ class World:
         self.older = self.rng.choice([None, PEOPLE[3]])
         self.feeds: dict[str, list[Any]] = {feed: [] for feed in PEOPLE}
         self.has = {feed: dict.fromkeys(PEOPLE, 0) for feed in PEOPLE}
+        self.known_at: dict[tuple[str, int], dict[str, int]] = {}
+        """How far the author of each message had the feeds."""
         self.ancestors: dict[str, frozenset[str]] = {}
         self.asked: set[str] = set()
         """The commits that somebody has knowingly pushed over."""
         self.expected: dict[str, set[str]] = {feed: set() for feed in PEOPLE}
         """The commits that each person has had on main, unless the owner has undone them."""
-        self.undoing: set[str] = set()
-        """The lists that are meant to undo something."""
+        self.undoing: dict[str, Collection[str]] = {}
+        """The lists that are meant to undo something, each with the people whose pushes those are."""
+        self.overlooked: set[tuple[str, str]] = set()
+        """What the older program may push over unseen: its own, and that of people added later."""
         self.story: list[str] = []
 
     # A made-up git
@@ -92,18 +97,19 @@ class World:
         if viewer == self.older:
             last = [MaintainerList(), *lists_of(FOUNDER).values()][-1]
             plain = MaintainerList(last.people, last.threshold)
-            return teams.read_team(FOUNDER, lambda _feed: {"": plain})
-        return teams.read_team(FOUNDER, lists_of)
+            return teams.read_team(REPO.id, FOUNDER, lambda _feed: {"": plain})
+        return teams.read_team(REPO.id, FOUNDER, lists_of)
 
     async def mirror(self, viewer: str, team: teams.Team | None = None) -> Mirror:
-        unknown = {"echo": None, "applied": None} if viewer == self.older else {}
+        unknown = {"echo": None, "applied": None, "team": None} if viewer == self.older else {}
         found = self.messages(viewer, "git-update")
         updates = [parse_update(*each[:-1], each[-1] | unknown) for each in found]
         trust = teams.trust_in(team or self.team(viewer), MaintainerList(), lambda _feed: False)
         history = history_of(trust, updates)
         missing = {key for each in updates for key in each.needs} - {each.key for each in updates}
         lacking = rules.built_on(history.updates, missing)
-        tips = (sha for each in updates if each.key not in lacking for sha in each.refs.values())
+        here = (each for each in updates if each.key not in lacking or each.author == viewer)
+        tips = (sha for each in here for sha in each.refs.values())
         whole = {sha: "commit" for tip in tips for sha in self.commits_of(tip)}
         resolved = await RefResolver(Path(), Record(whole=whole)).decide([history])
         refs = {name: claim.sha for name, claim in resolved.chosen.items()}
@@ -121,8 +127,17 @@ class World:
         shown = main.union(*(self.commits_of(claim.sha) for claim in announced))
         if may_undo:
             self.expected[viewer] &= shown
+        # An older program does not say which list it knew, so its proposals carry no warning.
+        undone = [self.undoing.get(key, ()) for key in mirror.trust.lists]
+        for claim in resolved.proposals.values():
+            if claim.author == self.older or any(claim.author in each for each in undone):
+                self.expected[viewer] -= self.commits_of(claim.sha) - shown
         lost = self.expected[viewer] - shown - self.asked
-        if not resolved.behind:  # otherwise a warning says that it is not up to date
+        lost -= {sha for feed, sha in self.overlooked if feed in mirror.trust.released}
+        # While earlier messages are on their way, one of them may have the conflict's branch.
+        has = self.has[viewer]
+        needed = (self.known_at[feed, last] for feed, last in has.items() if last)
+        if all(has[feed] >= last for each in needed for feed, last in each.items()):
             assert not lost, "\n".join([*self.story, f"{name(viewer)} lost {[*map(name, lost)]}"])
         self.expected[viewer] |= main
 
@@ -132,6 +147,7 @@ class World:
         count = sum(map(len, self.feeds.values())) + 1
         key = msg_id_from_bytes(count.to_bytes(4) * 8)
         self.has[author][author] += 1
+        self.known_at[author, self.has[author][author]] = {**self.has[author]}
         clock = count + self.rng.randrange(-3, 4)
         self.feeds[author].append((key, author, self.has[author][author], clock, content))
         return key
@@ -139,7 +155,7 @@ class World:
     def send(self, author: str, push: Push) -> None:
         (content,) = encode_chain(push, basis_of(push.mirror, author, push.refs), [], [], 0)
         if author == self.older:
-            content = {k: v for k, v in content.items() if k not in {"applied", "threshold"}}
+            content = {k: v for k, v in content.items() if k not in {"applied", "team"}}
         self.publish(author, content)
 
     def choose_push(self, author: str, mirror: Mirror) -> tuple[str, str | None]:
@@ -182,6 +198,9 @@ class World:
         }
         self.story.append(f"{name(author)} {'proposes' if push.is_proposal else 'pushes'} {refs}")
         self.send(author, push)
+        for claim in mirror.lineage[-1].claims if author == self.older else ():
+            if claim.author == author or claim.author not in mirror.trust.counted:
+                self.overlooked.update((claim.author, each) for each in self.commits_of(claim.sha))
         await self.judge(author)
 
     def choose_change(self, team: teams.Team) -> Change:
@@ -215,10 +234,14 @@ class World:
         key = self.publish(author, encode_maintainers(REPO.id, given))
         is_raised = after.trust.threshold != before.trust.threshold and not given.until
         if given.cancel or is_raised or (change.remove and not given.until):
-            self.undoing.add(key)
+            self.undoing[key] = PEOPLE if is_raised else [*change.remove, *change.cancel]
         told = replace(change, add=[*map(name, change.add)], remove=[*map(name, change.remove)])
         self.story.append(f"{name(author)}: {told}")
-        if not (key in self.undoing or change.add):  # the owner has all that the list keeps
+        is_larger = not {*before.trust.counted}.issuperset(after.trust.counted)
+        is_lower = after.trust.threshold < before.trust.threshold
+        if not (
+            key in self.undoing or is_larger or is_lower
+        ):  # the owner has all that the list keeps
             assert self.commits_of(before.refs.get(MAIN)) <= self.commits_of(after.refs.get(MAIN))
         await self.judge(author, may_undo=key in self.undoing)
 
@@ -229,7 +252,7 @@ class World:
             self.story.append(f"  {name(viewer)} gets {name(feed)}{sequence}")
             # A hand-over lets in the lists that the new owner has written since.
             known = {each[0] for each in self.messages(viewer, "git-maintainers")}
-            waited = "owner" in content and not self.undoing.isdisjoint(known)
+            waited = "owner" in content and not known.isdisjoint(self.undoing)
             await self.judge(viewer, may_undo=key in self.undoing or waited)
 
     async def sync(self, viewer: str) -> None:
@@ -242,7 +265,7 @@ class World:
         apart = rng.choice([0.1, 0.3, 0.6])
         for _ in range(STEPS):
             person = rng.choice(PEOPLE)
-            if rng.random() > apart:
+            if rng.random() > apart or person == self.older:
                 await self.sync(person)
             else:
                 await self.receive(person, rng.choice(PEOPLE))

@@ -65,5 +65,5 @@ def test_names_of_refs() -> None:
 @pytest.mark.parametrize("odd", [None, 1, "x", [[]], [{"link": []}], {MAIN: "--all"}, {MAIN: {}}])
 def test_members_of_the_wrong_type_are_absent(odd: object) -> None:
     content = dict.fromkeys(("refs", "packs", "indexes", "head", "repoBranch", "partial"), odd)
-    content |= dict.fromkeys(("applied", "threshold", "echo"), odd)
-    assert parse_update("k", "a", 1, 0, content) == Update("k", "a", 1, threshold=1)
+    content |= dict.fromkeys(("applied", "team", "echo"), odd)
+    assert parse_update("k", "a", 1, 0, content) == Update("k", "a", 1)

@@ -28,6 +28,7 @@ EMPTY_TREE = "4b825dc642cb6eb9a060e54bf8d69288fbee4904"
 _EMPTY_PACK = "&47hwmsDkBO4rXpJgiKY4dfJDoGB7oL/7wiimQsZL5wI=.sha256"
 _SHA = re.compile(r"(?!0{40})[0-9a-f]{40}")
 _NOT_IN_REF = re.compile(r"[ ~^:?*\[\\]|\.\.|@\{|/[/.]|\.lock(/|$)|[/.]$|^refs/[^/]+/-")
+_CONFLICT = re.compile(r"(refs/[^/]+/)conflict-[0-9a-f]{8}/(.+)")
 _JOINERS = dict.fromkeys((0x200C, 0x200D))
 
 
@@ -55,13 +56,10 @@ class Update(msgspec.Struct, frozen=True):
     """More messages of the same push follow."""
     is_proposal: bool = False
     """The push did not move the refs for its author, so git did not check it against others."""
-    applied: dict[str, int] | None = None
-    """Up to which sequence its author counted each person's pushes, by ``mark_of``.
-
-    None if it is not a maintainer's push, or comes from git-ssb or Lichen 0.4.0.
-    """
-    threshold: int | None = None
-    """The threshold that its author knew: 0 if they were no maintainer, None if it is unknown."""
+    applied: dict[str, int] = {}
+    """Up to which sequence a maintainer had applied each person's pushes, by ``mark_of``."""
+    team: MsgId | None = None
+    """The last list that its author knew, or else the repository. Older programs omit both."""
 
 
 class Message(msgspec.Struct, frozen=True):
@@ -157,20 +155,25 @@ def is_ref_name(name: object) -> TypeGuard[str]:
     )
 
 
+def conflict_base(name: str) -> str | None:
+    """Return the ref of whose conflict a ref preserves one side; None for any other name."""
+    found = _CONFLICT.fullmatch(name)
+    return found[1] + found[2] if found else None
+
+
 def parse_update(
     key: MsgId, author: FeedId, sequence: int, claimed_ms: float, content: Mapping[str, JsonValue]
 ) -> Update:
     """Parse a ``git-update``."""
-    given = None if is_echo(content) else content.get("refs")
+    given = content.get("refs")
     head = None if is_echo(content) else content.get("head")
-    is_proposal = content.get("proposal") is True
-    threshold = content.get("threshold")
-    if type(threshold) is not int or threshold < 0:
-        threshold = None if is_proposal else 1
+    team = content.get("team")
     refs: Refs = {}
     for name, sha in given.items() if isinstance(given, dict) else ():
         if is_ref_name(name) and (sha is None or is_sha(sha)):
             refs[name] = sha
+    if is_echo(content):  # it ends a conflict for older programs, so the loser must have a branch
+        refs = {name: sha for name, sha in refs.items() if sha and conflict_base(name)}
     needs = _messages(content.get("repoBranch"))
     if "refsBranch" not in content:  # git-ssb's original schema
         needs += _messages(content.get("branch"))
@@ -186,9 +189,9 @@ def parse_update(
         indexes=_files(content.get("indexes")),
         head=head if is_ref_name(head) and head.startswith(HEADS) else None,
         is_partial=content.get("partial") is True,
-        is_proposal=is_proposal,
-        applied=_sequences(content.get("applied")) or None,
-        threshold=threshold,
+        is_proposal=content.get("proposal") is True,
+        applied=_sequences(content.get("applied")),
+        team=team if is_msg_id(team) else None,
     )
 
 

@@ -20,6 +20,7 @@ LINKS_MAX = 8  # updates that a push links for one reason: its refs must fit int
 MAINTAINERS_MAX = 50  # people in one list: it must fit into an encrypted message
 CHECKERS_MAX = 10  # checkers in the same list
 PERIODS_MAX = 100  # earlier thresholds that still apply: each ref is decided once for each
+RECENT_CLAIMS_MAX = 20  # pushes to a ref that a proposal can approve after their authors' next one
 UPSTREAMS_MAX = 16  # the depth of forks that is followed; each upstream is read with every fork
 REF_BYTES_MAX = 240  # a ref is a file name in a clone
 WAIT_S = 10.0  # after the last byte of a pack, git proceeds without it

@@ -9,9 +9,8 @@ can be false, so a missing pack counts as the largest possible blob.
 
 import heapq
 import math
-import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import accumulate
 
 import msgspec
@@ -23,7 +22,6 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import feed_key_bytes, msg_key_bytes
 
 Sizes = Callable[[BlobId], int | None]
-_CONFLICT = re.compile(r"(refs/[^/]+/)conflict-[0-9a-f]{8}/(.+)")
 
 
 class Claim(msgspec.Struct, frozen=True):
@@ -94,25 +92,23 @@ def clocks_of(
 
     ``unreadable`` are the updates whose objects older programs cannot get.
     """
-    counted = set(trust.ever)
+    linked = _linked(ordered, set(trust.ever))
     ends = {each.author: each.sequence - 1 for each in reversed(ordered) if each.key in unreadable}
+    # Where a push links more than it had applied, an older program sees no conflict to preserve.
+    gaps: dict[FeedId, range] = {}
     clocks = Clocks()
-    linked: dict[MsgId, dict[FeedId, int]] = {}
     last: dict[FeedId, MsgId] = {}
     for update in ordered:
         previous = last.get(update.author, update.key)
-        clock = dict(linked.get(previous, {}))
-        for link in update.after:
-            for author, sequence in linked.get(link, {}).items():
-                clock[author] = max(sequence, clock.get(author, 0))
-        if update.author in counted:
-            clock[update.author] = update.sequence
         seen = dict(clocks.seen.get(previous, {}))
-        for feed, sequence in clock.items():
-            if sequence > seen.get(feed, 0):
-                applied = min(sequence, _applied_until(update, feed, trust, ends))
-                seen[feed] = max(int(applied), seen.get(feed, 0))
-        linked[update.key] = clock
+        for feed, sequence in linked[update.key].items():
+            older_end = min(
+                ends.get(feed, sequence), gaps[feed].start if feed in gaps else sequence
+            )
+            applied = min(sequence, _applied_until(update, feed, trust, older_end))
+            seen[feed] = max(int(applied), seen.get(feed, 0))
+            if update.team and not update.is_proposal and feed != update.author:
+                _note_gap(gaps, feed, range(seen[feed], sequence))
         clocks.seen[update.key] = seen
         replaced = clocks.replaced.get(previous, {})
         clocks.replaced[update.key] = replaced if update.is_proposal else seen
@@ -120,35 +116,68 @@ def clocks_of(
     return clocks
 
 
-def _applied_until(update: Update, feed: FeedId, trust: Trust, ends: Mapping[FeedId, int]) -> float:
+def _linked(ordered: Sequence[Update], people: set[FeedId]) -> dict[MsgId, dict[FeedId, int]]:
+    """Return for each update the last sequences of some people that it links, also indirectly."""
+    linked: dict[MsgId, dict[FeedId, int]] = {}
+    last: dict[FeedId, dict[FeedId, int]] = {}
+    for update in ordered:
+        clock = dict(last.get(update.author, {}))
+        for link in update.after:
+            for author, sequence in linked.get(link, {}).items():
+                clock[author] = max(sequence, clock.get(author, 0))
+        if update.author in people:
+            clock[update.author] = update.sequence
+        linked[update.key] = last[update.author] = clock
+    return linked
+
+
+def _note_gap(gaps: dict[FeedId, range], feed: FeedId, unapplied: range) -> None:
+    """Add the sequences that a push has skipped. A push that has applied them all ends the gap."""
+    gap = gaps.get(feed, unapplied)
+    if unapplied:
+        gaps[feed] = range(min(gap.start, unapplied.start), max(gap.stop, unapplied.stop))
+    elif unapplied.start >= gap.stop:
+        gaps.pop(feed, None)
+
+
+def _applied_until(update: Update, feed: FeedId, trust: Trust, older_end: int) -> float:
     """Return up to which sequence an update's author may have counted somebody's pushes.
 
     A push also links those that did not count for its author, so git never compared it with them.
+    An older program does not say which those are. It has applied at most up to ``older_end``.
     """
     left = trust.former.get(feed)
     if feed == update.author or not (left or feed == trust.owner or feed in trust.named):
         return math.inf  # maintainers push over somebody whom only the viewer has added
-    if update.applied is not None:
+    if update.team is not None:
         return update.applied.get(mark_of(feed), 0)
     if feed in trust.released:
-        return ends.get(feed, math.inf)
+        return older_end
     if left is None:
         return 0
     earlier = trust.former.get(update.author)
     was_in_team = update.sequence <= left.until.get(update.author, earlier.last if earlier else 0)
-    return ends.get(feed, math.inf) if was_in_team else 0
+    return older_end if was_in_team else 0
+
+
+def is_early(update: Update, trust: Trust) -> bool:
+    """Return whether a proposal was made under a list that is not here. It may need more people."""
+    return update.is_proposal and update.team is not None and update.team not in trust.lists
 
 
 def is_late(update: Update, trust: Trust) -> bool:
-    """Return whether a push counted for more until its author learned of a change of the team."""
+    """Return whether a push counts for less after a change that its author did not know of."""
+    known = trust.lists.get(update.team, math.inf) if update.team else 0
+    is_old_proposal = update.team is None and update.is_proposal  # so its author knew of it
     if trust.counts(update):
-        return bool(trust.periods) and 0 < (update.threshold or 0) < trust.threshold_of(update)
+        threshold = trust.threshold_of(update)
+        before = trust.periods[: trust.period_of(update)]
+        is_raised = any(each.number > known and each.threshold < threshold for each in before)
+        return is_raised and not is_old_proposal
     left = trust.former.get(update.author)
-    if left is None or left.is_cancelled:
+    if left is None or left.is_cancelled or left.number <= known:
         return False
-    if update.threshold is None:  # an older program's proposal may have been an approval
-        return bool(trust.periods) or trust.threshold > 1
-    return update.threshold > 0
+    return not is_old_proposal or bool(trust.periods) or trust.threshold > 1  # or it approved
 
 
 def claims_of(ordered: Iterable[Update]) -> list[Claim]:
@@ -164,12 +193,6 @@ def conflict_ref(claim: Claim) -> str:
     """Return the ref that preserves the push that lost a conflict."""
     _refs, kind, rest = claim.name.split("/", 2)
     return f"refs/{kind}/conflict-{msg_key_bytes(claim.update).hex()[:8]}/{rest}"
-
-
-def conflict_base(name: str) -> str | None:
-    """Return the ref of whose conflict a ref preserves one side; None for any other name."""
-    found = _CONFLICT.fullmatch(name)
-    return found[1] + found[2] if found else None
 
 
 def proposal_ref(author: FeedId, name: str) -> str:

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 import msgspec
 
+from lichen.apps.git.limits import RECENT_CLAIMS_MAX
 from lichen.apps.git.rules import Claim, Clocks
 from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import FeedId
@@ -73,15 +74,13 @@ def _pushed(
     """Apply the pushes of a period in which each one counts by itself."""
     latest = _latest(claims)
     current = unreplaced(claims, clocks)
-    earlier = [each.claim for each in values]
-    tip = earlier[0] if earlier and earlier[0].sha else None
-    ahead = [
-        claim
-        for claim in reversed(waiting)
-        if all(new.author != claim.author for new in latest)
-        if tip is None or _supports(claim, tip, contains)
-    ]
-    kept = [old for old in (*earlier, *ahead) if not any(clocks.replaces(n, old) for n in latest)]
+    pushers = {claim.author for claim in latest}
+    carried = [each.claim for each in values]
+    offered = [claim for claim in reversed(waiting) if claim.author not in pushers]
+    # A proposal that extends the branch goes through. Any other is in conflict with it.
+    ahead = [claim for claim in offered if carried and _extends(claim, carried[0], contains)]
+    earlier = [*ahead, *carried, *offered]
+    kept = [old for old in earlier if not any(clocks.replaces(new, old) for new in latest)]
     direct = [claim for claim in current if not clocks.is_proposal(claim)]
     found = _furthest([*direct, *kept, *current[len(direct) :]], contains)
     return [_Value(claim, (claim,)) for claim in found]
@@ -99,26 +98,63 @@ def _agreed(
     if start:
         values = []
     latest = {claim.author: claim for claim in reversed(_latest(claims[:start]))}
-    for claim in claims[start:]:
+    for index, claim in enumerate(claims[start:], start):
         latest.pop(claim.author, None)
         latest[claim.author] = claim
         votes = [*reversed(latest.values())]
-        agreed = [
-            _Value(one, backing)
-            for one in votes
-            if len(backing := tuple(v for v in votes if _supports(v, one, contains))) >= threshold
-        ]
-        if agreed:
-            kept = [
-                old
-                for old in values
-                if not any(_overrules(new, old, clocks, threshold, contains) for new in agreed)
-            ]
-            # A value keeps its first claim, after which the branch of a conflict is named.
-            by_sha = {each.claim.sha: each for each in (*reversed(agreed), *values)}
-            found = _furthest([each.claim for each in (*agreed, *kept)], contains)
-            values = [by_sha[each.sha] for each in found]
+        agreed = _backed(votes, votes, threshold, contains)
+        kept = values
+        if values and any(
+            _overrules(new, values[0], clocks, threshold, contains) for new in agreed
+        ):
+            kept = values[1:]  # the losers of a conflict stay
+        recent = claims[max(0, index - RECENT_CLAIMS_MAX) : index]
+        passed = _passed(claim, kept, recent, votes, clocks, threshold, contains)
+        # A value keeps its first claim, after which the branch of a conflict is named.
+        by_sha = {each.claim.sha: each for each in (*passed, *reversed(agreed), *values)}
+        found = _furthest([each.claim for each in (*agreed, *kept, *passed)], contains)
+        values = [by_sha[each.sha] for each in found]
     return values
+
+
+def _backed(
+    claims: Iterable[Claim], votes: Sequence[Claim], threshold: int, contains: Contains
+) -> list[_Value]:
+    """Return those claims that the votes of enough people contain."""
+    found = []
+    for claim in claims:
+        backing = {vote.author: vote for vote in votes[::-1] if _supports(vote, claim, contains)}
+        if len(backing) >= threshold:
+            found.append(_Value(claim, tuple(backing.values())))
+    return found
+
+
+def _passed(
+    claim: Claim,
+    values: Sequence[_Value],
+    recent: Sequence[Claim],
+    votes: Sequence[Claim],
+    clocks: Clocks,
+    threshold: int,
+    contains: Contains,
+) -> list[_Value]:
+    """Return the earlier commits that a push agrees to, although their authors have pushed again.
+
+    Peers that got the messages in another order have had these on the branch.
+    """
+    seen = {each.author: each for each in recent if clocks.has_seen(claim, each)}
+    standing = [
+        each
+        for each in recent
+        if each.author != claim.author and each.sequence >= seen.get(each.author, each).sequence
+    ]
+    offered = [
+        each
+        for each in (claim, *reversed(recent))
+        if each.sha and not any(_supports(old.claim, each, contains) for old in values)
+        if _supports(claim, each, contains)
+    ]
+    return _backed(offered, [*votes, *standing], threshold, contains)
 
 
 def _overrules(
@@ -142,7 +178,8 @@ def _last_unanimous(
 ) -> int:
     """Return the index from which enough people last pushed the same, knowing all before it.
 
-    Nothing before that can keep a value, so git need not compare those commits. 0 if there is none.
+    They have replaced every earlier value, and have given the losers of conflicts their branches.
+    So git need not compare the commits before that. The index is 0 if there is none.
     """
     found = 0
     before: dict[FeedId, Claim] = {}
@@ -166,6 +203,10 @@ def _latest(claims: Sequence[Claim]) -> list[Claim]:
 
 def _supports(one: Claim, other: Claim, contains: Contains) -> bool:
     return one.sha == other.sha or bool(one.sha and other.sha and contains(one.sha, other.sha))
+
+
+def _extends(one: Claim, other: Claim, contains: Contains) -> bool:
+    return one.sha != other.sha and _supports(one, other, contains)
 
 
 def _furthest(claims: Iterable[Claim], contains: Contains) -> list[Claim]:

@@ -62,8 +62,7 @@ class Basis(msgspec.Struct, frozen=True):
     needs: list[MsgId]
     after: list[MsgId]
     applied: dict[str, int] = {}
-    """The members of an update with these names; see ``Update``."""
-    threshold: int = 0
+    """See ``Update.applied``."""
 
 
 def basis_of(mirror: Mirror, own: FeedId, refs: Refs) -> Basis:
@@ -91,14 +90,14 @@ def basis_of(mirror: Mirror, own: FeedId, refs: Refs) -> Basis:
         needs += [key for key in _heads(with_packs, lambda each: each.needs) if key not in needs]
     here = [each for each in seen if each.key in mirror.lineage[-1].clocks.seen]
     # Link the maintainers' updates directly: a reader may lack the feeds in between.
-    latest = {each.author: each for each in here if mirror.trust.counts(each)}
+    latest = {each.author: each for each in here if mirror.lineage[-1].counts_update(each)}
     counted = [each for each in here if latest.get(each.author) is each]
     after = [each.key for each in counted[-LINKS_MAX:]] + _heads(here, lambda each: each.after)
     after = [key for key in dict.fromkeys(after) if key not in needs]
     if own not in mirror.trust.counted:
         return Basis(tips, needs, after)
-    applied = {mark_of(each.author): each.sequence for each in counted[-MAINTAINERS_MAX:]}
-    return Basis(tips, needs, after, {mark_of(own): 0, **applied}, mirror.trust.threshold)
+    others = [each for each in counted if each.author != own][-MAINTAINERS_MAX:]
+    return Basis(tips, needs, after, {mark_of(each.author): each.sequence for each in others})
 
 
 def is_shared(trust: Trust, push: Signed) -> bool:
@@ -110,7 +109,8 @@ def is_shared(trust: Trust, push: Signed) -> bool:
 def _seen(mirror: Mirror, own: FeedId) -> list[Update]:
     """Return the updates except those that wait for packs: a push must not replace them unseen."""
     is_waiting = mirror.fetch.missing or mirror.fetch.is_over_quota or mirror.fetch.unknown
-    unseen = {claim.update for claim in mirror.resolved.behind if is_waiting}
+    waiting = {*mirror.resolved.unapplied, *(claim.update for claim in mirror.resolved.behind)}
+    unseen = waiting if is_waiting else set()
     seen = []
     for history in mirror.lineage:
         authors: set[FeedId] = set()
@@ -150,10 +150,11 @@ def encode_chain(
     blank: Content = {"type": "git-update", "repo": repo.id, "repoOwner": repo.author}
     # No refs are an empty list: go-ssb rejects `{}`, and git-ssb-web crashes without the member.
     blank |= {"refs": [], "refsBranch": [], "repoBranch": [repo.id], "partial": True}
+    blank["team"] = next(reversed(push.mirror.trust.lists))
     if basis.applied:
         blank["applied"] = {**basis.applied}
     if push.is_proposal:
-        blank |= {"proposal": True, "threshold": basis.threshold}
+        blank["proposal"] = True
     if push.is_echo:
         blank["echo"] = True
     blank = addressed(repo.recps, blank)

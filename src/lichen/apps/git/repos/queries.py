@@ -310,7 +310,7 @@ def team_of(peer: Peer, repo: Repo) -> Team:
         sources[author] = _list_keys(peer, repo, author)
         return _lists(peer, repo, sources[author])
 
-    team = read_team(repo.author, lists_of)
+    team = read_team(repo.id, repo.author, lists_of)
     if len(known) >= TEAMS_MAX:
         known.clear()
     known[repo.id] = sources, team

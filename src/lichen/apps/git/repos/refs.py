@@ -8,7 +8,7 @@ from pathlib import Path
 import msgspec
 
 from lichen.apps.git import rules, values
-from lichen.apps.git.content import HEADS, Update
+from lichen.apps.git.content import HEADS, Update, conflict_base
 from lichen.apps.git.limits import PROPOSALS_MAX, STRANGER_HALVINGS_MAX
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.ancestry import Ancestry
@@ -31,14 +31,24 @@ class History(msgspec.Struct, frozen=True):
     """The claims that count, and the others of everybody who is not blocked."""
     late: set[MsgId]
     """Updates that counted for more until their author learned of a change of the team."""
-    silenced: set[MsgId]
-    """Updates that the circle hides, since their author was removed for good. They do not count."""
+    ignored: set[MsgId]
+    """Updates that do not count: those that a circle hides, and proposals under a missing list."""
     unreadable: set[MsgId]
-    """Updates that need the packs of those. The next push repeats their objects."""
+    """Updates that need hidden packs. The next push repeats their objects."""
 
     def counts(self, claim: Claim) -> bool:
         """Return whether a claim is a maintainer's, or was when it was made."""
-        return self.trust.counts(claim) and claim.update not in self.silenced
+        return self.trust.counts(claim) and claim.update not in self.ignored
+
+    @property
+    def lacks_list(self) -> bool:
+        """Whether a maintainer's last push names a list of maintainers that is not here."""
+        last = {each.author: each.team for each in self.updates if self.trust.counts(each)}
+        return any(key and key not in self.trust.lists for key in last.values())
+
+    def counts_update(self, update: Update) -> bool:
+        """Return the same for a whole update."""
+        return self.trust.counts(update) and update.key not in self.ignored
 
 
 def history_of(
@@ -56,8 +66,9 @@ def history_of(
         for each in shown
         if rules.is_late(each, trust) or (each.key in silenced and trust.counts(each))
     }
+    ignored = {*silenced, *(each.key for each in ordered if rules.is_early(each, trust))}
     clocks = rules.clocks_of(ordered, trust, unreadable)
-    return History(trust, ordered, clocks, rules.claims_of(shown), late, {*silenced}, unreadable)
+    return History(trust, ordered, clocks, rules.claims_of(shown), late, ignored, unreadable)
 
 
 class ResolvedRefs(msgspec.Struct):
@@ -75,6 +86,8 @@ class ResolvedRefs(msgspec.Struct):
     """The values of refs with concurrent pushes, even where one contains the other."""
     behind: list[Claim] = []
     """Newer values of refs that would count, but whose objects are missing or refused."""
+    unapplied: set[MsgId] = set()
+    """The updates of those values, and of the ones before them that are incomplete too."""
     unmerged: list[Conflict] = []
     """Earlier conflicts whose losing side has become an ordinary ref, and is still not merged."""
     late: dict[str, Claim] = {}
@@ -174,6 +187,8 @@ class RefResolver:
             found = await self._decide_ref(history, claims)
             current = values.unreplaced(claims, history.clocks)
             resolved.behind += [claim for claim in current if not self._is_usable(claim)]
+            if not all(map(self._is_usable, current)):
+                resolved.unapplied.update(self._unapplied(history, claims))
             if len(list(filter(self._is_usable, current))) > 1:
                 resolved.concurrent += found[:1]
             if found and found[0].sha:
@@ -185,10 +200,18 @@ class RefResolver:
                 Conflict(rules.conflict_ref(other), found[0], other) for other in found[1:]
             ]
         for update in history.updates:
-            may_set = history.trust.has_set_head(update) and update.key not in history.silenced
-            if update.head and may_set:
+            if update.head and history.counts_update(update) and history.trust.had_head(update):
                 resolved.head = update.head
         return deleted
+
+    def _unapplied(self, history: History, claims: Sequence[Claim]) -> list[MsgId]:
+        applied = values.unreplaced(list(filter(self._is_usable, claims)), history.clocks)
+        return [
+            claim.update
+            for claim in claims
+            if not self._is_usable(claim)
+            if not any(history.clocks.has_seen(each, claim) for each in applied)
+        ]
 
     async def _decide_ref(self, history: History, claims: Sequence[Claim]) -> list[Claim]:
         """Apply the rule repeatedly, until git has answered every ancestry query it makes."""
@@ -232,7 +255,7 @@ class RefResolver:
         found: dict[str, Claim] = {}
         for name, offered in by_name.items():
             unmerged = {str(claim.sha) for claim in offered}
-            base = resolved.chosen.get(name) or resolved.chosen.get(rules.conflict_base(name) or "")
+            base = resolved.chosen.get(name) or resolved.chosen.get(conflict_base(name) or "")
             if base and name.startswith(HEADS):
                 unmerged = await checks.find_unmerged(self._path, unmerged, str(base.sha))
             found |= {rules.proposal_ref(c.author, name): c for c in offered if c.sha in unmerged}
@@ -243,7 +266,7 @@ class RefResolver:
         fresh = {each.ref for each in resolved.conflicts}
         found = []
         for ref, kept in resolved.chosen.items():
-            name = rules.conflict_base(ref)
+            name = conflict_base(ref)
             if name is None or ref in fresh or kept.update not in history.clocks.seen:
                 continue
             base = resolved.chosen.get(name) or resolved.chosen.get(resolved.head)

@@ -140,6 +140,12 @@ def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
         N_("A maintainer's messages are missing. To get them: lichen follow {id}", id=feed)
         for feed in absent[:SHOWN_MAX]
     ]
+    if mirror.lineage[-1].lacks_list:
+        warnings.append(
+            N_(
+                "The newest list of maintainers is not here yet. Branches may change when it arrives."
+            )
+        )
     if mirror.fetch.unknown and (mirror.resolved.behind or not mirror.refs):
         warnings.append(
             N_(

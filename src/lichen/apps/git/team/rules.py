@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.apps.git.content import MaintainerList, mark_of
 from lichen.apps.git.limits import PERIODS_MAX
@@ -38,6 +39,8 @@ class Period(msgspec.Struct, frozen=True):
     until: dict[FeedId, int]
     staying: tuple[FeedId, ...]
     """The maintainers right after it. Only their open proposals count in the next period."""
+    number: int
+    """The number of the list that ended it."""
 
 
 class Departure(msgspec.Struct, frozen=True):
@@ -46,6 +49,8 @@ class Departure(msgspec.Struct, frozen=True):
     last: int
     until: dict[FeedId, int]
     """How far the owner had the feeds of the team then."""
+    number: int
+    """The number of the list that removed them."""
     is_cancelled: bool = False
     """The owner has rejected the later messages, and not just missed them."""
 
@@ -54,6 +59,8 @@ class Team(msgspec.Struct):
     """What the lists of a repository's owners say. It is the same for every viewer."""
 
     owner: FeedId
+    lists: dict[MsgId, int] = {}
+    """The numbers of the lists that count, in order. The repository itself is number 0."""
     latest: MaintainerList = MaintainerList()
     follows: MsgId | None = None
     """The list that handed the repository over to ``owner``."""
@@ -80,10 +87,10 @@ class Team(msgspec.Struct):
         return min(self.latest.threshold or 1, len(self.people))
 
 
-def read_team(founder: FeedId, lists_of: Lists) -> Team:
+def read_team(repo: MsgId, founder: FeedId, lists_of: Lists) -> Team:
     """Apply the founder's lists up to a hand-over, then those of each later owner."""
     last = [MaintainerList(), *lists_of(founder).values()][-1]
-    team = Team(founder, released=(founder, *last.people))
+    team = Team(founder, {repo: 0}, released=(founder, *last.people))
     has_new_owner = True
     while has_new_owner:
         has_new_owner = False
@@ -91,6 +98,7 @@ def read_team(founder: FeedId, lists_of: Lists) -> Team:
             if given.follows == team.follows:
                 has_new_owner = given.owner not in {None, team.owner}
                 _apply(team, given)
+                team.lists[key] = len(team.lists)
                 if has_new_owner:
                     team.follows = key
                     break
@@ -100,6 +108,7 @@ def read_team(founder: FeedId, lists_of: Lists) -> Team:
 def _apply(team: Team, given: MaintainerList) -> None:
     before = team.people
     threshold = team.threshold
+    number = len(team.lists)
     until = {feed: given.until.get(mark_of(feed), 0) for feed in before}
     if given.owner and given.owner != team.owner:
         team.owners[team.owner] = until[team.owner]
@@ -107,17 +116,17 @@ def _apply(team: Team, given: MaintainerList) -> None:
     team.latest = given
     if team.threshold != threshold and given.until:
         left = {feed: each.last for feed, each in team.former.items()}
-        team.periods.append(Period(threshold, left | until, team.people))
+        team.periods.append(Period(threshold, left | until, team.people, number))
         del team.periods[:-PERIODS_MAX]
     elif team.threshold != threshold:
         team.periods.clear()
     if given.until:
-        team.former |= {feed: Departure(until[feed], until) for feed in before}
+        team.former |= {feed: Departure(until[feed], until, number) for feed in before}
     for feed in team.people:
         team.former.pop(feed, None)
     for feed, each in team.former.items() if given.cancel else ():
         if (last := given.cancel.get(mark_of(feed))) is not None:
-            team.former[feed] = Departure(min(last, each.last), each.until, is_cancelled=True)
+            team.former[feed] = replace(each, last=min(last, each.last), is_cancelled=True)
 
 
 class Trust(msgspec.Struct, frozen=True):
@@ -135,6 +144,7 @@ class Trust(msgspec.Struct, frozen=True):
     periods: tuple[Period, ...] = ()
     owners: dict[FeedId, int] = {}
     released: tuple[FeedId, ...] = ()
+    lists: dict[MsgId, int] = {}
 
     @property
     def ever(self) -> tuple[FeedId, ...]:
@@ -162,16 +172,16 @@ class Trust(msgspec.Struct, frozen=True):
         """Return whether a person may set the default branch. With a threshold, only the owner."""
         return feed in self.counted if self.threshold == 1 else feed == self.owner
 
-    def has_set_head(self, push: Signed) -> bool:
-        """Return whether the default branch that a push names counts."""
+    def had_head(self, push: Signed) -> bool:
+        """Return whether a maintainer could set the default branch at the time of a push."""
         is_owners = push.author == self.owner or push.sequence <= self.owners.get(push.author, 0)
-        return self.counts(push) and (is_owners or self.threshold_of(push) == 1)
+        return is_owners or self.threshold_of(push) == 1
 
 
 def trust_in(team: Team, own: MaintainerList, is_blocked: Callable[[FeedId], bool]) -> Trust:
     """Return whose pushes count for a viewer, whose ``own`` list applies to the whole history."""
     if is_blocked(team.owner):
-        team = Team(team.owner)
+        team = Team(team.owner, team.lists)
     people = dict.fromkeys((*team.people, *own.people))
     return Trust(
         team.owner,
@@ -184,6 +194,7 @@ def trust_in(team: Team, own: MaintainerList, is_blocked: Callable[[FeedId], boo
         periods=() if own.threshold else tuple(team.periods),
         owners=team.owners,
         released=team.released,
+        lists=team.lists,
     )
 
 
@@ -247,8 +258,6 @@ def is_new(team: Team, given: MaintainerList) -> bool:
 
 def team_after(team: Team, given: MaintainerList) -> Team:
     """Return what a team would be after a further list of its owner."""
-    after = msgspec.structs.replace(
-        team, former={**team.former}, periods=[*team.periods], owners={**team.owners}
-    )
+    after = replace(team, former={**team.former}, periods=[*team.periods], owners={**team.owners})
     _apply(after, given)
     return after

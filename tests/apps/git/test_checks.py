@@ -1,0 +1,150 @@
+"""Checks, releases by method, what Activity says, and a contribution that nobody fetches."""
+
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from lichen.api.client import OfflineClient
+from lichen.apps.git.app import APP, issue_path
+from lichen.apps.git.issues.queries import open_issue
+from lichen.apps.git.pages.frame import repo_path
+from lichen.apps.git.repos.queries import open_repo
+from lichen.node.errors import ApiError
+
+FIX = "refs/heads/fix"
+
+
+def now(writer: Any, **content: Any) -> str:
+    """Write a message with today's date."""
+    return writer.add(content, time.time() * 1000 + len(writer.messages)).key
+
+
+async def listed(site: Any, method: str, **members: Any) -> list[Any]:
+    return [each async for each in OfflineClient(site.service).source(method, members)]
+
+
+def test_a_checkers_review_is_a_check(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, bot, ben = await project(site, {"a": "1"}), writer(1), writer(2)
+        first = made.work.commit("Fix")
+        await made.push({FIX: first})
+        pull = {"repo": made.repo.id, "pulls": True}
+        key = (await site.call("git.issues.create", {**pull, "head": "fix", "title": "Fix"}))["id"]
+
+        async def review(author: Any, commit: str, verdict: str) -> Any:
+            said = {"commit": commit, "verdict": verdict}
+            author.write(type="post", root=key, issue=key, text="Said", review=said)
+            await site.receive(author)
+            return (await listed(site, "git.issues.list", **pull))[0]["checks"]
+
+        assert await review(bot, first, "changes") is None
+        await site.call("git.who", {"repo": made.repo.id, "addCheckers": [bot.id]})
+        assert await review(ben, first, "approve") == "failed"
+        assert "Checks failed" in (await site.get(f"{repo_path(made.repo)}/pulls")).text
+        second = made.work.commit("Better")
+        await made.push({FIX: second})
+        assert await review(bot, first, "approve") == "waiting"
+        assert not (await open_issue(made.peer, key)).objectors()
+        assert await review(bot, second, "approve") == "passed"
+        assert await review(ben, second, "changes") == "passed"
+
+        merge = f"{issue_path(key)}/merge"
+        assert "has requested changes" in (await site.post(merge, {"revision": second})).text
+        assert (await open_issue(made.peer, key)).state == "open"
+        await review(bot, second, "changes")
+        done = await site.call("git.pulls.merge", {"id": key})
+        assert done["state"] == "merged"
+        assert ["has failed" in str(done["notes"]), "requested" in str(done["notes"])] == [True] * 2
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("recps", [None, []])
+def test_a_release_by_method(visit: Any, project: Any, tmp_path: Path, recps: Any) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"}, recps=recps)
+        file = tmp_path / "notes.tar"
+        file.write_bytes(b"archive")
+        request = {"repo": made.repo.id, "tag": "v1", "text": "First", "files": [str(file)]}
+        with pytest.raises(ApiError, match="no tag v1"):
+            await site.call("git.releases.create", request)
+        made.work.git("tag", "v1")
+        await made.push()
+        with pytest.raises(ApiError, match="cannot be read"):
+            await site.call("git.releases.create", {**request, "files": [str(tmp_path)]})
+        release = await site.call("git.releases.create", request)
+        assert await listed(site, "git.releases.list", repo=made.repo.id) == [release]
+        (attached,) = release["files"]
+        assert (attached["name"], "?unbox=" in attached["link"]) == (file.name, recps is not None)
+        assert isinstance(site.own_messages()[-1], str) == (recps is not None)
+
+    visit(scene)
+
+
+def test_activity_has_what_concerns_the_owner(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, eve = await project(site, {"a": "1"}), writer(1), writer(2)
+        own = made.repo.id
+        await site.call("publish", {"type": "contact", "contact": ben.id, "following": True})
+        other = now(ben, type="git-repo", name="tools")
+        mention = [{"link": site.own}]
+        now(eve, type="issue", project=own, text="Crash")
+        eve.write(type="issue", project=own, text="Years old")
+        now(eve, type="issue", project=other, text="Not mine")
+        now(eve, type="issue", project=other, text="Spam", mentions=mention)
+        now(ben, type="issue", project=other, text="Question", mentions=mention)
+        given = now(ben, type="issue", project=other, text="Task")
+        item = {"link": given, "assignees": {site.own: True}}
+        now(ben, type="issue-edit", root=given, issues=[item], mentions=mention)
+        await site.receive(ben, eve)
+        pull = {"type": "pull-request", "project": other, "text": "Mine"}
+        mine = (await site.call("publish", pull))["key"]
+        said = {"commit": "1" * 40, "verdict": "approve"}
+        now(ben, type="post", root=mine, issue=mine, repo=other, text="Approved.", review=said)
+        now(eve, type="issue-edit", root=mine, issues=[{"link": mine, "open": False}])
+        now(ben, type="git-update", repo=other, issues=[{"link": mine, "merged": True}])
+        await site.receive(ben, eve)
+
+        found = await APP.activity(made.peer, time.time() * 1000)
+        assert {(each.sentence, each.text, each.is_request) for each in found} == {
+            ("{name} opened an issue", "notes: Crash", False),
+            ("{name} mentioned you", "tools: Spam", True),
+            ("{name} mentioned you", "tools: Question", False),
+            ("{name} assigned this to you", "tools: Task", False),
+            ("{name} merged a pull request", "tools: Mine", False),
+        }
+        page = (await site.get("/activity")).text
+        assert [text in page for text in ("notes: Crash", "Approved.", "Spam")] == [
+            True,
+            True,
+            False,
+        ]
+
+    visit(scene)
+
+
+def test_a_stranger_gets_a_text_to_send(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, owner = await project(site), writer(1)
+        key = owner.write(type="git-repo")
+        await site.receive(owner)
+        made.repo = await open_repo(made.peer, key)
+        await made.push_as(owner, {"refs/heads/main": made.work.commit("First")})
+        command = f"lichen mirror add {site.own}"
+        notes = (await made.push({"refs/for/main": made.work.commit("Fix")})).notes
+        (pull,) = await listed(site, "git.issues.list", repo=key, pulls=True)
+        assert pull["id"] in notes[-1]
+        assert notes[-1].endswith(command)
+        assert "No maintainer is known" in (await site.get(issue_path(pull["id"]))).text
+        request = {"repo": key, "title": "Bug"}
+        assert command in str((await site.call("git.issues.create", request))["notes"])
+
+        owner.write(type="contact", contact=site.own, following=True)
+        await site.call("publish", {"type": "contact", "contact": owner.id, "following": True})
+        await site.receive(owner)
+        assert "notes" not in await site.call("git.issues.create", request)
+        assert "No maintainer is known" not in (await site.get(issue_path(pull["id"]))).text
+
+    visit(scene)
