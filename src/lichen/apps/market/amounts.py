@@ -14,6 +14,7 @@ from functools import cache
 from msgspec import Struct
 
 from lichen.apps.market import units
+from lichen.apps.market.number_words import AND, with_digits
 from lichen.apps.market.units import UNITS, Measure, factor_of, is_unit, measure_of
 from lichen.feed.canonical import JsonValue
 from lichen.words import N_, Phrase, Words
@@ -31,8 +32,13 @@ _VALUE = re.compile(r"-?[0-9]{1,9}(\.[0-9]{1,3})?")
 _TYPED = re.compile(r"([^\d.,]*)([.,]?\d(?:[\d.,:/' ]*\d)?)(?:[.,]-)?(.*)")
 _FRACTION = re.compile(r"(?:(\d+) )?(\d+)/([1-9]\d*)")
 _CLOCK = re.compile(r"(\d+):([0-5]\d) ?(\D*)")
-_AND = "(?:and|und|et|y|e|و)"
-_TWO_PARTS = re.compile(rf"(\d+) ?([^\W\d]+)\.?,? ?(?:{_AND} ?)?(\d+) ?(\D*)", re.IGNORECASE)
+_TWO_PARTS = re.compile(rf"(\d+) ?([^\W\d]+)\.?,? ?(?:{AND} ?)?(\d+) ?(\D*)", re.IGNORECASE)
+_IMPLIED = {"h": (r"[0-5]\d", "min"), "kg": (r"\d{3}", "g"), "m": (r"\d\d", "cm")}
+"""The digits that may follow a unit without a name, as in ``2h30``, and what they count."""
+_CENT = r"(?:cents?|cts?|c|centimes?|c[eéê]ntimos?|centavos?|pence|p|rappen|سنتا?)\.?"
+_WITH_CENTS = re.compile(
+    rf"(\d[\d.,' ]*?) ?([^\d ,]+?),? ?(?: (?:{AND}|con|com) ?)?(\d\d?) ?({_CENT})?", re.IGNORECASE
+)
 _PER = r"per|pro|je|par|por|an?(?!\$)|die|each|apiece|لكل"
 _RATE = re.compile(rf"(?i)(.*?) ?(?:/|\b(?:{_PER})\b) ?(.*)")
 _METRES = {"ar": "متر", "de": "Meter", "es": "metros", "fr": "mètres", "pt": "metros"}
@@ -157,8 +163,8 @@ def thing_in(text: str, language: str) -> str:
     """Return what a text such as ``6 eggs`` counts; empty if it names a unit or nothing."""
     name = _split(text, language)[1]
     first = name.partition(" ")[0]
-    is_other = measure_of(first) or units.guesses_for(first) or units.currencies_called(first)
-    return name if units.is_thing(name) and not (is_other or _RATE.fullmatch(name)) else ""
+    is_other = units.is_unit_name(first) or _RATE.fullmatch(name)
+    return name if units.is_thing(name) and not is_other else ""
 
 
 def format_amount(amount: Amount, words: Words) -> str:
@@ -229,12 +235,30 @@ def _split(text: str, language: str) -> tuple[list[Fraction], str]:
     """Return the possible values of the number in a text, and the words around it."""
     mark = decimal_mark(language)
     text = _plain(text).replace("\u066b", mark) if len(text) <= TYPED_CHARACTERS_MAX else ""
+    if money := _join_cents(text, mark):
+        return money
+    text = with_digits(text)
     if joined := _join(text):
         return [joined[0]], "metres" if joined[1] == "m" else joined[1]
     if not (found := _TYPED.fullmatch(text)):
         return [], ""
     values = [-each if "-" in found[1] else each for each in _readings(found[2], mark)]
     return values, " ".join(f"{found[1].removeprefix('+')} {found[3]}".split())
+
+
+def _join_cents(text: str, mark: str) -> tuple[list[Fraction], str] | None:
+    """Return the possible values and the currency's name in a text such as ``12€50``."""
+    found = _WITH_CENTS.fullmatch(text)
+    # 12€5 may mean five cents or fifty.
+    if not found or not (len(found[3]) == 2 or found[4]):
+        return None
+    name = found[2]
+    measure = measure_of(name)
+    codes = [measure[1]] if measure else units.currencies_called(name)
+    if not any(units.is_currency(code) and units.decimal_places(code) == 2 for code in codes):
+        return None
+    wholes = (each for each in _readings(found[1], mark) if each.denominator == 1)
+    return [each + Fraction(int(found[3]), 100) for each in wholes], name
 
 
 def _join(text: str) -> Measure | None:
@@ -245,8 +269,8 @@ def _join(text: str) -> Measure | None:
     if not found or not (large := measure_of(found[2])):
         return None
     (size, unit) = large
-    is_minutes = re.fullmatch(r"[0-5]\d", found[3])
-    small = _measure(found[4] or ("min" if is_minutes else ""), unit)
+    digits, implied = _IMPLIED.get(unit, ("", ""))
+    small = _measure(found[4] or (implied if re.fullmatch(digits, found[3]) else ""), unit)
     if small is None or not 0 < (part := small[0] * (factor_of(small[1], unit) or 0)) < size:
         return None
     return int(found[1]) * size + int(found[3]) * part, unit
@@ -266,7 +290,7 @@ def _measure(name: str, unit: str | None) -> Measure | None:
     # Goods may follow, as in "2 kg apples". After a time or price, words can change the meaning.
     first, _, rest = name.partition(" ")
     measure = measure_of(first)
-    is_named = units.is_thing(rest) and not re.match(rf"{_AND} ", rest)
+    is_named = units.is_thing(rest) and not re.match(rf"{AND} ", rest)
     is_goods = measure and measure[1] in {"one", "g", "kg", "ml", "l"}
     return measure if not rest or (is_goods and is_named) else None
 

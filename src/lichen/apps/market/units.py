@@ -55,6 +55,7 @@ _CURRENCY_NAMES = {
     "يورو": "EUR",
     "£": "GBP",
     "r$": "BRL",
+    "reais": "BRL",
     "us$": "USD",
     "a$": "AUD",
     "au$": "AUD",
@@ -108,7 +109,19 @@ _CURRENCY = re.compile("[A-Z]{3}")
 
 def is_unit(unit: object) -> bool:
     """Return whether a message may use this unit. Any currency code passes, since lists change."""
-    return isinstance(unit, str) and (unit in UNITS or _CURRENCY.fullmatch(unit) is not None)
+    return isinstance(unit, str) and (unit in UNITS or is_currency(unit))
+
+
+def is_currency(unit: str) -> bool:
+    """Return whether the unit of a message is money."""
+    return _CURRENCY.fullmatch(unit) is not None
+
+
+def decimal_places(currency: str) -> int:
+    """Return how many decimal places the smallest coin of a currency has."""
+    from babel.numbers import get_currency_precision  # noqa: PLC0415 (slow to import)
+
+    return get_currency_precision(currency)
 
 
 def factor_of(old: str, new: str) -> Fraction | None:
@@ -142,6 +155,11 @@ def currencies_called(name: str) -> list[str]:
 def guesses_for(name: str) -> list[Measure]:
     """Return what a name such as ``pounds`` may mean."""
     return [(Fraction(size), unit) for some in _listed(_UNCLEAR, name) for size, unit in some]
+
+
+def is_unit_name(name: str) -> bool:
+    """Return whether a word names a unit, even an unclear one."""
+    return bool(measure_of(name) or guesses_for(name) or currencies_called(name))
 
 
 def is_thing(name: str) -> bool:
