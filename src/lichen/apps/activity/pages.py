@@ -89,6 +89,7 @@ async def show_activity(visit: Visit) -> Answer:
             "may_hide": bool(network.hidden or network.choices.words or network.choices.threads),
             "faces": await peer.faces(named.union(each.author for each in items)),
         },
+        template_only={"cards": await asyncio.to_thread(queries.cards_of, peer, events)},
     )
 
 

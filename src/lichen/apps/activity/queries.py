@@ -20,6 +20,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.people.network import as_numbers
 from lichen.sdk import ApiError, Cause, Peer, SocialNetwork, decode_row, network_of
+from lichen.sdk.web import Entry, read_entry
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -167,6 +168,13 @@ def _item_of_update(peer: Peer, update: updates.Update, *, is_unread: bool) -> I
         is_request=item.is_request,
         has_dates=item.has_dates,
     )
+
+
+def cards_of(peer: Peer, events: Sequence[Event]) -> dict[str, Entry]:
+    """Return the message of each update that has a card, by the update's path."""
+    items = (each.update.item for each in events if each.update and each.update.item.has_card)
+    opened = {each.path: peer.private.get(each.message) for each in items}
+    return {path: read_entry(each.stored, each.content) for path, each in opened.items() if each}
 
 
 def causes_of(peer: Peer, items: Sequence[Item]) -> dict[MsgId, Cause]:

@@ -123,3 +123,8 @@ class ActivityItem(Hidden, frozen=True):
     """It is a fault of the peer itself, so notifications say its sentence and never only count."""
     has_dates: bool = False
     """``text`` has dates such as 2031-05-17 10:00-12:00, to show in the reader's language."""
+    has_card: bool = False
+    """``message`` is private, and Activity shows the template of its ``Kind`` in place of ``text``.
+
+    So its buttons are at hand. The template can name ``author``.
+    """
