@@ -116,7 +116,7 @@ def test_all_promised_commands_are_there() -> None:
         "ants",
         "topology",
     ]
-    account = "agree charge confirm correct dispute leave list create pay show"
+    account = "agree charge confirm correct dispute leave list create pay repay show split"
     tracking = "assign close comment edit label list create react reopen show"
     assert {path for path in PATHS if len(path) > 2} == {
         *(("lab", way, name) for way in ("run", "sweep") for name in experiments),

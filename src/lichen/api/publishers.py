@@ -37,7 +37,7 @@ _BY_PREFIX = {
     "invite": "confirm friend",
     "lichen": "allowRadio claimMove drill join move publishMany pushBlob",
     "market": "accept add pay renew step withdraw",
-    "market.accounts": "agree charge confirm correct dispute leave pay propose",
+    "market.accounts": "agree charge confirm correct dispute leave pay propose repay split",
     "mirror": "publish",
     "moderation": "block mute remove setList setShown setThreshold unblock unmute",
     "polls": "again answer ask change close giveUp keepAnswers outcome passDown takeOver withdraw",

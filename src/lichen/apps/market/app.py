@@ -6,16 +6,17 @@ from pkgutil import resolve_name
 from typing import Any
 
 from lichen.appkit.readers import Purpose
+from lichen.apps.market.accounts.content import ENTRY
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.view import DealsView, sql_for
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.feed.message import MsgId
-from lichen.sdk import App, Composer, JsonValue, Kind, NavItem, Opened, Peer, later
-from lichen.sdk.web import Visit, Watch, message_of, segment_of
+from lichen.sdk import App, Composer, JsonValue, Kind, NavItem, Opened, Peer, cached, later
+from lichen.sdk.web import Shown, Visit, Watch, message_of, segment_of
 from lichen.words import N_
 
-PARTS = ("offers", "deals", "accounts", "export")
+PARTS = ("offers", "deals", "accounts", "bills", "export")
 LOANS_PATH = "/market/loans"
 
 
@@ -33,7 +34,7 @@ def _private_path(peer: Peer, opened: Opened) -> str | None:
 
 def _purpose_of(content: Mapping[str, JsonValue]) -> Purpose:
     """Let loans and debts be settled. The note of a step may hold an address or a door code."""
-    if "account" in content:
+    if "account" in content and "bill" not in content:
         return "continuation"
     if "deal" in content:
         return "note" if content.get("text") else "continuation"
@@ -58,6 +59,18 @@ async def _count_use(visit: Visit) -> int:
     return int(any(views.read(sql, (peer.id,)) for views, sql in asked))
 
 
+async def _home_part(visit: Visit) -> Shown | None:
+    """Return the bills that wait. Without any, Home imports nothing of them."""
+    private = visit.peer.private
+    await private.folded(AccountsView.name)
+    has_any = cached(visit.peer, _has_shares, private.views.changes(AccountsView.name))
+    return await _show_bills(visit) if has_any else None
+
+
+def _has_shares(peer: Peer) -> bool:
+    return bool(peer.private.views.read("SELECT 1 FROM market_shares LIMIT 1", ()))
+
+
 def offer_path(key: str) -> str:
     """Return the path of an offer or need."""
     return f"/market/offers/{segment_of(key)}"
@@ -78,6 +91,11 @@ def account_path(key: str) -> str:
     return f"/market/accounts/{segment_of(key)}"
 
 
+def bill_path(share: str) -> str:
+    """Return the path of a bill, given any of its shares."""
+    return f"/market/bills/{segment_of(share)}"
+
+
 def parse_key(segment: str) -> MsgId | None:
     """Return the message id in a path segment, or None if it is malformed."""
     try:
@@ -88,8 +106,11 @@ def parse_key(segment: str) -> MsgId | None:
 
 _PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES", (*PARTS, "lending")))))
 _WATCHES = later(
-    lambda: tuple(chain(*_import_all("pages:WATCHES", ("offers", "deals", "accounts", "lending"))))
+    lambda: tuple(
+        chain(*_import_all("pages:WATCHES", ("offers", "deals", "accounts", "bills", "lending")))
+    )
 )
+_show_bills = later("lichen.apps.market.bills.pages:show_home_part")
 _OFFER_CARD = "market/offers/kind.html"
 _WAITING = Watch("market.waiting", _count_waiting, is_everyday=True, ignores_chat=True)
 _USED = Watch("market.used", _count_use, is_everyday=True)
@@ -114,8 +135,10 @@ APP = App(
     open_in_group=later("lichen.apps.market.matters:open_in_group"),
     open_with_member=later("lichen.apps.market.matters:open_with_member"),
     circle_part=later("lichen.apps.market.lending.pages:show_circle_part"),
+    home_part=_home_part,
     composers=(
         Composer("/market/compose", N_("Lend or give"), "leaf", ("private circle", "circle chat")),
+        Composer("/market/split", N_("Split a bill"), "ticket", ("private circle", "circle chat")),
         Composer(
             "/market/accounts/new",
             N_("New account for hours or money"),
@@ -134,6 +157,15 @@ APP = App(
             read=later("lichen.apps.market.lending.queries:read_card"),
             withheld=later("lichen.apps.market.offers.queries:withheld_numbers"),
             caption=later("lichen.apps.market.offers.wording:caption"),
+        ),
+        Kind(
+            ENTRY,
+            N_("Entry"),
+            lambda _content: "",
+            "market/bills/kind.html",
+            on_home=True,  # only such a message can be the card of a post
+            read=later("lichen.apps.market.bills.cards:read_card"),
+            caption=later("lichen.apps.market.bills.wording:caption"),
         ),
         Kind("market/accept", N_("Deal"), title_of, path=deal_path),
     ),

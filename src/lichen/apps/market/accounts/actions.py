@@ -6,16 +6,26 @@ from contextlib import AbstractAsyncContextManager
 from decimal import Decimal
 from math import inf
 
+from msgspec.structs import replace
+
 from lichen.appkit.readers import moved_among
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts import content, queries, rules
 from lichen.apps.market.accounts.conflicts import DONE
 from lichen.apps.market.accounts.rules import ZERO, Account, Entry
 from lichen.apps.market.accounts.view import AccountsView
-from lichen.apps.market.accounts.wording import ADVICE, NO_KEY, NO_MINUTES, ONLY_MEMBERS, PAID
+from lichen.apps.market.accounts.wording import (
+    ADVICE,
+    JOIN_FIRST,
+    NO_KEY,
+    NO_MINUTES,
+    ONLY_MEMBERS,
+    PAID,
+)
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.statements import addressed
 from lichen.sdk import BLOCKS, ApiError, Circle, Peer
 from lichen.words import N_
 
@@ -86,7 +96,7 @@ def _have_others_moved(peer: Peer, account: Account) -> bool:
 
 async def set_limit(peer: Peer, key: MsgId, limit: Decimal | None) -> MsgId:
     """Take part in an account up to a limit; with None, decline or leave it."""
-    async with _locked(peer):
+    async with locked(peer):
         account = await queries.open_account(peer, key)
         if peer.id not in account.people:
             if account.circle:
@@ -110,7 +120,7 @@ async def record(
     deal: MsgId | None = None,
 ) -> MsgId:
     """Enter a payment by or to the owner."""
-    async with _locked(peer):
+    async with locked(peer):
         account = await queries.open_account(peer, key)
         earlier = []
         if deal:
@@ -128,7 +138,7 @@ async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> Ms
 
     If the other person has entered the same correction, confirm theirs instead.
     """
-    async with _locked(peer):
+    async with locked(peer):
         entry, account = await _own_entry(peer, key)
         first, *later = await asyncio.to_thread(queries.history_of, peer, entry)
         if first.state != "confirmed" or first.corrects:
@@ -150,21 +160,51 @@ async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> Ms
         return await _claim(peer, account, people, abs(change), later, more)
 
 
-async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgId:
-    """Confirm or dispute the other person's entry, or withdraw the owner's."""
-    async with _locked(peer):
+async def answer(
+    peer: Peer, key: MsgId, confirms: bool, note: str = "", limit: Decimal | None = None
+) -> MsgId:
+    """Confirm or dispute the other person's entry, or withdraw the owner's.
+
+    With ``limit``, an owner who does not take part yet agrees to the account while confirming.
+    """
+    async with locked(peer):
         entry, account = await _own_entry(peer, key)
         if not entry.is_open:
             raise ApiError("refused", N_("This entry is already confirmed or withdrawn."))
         if confirms:
-            return await _confirm(peer, account, entry, _line(note))
+            return await _confirm(peer, account, entry, _line(note), limit)
         seems_unanswered = entry.author == peer.id and entry.state == "claimed"
         if seems_unanswered and await asyncio.to_thread(queries.lacks_key, peer, account):
             raise ApiError("refused", NO_KEY)
         return await _reject(peer, entry, _line(note))
 
 
-def _locked(peer: Peer) -> AbstractAsyncContextManager[None]:
+def joined(peer: Peer, account: Account, limit: Decimal) -> tuple[Account, list[content.Content]]:
+    """Return an account in which the owner takes part, and what to publish for that."""
+    if account.has(peer.id):
+        return account, []
+    if peer.id not in account.people:
+        raise (
+            _outside(account)
+            if account.circle
+            else ApiError("refused", N_("You are not in this group."))
+        )
+    # Taking over an old balance is a decision of its own, with the figure on the account's page.
+    if peer.id in account.to_carry.values():
+        raise ApiError("refused", JOIN_FIRST)
+    agreed = replace(account, limits={**account.limits, peer.id: limit})
+    return agreed, [content.encode_limit(account.id, account.unit, limit)]
+
+
+async def publish_together(
+    peer: Peer, account: Account, messages: Sequence[content.Content]
+) -> list[MsgId]:
+    """Publish all of these messages or none. The owner must be among the account's people."""
+    readers = account.group or " ".join(account.people)
+    return [each.key for each in await peer.publish([addressed(e, readers) for e in messages])]
+
+
+def locked(peer: Peer) -> AbstractAsyncContextManager[None]:
     """Serialise writes, and refuse them while a balance could be incomplete."""
     refusal = N_("Accounts are still being indexed.")
     return lock_when_folded(peer, AccountsView.name, [AccountsView.name], queries.folded, refusal)
@@ -188,7 +228,9 @@ def _viable(peer: Peer, entries: Sequence[Entry]) -> list[Entry]:
     return [each for each in entries if each.state != "withdrawn" and each.id not in barred]
 
 
-async def _confirm(peer: Peer, account: Account, entry: Entry, note: str) -> MsgId:
+async def _confirm(
+    peer: Peer, account: Account, entry: Entry, note: str, limit: Decimal | None = None
+) -> MsgId:
     """Confirm an entry, and withdraw the owner's conflicting ones."""
     if entry.author == peer.id:
         raise ApiError("refused", N_("Only the other person can confirm your entry."))
@@ -199,6 +241,11 @@ async def _confirm(peer: Peer, account: Account, entry: Entry, note: str) -> Msg
         raise ApiError("refused", PAID if is_paid else ADVICE[advice.kind], other)
     series = await asyncio.to_thread(queries.series_of, peer, entry)
     own = [each for each in series if each.is_open and each.author == peer.id]
+    account, joining = (account, []) if limit is None else joined(peer, account, limit)
+    if entry.bill and peer.id in account.people and peer.id not in account.traders:
+        present = amounts.phrase_of(account.amount(account.lowest_limit))
+        hint = N_("Give a limit to do both at once. The present one is {limit}.", limit=present)
+        raise ApiError("refused", N_("Both people must agree to the account first."), hint)
     # Leaving a group does not revoke what one has signed there. In the account of a circle,
     # nothing shows whether the author was a member when signing.
     is_checked = account.circle or entry.author in account.people
@@ -206,7 +253,10 @@ async def _confirm(peer: Peer, account: Account, entry: Entry, note: str) -> Msg
     _check_people(account, {feed: entry.change_for(feed) for feed in bound})
     await _check_limit(peer, account, entry.payer, entry.amount, own)
     message = content.encode_answer(account.id, account.unit, entry.id, True, note)
-    key = await _publish(peer, account, message)
+    if joining:
+        key = (await publish_together(peer, account, [*joining, message]))[-1]
+    else:
+        key = await _publish(peer, account, message)
     for each in own:
         await _reject(peer, each)
     return key
@@ -279,10 +329,10 @@ async def _check_limit(
     peer: Peer, account: Account, payer: FeedId, amount: Decimal, withdrawn: Collection[Entry]
 ) -> None:
     """Refuse a payment over the limit, not counting own entries that are being withdrawn."""
-    limit = min((each for each in account.limits.values() if each is not None), default=ZERO)
-    reserved = await asyncio.to_thread(queries.reserved_for, peer, account, payer)
+    reserved = (await asyncio.to_thread(queries.reserved_in, peer, account)).get(payer, ZERO)
     reserved -= sum(e.amount for e in withdrawn if (e.account, e.payer) == (account.id, payer))
-    if not rules.is_within_limit(account.balances.get(payer, ZERO), reserved, amount, limit):
+    balance = account.balances.get(payer, ZERO)
+    if not rules.is_within_limit(balance, reserved, amount, account.lowest_limit):
         raise ApiError(
             "refused",
             N_("The payer would owe more than the agreed limit."),

@@ -38,6 +38,16 @@ class Published(Struct, frozen=True):
     id: MsgId
 
 
+class Booked(Published, frozen=True):
+    """An entry or a confirmation, and what it makes of the owner's balance."""
+
+    balance: ExactAmount | None = None
+    """The balance once the entry is confirmed. It is negative if the owner owes.
+
+    It has a default because a command may talk to an older peer, which has published by then.
+    """
+
+
 class Correction(Published, frozen=True):
     """The entry that corrects a payment."""
 
@@ -101,7 +111,7 @@ class LeaveAccount(Change[Published]):
     METHOD = "market.accounts.leave"
 
 
-class EntryRequest(Change[Published]):
+class EntryRequest(Change[Booked]):
     """The members that ``Pay`` and ``Charge`` share. ``id`` is the account."""
 
     amount: str | ExactAmount
@@ -124,13 +134,32 @@ class Charge(EntryRequest):
     METHOD = "market.accounts.charge"
 
 
-class ConfirmEntry(Change[Published]):
+class Repay(Change[Booked]):
+    """Enter that the owner has paid a debt back, which counts once it is confirmed.
+
+    It is a ``charge`` whose amount and person are filled in. ``id`` is the account. Refused if the
+    owner owes nothing beyond what they have entered already.
+    """
+
+    METHOD = "market.accounts.repay"
+    amount: str | ExactAmount = ""
+    """By default what the owner owes that person."""
+    note: str = ""
+    person: str = ""
+    """Who got it; required if the owner owes several people."""
+    language: str = "en"
+
+
+class ConfirmEntry(Change[Booked]):
     """Confirm the other person's entry, and withdraw the owner's conflicting ones.
 
     Refused if the payer would pass the limit, or if a conflicting entry takes precedence.
     """
 
     METHOD = "market.accounts.confirm"
+    limit: str | ExactAmount = ""
+    """If the owner does not take part in the account yet, agree to it with this limit."""
+    language: str = "en"
 
 
 class DisputeEntry(Change[Published]):

@@ -3,10 +3,11 @@
 A message with an invalid number, unit or id is ignored entirely, so that all peers agree.
 """
 
+import re
 from decimal import Decimal
 from functools import lru_cache
 
-from lichen.apps.market.amounts import encode_value, read_amount
+from lichen.apps.market.amounts import SCALE, encode_value, read_amount
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 
@@ -17,6 +18,9 @@ ANSWER = "market/entry-answer"
 TYPES = frozenset({ACCOUNT, LIMIT, ENTRY, ANSWER})
 LINE_CHARACTERS_MAX = 200
 """The longest name or note: one line of a statement."""
+SHARES_MAX = 200
+"""The most people among whom a bill is split: the largest circle."""
+BILL_ID = re.compile(r"[A-Za-z0-9_-]{1,64}")
 
 Content = dict[str, JsonValue]
 
@@ -40,6 +44,30 @@ def parse_line(content: Content, name: str) -> str:
     return text[:LINE_CHARACTERS_MAX] if isinstance(text, str) else ""
 
 
+def parse_bill(content: Content, amount: int) -> tuple[str, int, int] | None:
+    """Return the id, the total in thousandths and the number of shares of an entry's bill.
+
+    None unless ``amount`` is that share of the total, rounded down. The entry is then an ordinary
+    one, so that no page repeats figures that do not fit what its reader agrees to.
+    """
+    bill = content.get("bill")
+    if not isinstance(bill, dict):
+        return None
+    id_ = bill.get("id")
+    shares = bill.get("shares")
+    total = parse_thousandths({**bill, "unit": content.get("unit")}, "total")
+    if not (isinstance(id_, str) and BILL_ID.fullmatch(id_) and total):
+        return None
+    if isinstance(shares, bool) or not isinstance(shares, int) or not 0 < shares <= SHARES_MAX:
+        return None
+    return (id_, total, shares) if 0 <= total // shares - amount < SCALE else None
+
+
+def encode_bill(id_: str, total: Decimal, shares: int) -> Content:
+    """Return the member ``bill``, which makes an entry a share."""
+    return {"id": id_, "total": encode_value(total), "shares": shares}
+
+
 def encode_account(
     unit: str, limit: Decimal, name: str = "", typed: str = "", circle: MsgId | None = None
 ) -> Content:
@@ -57,9 +85,9 @@ def encode_limit(account: MsgId, unit: str, limit: Decimal | None) -> Content:
 
 
 def encode_entry(
-    account: MsgId, unit: str, payer: FeedId, payee: FeedId, amount: Decimal, **more: str | None
+    account: MsgId, unit: str, payer: FeedId, payee: FeedId, amount: Decimal, **more: JsonValue
 ) -> Content:
-    """Return the content that claims a payment; ``more`` is note, deal, corrects and total."""
+    """Return the content that claims a payment; ``more`` has its optional members."""
     value = encode_value(amount)
     return _without_empty(
         type=ENTRY, account=account, unit=unit, payer=payer, payee=payee, amount=value, **more

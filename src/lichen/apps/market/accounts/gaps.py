@@ -31,9 +31,11 @@ _MISSING = """
 SELECT value FROM json_each(?2) j
 WHERE EXISTS (SELECT 1 FROM market_missing WHERE book = ?1 AND author = j.value) LIMIT ?3
 """
+# A bill says itself how many have not confirmed, so its shares are left out.
 _UNANSWERED = """
 SELECT value FROM json_each(?2) j WHERE EXISTS (SELECT 1 FROM market_entries
-    WHERE book = ?1 AND asked = j.value AND state = 0 AND author != ?4) LIMIT ?3
+    WHERE book = ?1 AND asked = j.value AND state = 0 AND author != ?4
+    AND NOT EXISTS (SELECT 1 FROM market_shares WHERE entry = market_entries.key)) LIMIT ?3
 """
 _OPEN = """
 SELECT 1 FROM market_entries WHERE book = ? AND state = 0 AND ? IN (payer, payee) LIMIT 1

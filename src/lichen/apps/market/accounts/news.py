@@ -7,6 +7,8 @@ from lichen.apps.market.accounts.rules import Account, Entry
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.amounts import phrase_of
 from lichen.apps.market.app import account_path
+from lichen.apps.market.bills.news import share_items
+from lichen.apps.market.bills.queries import waiting_shares
 from lichen.sdk import ActivityItem, Peer, Stored, cached, network_of
 from lichen.words import N_, Phrase
 
@@ -26,7 +28,9 @@ def waiting_items(peer: Peer) -> list[ActivityItem]:
 
 def _items(peer: Peer) -> list[ActivityItem]:
     blocks = network_of(peer, peer.id).blocks
-    return [
+    accounts = queries.accounts_of(peer)
+    shares = [item for account in accounts for item in share_items(peer, account)]
+    return shares + [
         ActivityItem(
             id=cause.key,
             message=cause.key,
@@ -37,7 +41,7 @@ def _items(peer: Peer) -> list[ActivityItem]:
             at_ms=cause.received_ms,
             is_private=True,
         )
-        for account in queries.accounts_of(peer)
+        for account in accounts
         for cause, sentence, text in _causes(peer, account)
         if cause and cause.author != peer.id and (account.circle or cause.author not in blocks)
     ]
@@ -46,11 +50,12 @@ def _items(peer: Peer) -> list[ActivityItem]:
 def _causes(peer: Peer, account: Account) -> Iterator[tuple[Stored | None, Phrase, str]]:
     """Yield the message, the sentence and the text of each thing that needs an answer."""
     if peer.id not in account.traders:
-        if queries.waiting_in(peer, account):
+        # Agreeing to a share answers the proposal too.
+        if queries.waiting_in(peer, account) and not waiting_shares(peer, account):
             yield peer.log.get(account.id), PROPOSES, ""
         return
     blocks = network_of(peer, peer.id).blocks
-    for entry in queries.to_confirm(peer, account):
+    for entry in (each for each in queries.to_confirm(peer, account) if not each.bill):
         note = "" if entry.author in blocks else entry.note
         yield peer.log.get(entry.id), _request(account, entry), note
     for each in queries.signed(peer, queries.own_disputed(peer, account)):

@@ -5,7 +5,7 @@ from collections.abc import Container, Iterable
 from functools import partial
 
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts import actions, content, gaps, queries, rules, wording
+from lichen.apps.market.accounts import actions, content, debts, gaps, queries, rules, wording
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.app import account_path, parse_key
 from lichen.apps.market.drafts import Draft, draft_of, keeping_draft
@@ -27,6 +27,7 @@ from lichen.sdk.web import (
     chosen_in,
     digest_of,
     everyday,
+    segment_of,
 )
 from lichen.words import N_
 
@@ -104,7 +105,9 @@ async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
     }
     limit = f"10 {'h' if unit == 'min' else unit}" if is_unit(unit) else ""
     people = [*chosen, *found, *members]
-    return await _render(visit, "new", people, error, draft, limit=limit, circles=circles, **data)
+    return await render(
+        visit, "accounts/new", people, error, draft, limit=limit, circles=circles, **data
+    )
 
 
 async def propose(visit: Visit) -> Answer:
@@ -137,10 +140,27 @@ async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
     after = visit.query.get("after", "")
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
     data["stays_behind"] = await asyncio.to_thread(_has_stranded_balance, visit.peer, account)
+    data["unpaid"] = await asyncio.to_thread(debts.unpaid, visit.peer, account)
     people = [account.author, *account.balances]
     draft = draft_of(visit, "entry", account.id)
+    if "repay" in visit.query and not visit.form:
+        data["typed"] = await _repayment(visit, account)
     unknown = {*people} - visit.peer.known() if account.is_request else ()
-    return await _render(visit, "statement", people, error, draft, unknown, account, **data)
+    return await render(visit, "accounts/statement", people, error, draft, unknown, account, **data)
+
+
+async def _repayment(visit: Visit, account: rules.Account) -> dict[str, str]:
+    """Return the fields of an entry that pays a debt back, if possible to the person named."""
+    owed = await asyncio.to_thread(debts.debts_of, visit.peer, account)
+    if not owed:
+        return {}
+    person = min(owed, key=lambda feed: segment_of(feed) != visit.query["repay"])
+    return {
+        "act": "charge",
+        "person": person,
+        "amount": _as_typed(visit, account.amount(owed[person])),
+        "note": visit.words.translate(debts.NOTE),
+    }
 
 
 async def change_account(visit: Visit) -> Answer:
@@ -175,7 +195,9 @@ async def show_entry(visit: Visit, error: ApiError | None = None) -> Answer:
     data = {"account": account, "entry": entry, "history": history, "total": total}
     people = account.balances
     draft = draft_of(visit, "answer", entry.id)
-    return await _render(visit, "entry", people, error, draft, (), account, advice=advice, **data)
+    return await render(
+        visit, "accounts/entry", people, error, draft, (), account, advice=advice, **data
+    )
 
 
 async def answer_entry(visit: Visit) -> Answer:
@@ -252,12 +274,12 @@ async def _render_list(visit: Visit, template: str, listed: _Listed, **more: obj
     accounts, waiting, warned = listed
     people = [feed for each in accounts for feed in each.people[: NAMED_MAX + 1]]
     data = {"accounts": accounts, "waiting": waiting, "warned": warned, **more}
-    return await _render(
-        visit, template, people, None, None, version=_version(visit, listed), **data
+    return await render(
+        visit, f"accounts/{template}", people, None, None, version=_version(visit, listed), **data
     )
 
 
-async def _render(
+async def render(
     visit: Visit,
     template: str,
     people: Iterable[FeedId],
@@ -268,9 +290,10 @@ async def _render(
     /,
     **data: object,
 ) -> Shown:
+    """Return a page with what the macros of ``accounts/parts.html`` need."""
     key = account.circle if account and not account.lacks_minutes else None
     circle = await asyncio.to_thread(visit.peer.circles.get, key) if key else None
-    data |= {
+    data = {
         "faces": await visit.peer.faces(people, unpictured=unpictured, circle=circle),
         "fault": error,
         "draft": draft,
@@ -282,8 +305,9 @@ async def _render(
         "as_typed": partial(_as_typed, visit),
         "format_amount": partial(amounts.format_amount, words=visit.words),
         "format_unit": partial(amounts.format_unit, words=visit.words),
+        **data,
     }
-    return Shown(f"market/accounts/{template}.html", data, 400 if error else 200)
+    return Shown(f"market/{template}.html", data, 400 if error else 200)
 
 
 PAGES = everyday(

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from lichen.apps.market.accounts import conflicts, rules
 from lichen.apps.market.accounts.conflicts import TWIN_MS_MAX, Signed
-from lichen.apps.market.accounts.rules import Account, Advice, Entry, Statement
+from lichen.apps.market.accounts.rules import Account, Advice, BillTerms, Entry, OpenBill, Statement
 from lichen.apps.market.accounts.view import PERIOD_BITS, TIME_MS_MAX, AccountsView
 from lichen.apps.market.amounts import SCALE
 from lichen.apps.market.mutes import unheard
@@ -19,7 +19,10 @@ from lichen.words import N_
 PAGE_ENTRIES = 30
 """Entries per page of a statement, and per list of open entries."""
 PROPOSALS_MAX = 5
-"""The most unanswered proposals that are listed per person, so that nobody can flood the list."""
+"""The most unanswered proposals that are listed per person, so that nobody can flood the list.
+
+Each circle is counted apart, or a bill could overlook its account and open a second one.
+"""
 REQUESTS_MAX = 200
 """The most proposals of unknown people that a method lists, to fit into a packet of its socket."""
 NEAR_ENTRIES_MAX = 200
@@ -28,14 +31,27 @@ EQUAL_ENTRIES_MAX = 7
 """How many of the nearest equal entries are examined: a week of daily payments."""
 
 _ENTRIES = """
-SELECT e.key, a.key, a.unit, e.author, payer, payee, amount, note, at_ms, state, corrects, deal,
+SELECT e.key, a.key, a.unit, e.author, e.payer, payee, amount, note, at_ms, state, corrects, deal,
     iif(state = 1, (SELECT note FROM market_answers
         WHERE entry = e.key AND book = e.book AND author = e.asked AND confirms = 0), ''),
-    iif(total IS NULL, NULL, (SELECT e.total - iif(f.payee = e.payee, e.amount, -e.amount)
+    iif(e.total IS NULL, NULL, (SELECT e.total - iif(f.payee = e.payee, e.amount, -e.amount)
         FROM market_entries f WHERE f.key = e.corrects AND f.book = e.book AND f.corrects IS NULL
-        AND f.payer IN (e.payer, e.payee) AND f.payee IN (e.payer, e.payee))), total
+        AND f.payer IN (e.payer, e.payee) AND f.payee IN (e.payer, e.payee))), e.total,
+    s.bill, s.total, s.shares
 FROM json_each(?) j CROSS JOIN market_entries e ON e.rowid = j.value
-CROSS JOIN market_accounts a ON a.book = e.book ORDER BY at_ms DESC, e.key DESC
+CROSS JOIN market_accounts a ON a.book = e.book LEFT JOIN market_shares s ON s.entry = e.key
+ORDER BY at_ms DESC, e.key DESC
+"""
+# Unanswered shares come last, or those of one large bill would push every other entry out.
+_OWN_OPEN = """
+SELECT rowid FROM market_entries WHERE book = ? AND author = ? AND state < 2
+ORDER BY state = 0 AND EXISTS (SELECT 1 FROM market_shares WHERE entry = key) LIMIT ?
+"""
+_OPEN_BILLS = """
+SELECT key, e.author, note, s.total, count(*), max(at_ms) AS newest_ms
+FROM market_entries e INDEXED BY market_entries_open CROSS JOIN market_shares s ON s.entry = e.key
+WHERE e.book = ? AND state < 2 GROUP BY e.author, bill, s.total, shares
+ORDER BY newest_ms DESC LIMIT ?
 """
 _SIGNED = """
 SELECT sequence, total,
@@ -72,7 +88,7 @@ SELECT (SELECT ifnull(sum(total), 0) FROM market_totals
 """
 _PROPOSED = """
 SELECT key, author, name, readers, circle FROM (
-    SELECT *, row_number() OVER (PARTITION BY author) AS place FROM market_accounts a
+    SELECT *, row_number() OVER (PARTITION BY author, circle) AS place FROM market_accounts a
     WHERE author > '' AND (readers GLOB '%*' OR instr(readers, ?1))
     AND (circle IS NULL OR instr(?3, circle))
     AND NOT EXISTS (SELECT 1 FROM market_limits WHERE book = a.book AND member = ?1))
@@ -97,7 +113,7 @@ async def folded(peer: Peer) -> None:
 async def open_account(peer: Peer, key: object) -> Account:
     """Return an account by its id. Raises ApiError."""
     await folded(peer)
-    account = await asyncio.to_thread(_account, peer, str(key))
+    account = await asyncio.to_thread(read_account, peer, str(key))
     if account is None:
         raise ApiError("not-found", N_("This account is not here."))
     return account
@@ -107,7 +123,7 @@ async def open_entry(peer: Peer, key: object) -> Entry:
     """Return an entry by its id. Raises ApiError."""
     await folded(peer)
     sql = "SELECT rowid FROM market_entries WHERE key = ?"
-    for entry in await asyncio.to_thread(_entries, peer, sql, str(key)):
+    for entry in await asyncio.to_thread(select_entries, peer, sql, str(key)):
         return entry
     raise ApiError("not-found", N_("This entry is not here."))
 
@@ -120,7 +136,7 @@ def accounts_of(peer: Peer, *, with_requests: bool = False) -> list[Account]:
     keys = [each.key for each in proposed if not each.is_request]
     keys += [key for (key,) in _read(peer, sql, peer.id)]
     keys += [each.key for each in proposed if with_requests and each.is_request][:REQUESTS_MAX]
-    found = filter(None, (_account(peer, key) for key in dict.fromkeys(keys)))
+    found = filter(None, (read_account(peer, key) for key in dict.fromkeys(keys)))
     return [each for each in found if peer.id in each.balances]
 
 
@@ -170,11 +186,17 @@ def statement_of(
             if entry.state == "confirmed" and (change := account.change_by(entry, peer.id)):
                 balances[entry.id] = balance
                 balance -= change
-    sql = "SELECT rowid FROM market_entries WHERE book = ? AND author = ? AND state < 2 LIMIT ?"
-    waiting = _asked(peer, account) + _entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
+    own = select_entries(peer, _OWN_OPEN, account.book, peer.id, PAGE_ENTRIES)
+    waiting = _asked(peer, account) + own
     older = entries[-1].id if len(found) > count else None
     advice = advice_for(peer, [*entries, *waiting])
-    return Statement(account, entries, balances, waiting, older, advice)
+    bills = [
+        OpenBill(key, author, note, _number(total), open_count)
+        for key, author, note, total, open_count, _ in _read(
+            peer, _OPEN_BILLS, account.book, PAGE_ENTRIES
+        )
+    ]
+    return Statement(account, entries, balances, waiting, older, advice, bills=bills)
 
 
 def all_entries(peer: Peer, account: Account) -> Iterator[Entry]:
@@ -187,7 +209,7 @@ def all_entries(peer: Peer, account: Account) -> Iterator[Entry]:
 
 def entries_of_deal(peer: Peer, deal: MsgId, people: Collection[FeedId]) -> list[Entry]:
     """Return the entries between two people that name a deal, newest first."""
-    found = _entries(peer, "SELECT rowid FROM market_entries WHERE deal = ?", deal)
+    found = select_entries(peer, "SELECT rowid FROM market_entries WHERE deal = ?", deal)
     return [each for each in found if {each.payer, each.payee} == set(people)]
 
 
@@ -199,7 +221,7 @@ def history_of(peer: Peer, entry: Entry) -> list[Entry]:
     first = entry.corrects or entry.id
     sql = """SELECT rowid FROM market_entries WHERE key = ?1 AND corrects IS NULL
         UNION ALL SELECT rowid FROM market_entries WHERE corrects = ?1"""
-    found = [each for each in _entries(peer, sql, first) if each.account == entry.account]
+    found = [each for each in select_entries(peer, sql, first) if each.account == entry.account]
     found = [each for each in found if {each.payer, each.payee} == {entry.payer, entry.payee}]
     found.sort(key=lambda each: (each.id != first, each.at_ms))
     return found if found and found[0].id == first else [entry]
@@ -248,11 +270,11 @@ def amount_now(peer: Peer, entry: Entry) -> Decimal:
     return rules.corrected_amount(first, later)
 
 
-def reserved_for(peer: Peer, account: Account, payer: FeedId) -> Decimal:
-    """Return the total that the owner's open entries would debit from a payer."""
-    sql = """SELECT ifnull(sum(amount), 0) FROM market_entries
-        WHERE book = ? AND author = ? AND state < 2 AND payer = ?"""
-    return _number(_read(peer, sql, account.book, peer.id, payer)[0][0])
+def reserved_in(peer: Peer, account: Account) -> dict[FeedId, Decimal]:
+    """Return the total that the owner's open entries would debit from each payer."""
+    sql = """SELECT payer, sum(amount) FROM market_entries
+        WHERE book = ? AND author = ? AND state < 2 GROUP BY payer"""
+    return {payer: _number(total) for payer, total in _read(peer, sql, account.book, peer.id)}
 
 
 def lacks_key(peer: Peer, account: Account) -> bool:
@@ -288,12 +310,12 @@ def own_disputed(peer: Peer, account: Account) -> list[Entry]:
     # The index of open entries is used only with its own condition.
     sql = """SELECT rowid FROM market_entries
         WHERE book = ? AND author = ? AND state < 2 AND state = 1 LIMIT ?"""
-    return _entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
+    return select_entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
 
 
 def _equal(peer: Peer, entry: Entry) -> list[Entry]:
     """Return equal payments that the other person entered at about the same time."""
-    return _entries(peer, _EQUAL, entry.id, TWIN_MS_MAX, NEAR_ENTRIES_MAX, EQUAL_ENTRIES_MAX)
+    return select_entries(peer, _EQUAL, entry.id, TWIN_MS_MAX, NEAR_ENTRIES_MAX, EQUAL_ENTRIES_MAX)
 
 
 def _on_payment(peer: Peer, one: Signed, series: list[Signed]) -> Advice | None:
@@ -308,7 +330,7 @@ def _on_payment(peer: Peer, one: Signed, series: list[Signed]) -> Advice | None:
 def _asked(peer: Peer, account: Account) -> list[Entry]:
     """Return the entries that wait for the owner. Those of blocked people do only in a circle."""
     sql = "SELECT rowid FROM market_entries WHERE book = ? AND asked = ? AND state = 0 LIMIT ?"
-    found = _entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
+    found = select_entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
     blocks = network_of(peer, peer.id).blocks if found and account.circle is None else ()
     return [each for each in found if each.author not in blocks]
 
@@ -333,7 +355,8 @@ def _is_request(peer: Peer, author: FeedId, readers: str) -> bool:
     return not readers.startswith("%") and is_request_among(peer, author, readers.split())
 
 
-def _account(peer: Peer, key: str) -> Account | None:
+def read_account(peer: Peer, key: str) -> Account | None:
+    """Return an account by its id, or None."""
     sql = """SELECT book, author, name, unit, readers, typed_unit, circle
         FROM market_accounts WHERE key = ?"""
     if not (rows := _read(peer, sql, key)):
@@ -377,16 +400,18 @@ def _account(peer: Peer, key: str) -> Account | None:
 
 def _page(peer: Peer, account: Account, after: Entry | None, count: int) -> list[Entry]:
     place = (after.at_ms, after.id) if after else (TIME_MS_MAX + 1, "")
-    return _entries(peer, _PAGE, account.book, *place, count)
+    return select_entries(peer, _PAGE, account.book, *place, count)
 
 
-def _entries(peer: Peer, sql: str, *bindings: str | int) -> list[Entry]:
+def select_entries(peer: Peer, sql: str, *bindings: str | int) -> list[Entry]:
     """Return the entries whose rowids a query selects, newest first."""
     numbers = [number for (number,) in _read(peer, sql, *bindings)]
     rows = [list(row) for row in _read(peer, _ENTRIES, str(numbers))] if numbers else []
     for row in rows:
         row[6], row[9] = _number(row[6]), rules.STATES[row[9]]
-        row[13:] = (None, None) if row[13] is None else map(_number, row[13:])
+        row[13:15] = (None, None) if row[13] is None else map(_number, row[13:15])
+        bill, total, shares = row[15:]
+        row[15:] = [BillTerms(bill, _number(total), shares) if bill else None]
     return [Entry(*row) for row in rows]
 
 

@@ -65,6 +65,11 @@ class Account(Struct, frozen=True, rename="camel"):
         """Return whether a person takes part."""
         return self.limits.get(feed) is not None
 
+    @property
+    def lowest_limit(self) -> Decimal:
+        """Return the limit that applies to the next entry, even if only one person takes part."""
+        return min((each for each in self.limits.values() if each is not None), default=ZERO)
+
     def is_settling(self, feed: FeedId) -> bool:
         """Return whether a person has a balance without taking part."""
         return not self.has(feed) and bool(self.balances.get(feed))
@@ -82,6 +87,16 @@ class Account(Struct, frozen=True, rename="camel"):
     def amount(self, value: Decimal) -> Amount:
         """Return a value as an amount in the account's unit."""
         return Amount(value, self.unit)
+
+
+class BillTerms(Struct, frozen=True):
+    """The bill of which an entry is a share, according to the entry's author."""
+
+    id: str
+    """Chosen by the author, and unique only among their bills."""
+    total: Decimal
+    shares: int
+    """Among how many people it is split, which may include the author."""
 
 
 class Entry(Struct, frozen=True, rename="camel"):
@@ -106,6 +121,7 @@ class Entry(Struct, frozen=True, rename="camel"):
     """For a correction: the amount of the payment before it, according to its author."""
     new_total: Decimal | None
     """The amount after it. The corrections of older versions have neither."""
+    bill: BillTerms | None = None
 
     def change_for(self, feed: FeedId) -> Decimal:
         """Return what it adds to a person's balance once it is confirmed."""
@@ -144,6 +160,17 @@ class Gap(Struct, frozen=True):
     other: FeedId | None = None
 
 
+class OpenBill(Struct, frozen=True):
+    """A bill with shares that can still be confirmed."""
+
+    share: MsgId
+    """The entry of one of them."""
+    author: FeedId
+    note: str
+    total: Decimal
+    unconfirmed: int
+
+
 class Statement(Struct, frozen=True):
     """A page of an account, newest first."""
 
@@ -158,6 +185,8 @@ class Statement(Struct, frozen=True):
     advice: dict[MsgId, Advice] = {}
     """The conflicts of entries, by the id of the entry."""
     gaps: list[Gap] = []
+    bills: list[OpenBill] = []
+    """The newest bills that somebody has not confirmed."""
 
 
 def is_opened_for(circle: Circle, group: str | None, author: FeedId) -> bool:

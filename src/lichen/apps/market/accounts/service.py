@@ -1,17 +1,18 @@
 """The methods for accounts; ``api.py`` describes them."""
 
 import asyncio
+from decimal import Decimal
 
 from msgspec.structs import asdict
 
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts import actions, api, gaps, queries
-from lichen.apps.market.accounts.rules import Statement
+from lichen.apps.market.accounts import actions, api, debts, gaps, queries
+from lichen.apps.market.accounts.rules import Account, Statement
 from lichen.apps.market.checks import language_or_english
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError, Peer, method_table
-from lichen.words import N_
+from lichen.words import N_, words_for
 
 
 async def _list(peer: Peer, _request: api.ListAccounts) -> list[api.ListedAccount]:
@@ -31,7 +32,7 @@ async def _statement(peer: Peer, request: api.GetStatement) -> Statement:
 async def _propose(peer: Peer, request: api.ProposeAccount) -> api.Published:
     if not all(map(is_feed_id, request.people)):
         raise ApiError("usage", N_("{name} must be a list of feed ids.", name="people"))
-    limit = actions.read_typed(*_as_typed("limit", request.limit, request.language), None)
+    limit = actions.read_typed(*as_typed("limit", request.limit, request.language), None)
     key = await actions.propose(
         peer, request.people, request.group, limit, request.name, request.circle
     )
@@ -40,7 +41,7 @@ async def _propose(peer: Peer, request: api.ProposeAccount) -> api.Published:
 
 async def _agree(peer: Peer, request: api.AgreeToAccount) -> api.Published:
     account = await queries.open_account(peer, request.id)
-    limit = actions.read_value(*_as_typed("limit", request.limit, request.language), account)
+    limit = _read_value("limit", request.limit, request.language, account)
     return api.Published(await actions.set_limit(peer, account.id, limit))
 
 
@@ -48,26 +49,59 @@ async def _leave(peer: Peer, request: api.LeaveAccount) -> api.Published:
     return api.Published(await actions.set_limit(peer, request.id, None))
 
 
-async def _pay(peer: Peer, request: api.Pay) -> api.Published:
+async def _pay(peer: Peer, request: api.Pay) -> api.Booked:
     return await _record(peer, request)
 
 
-async def _charge(peer: Peer, request: api.Charge) -> api.Published:
+async def _charge(peer: Peer, request: api.Charge) -> api.Booked:
     return await _record(peer, request)
 
 
-async def _record(peer: Peer, request: api.EntryRequest) -> api.Published:
+async def _record(peer: Peer, request: api.EntryRequest) -> api.Booked:
     account, named = await queries.open_account(peer, request.id), FeedId(request.person)
     others = [named] if named else [feed for feed in account.everybody if feed != peer.id]
     if len(others) != 1:
         raise ApiError("usage", N_("In a common account, name the other person."))
-    amount = actions.read_value(*_as_typed("amount", request.amount, request.language), account)
+    amount = _read_value("amount", request.amount, request.language, account)
     payer, payee = (peer.id, others[0]) if isinstance(request, api.Pay) else (others[0], peer.id)
-    return api.Published(await actions.record(peer, account.id, payer, payee, amount, request.note))
+    key = await actions.record(peer, account.id, payer, payee, amount, request.note)
+    return _booked(peer, key, account, amount if payee == peer.id else -amount)
 
 
-async def _confirm(peer: Peer, request: api.ConfirmEntry) -> api.Published:
-    return api.Published(await actions.answer(peer, request.id, confirms=True))
+async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
+    async with peer.lock("market.repay"):  # or two calls would both find the debt unpaid
+        account = await queries.open_account(peer, request.id)
+        owed = await asyncio.to_thread(debts.debts_of, peer, account)
+        if not owed:
+            raise ApiError("refused", N_("You owe nothing here that you have not entered as paid."))
+        if not request.person and len(owed) > 1:
+            raise ApiError("usage", N_("In a common account, name the other person."))
+        person = FeedId(request.person) or next(iter(owed))
+        if request.amount:
+            amount = _read_value("amount", request.amount, request.language, account)
+        elif person in owed:
+            amount = owed[person]
+        else:
+            raise ApiError("usage", N_("You owe this person nothing. Say how much you paid."))
+        words = words_for(language_or_english(request.language))
+        note = request.note or words.translate(debts.NOTE)
+        key = await actions.record(peer, account.id, person, peer.id, amount, note)
+    return _booked(peer, key, account, amount)
+
+
+async def _confirm(peer: Peer, request: api.ConfirmEntry) -> api.Booked:
+    entry = await queries.open_entry(peer, request.id)
+    account = await queries.open_account(peer, entry.account)
+    limit = (
+        _read_value("limit", request.limit, request.language, account) if request.limit else None
+    )
+    key = await actions.answer(peer, entry.id, confirms=True, limit=limit)
+    return _booked(peer, key, account, entry.change_for(peer.id))
+
+
+def _booked(peer: Peer, key: MsgId, before: Account, change: Decimal) -> api.Booked:
+    balance = amounts.encode_value(before.balances.get(peer.id, 0) + change)
+    return api.Booked(key, api.ExactAmount(balance, before.unit))
 
 
 async def _dispute(peer: Peer, request: api.DisputeEntry) -> api.Published:
@@ -77,12 +111,19 @@ async def _dispute(peer: Peer, request: api.DisputeEntry) -> api.Published:
 async def _correct(peer: Peer, request: api.CorrectEntry) -> api.Correction:
     entry = await queries.open_entry(peer, request.id)
     account = await queries.open_account(peer, entry.account)
-    amount = actions.read_value(*_as_typed("amount", request.amount, request.language), account)
+    amount = _read_value("amount", request.amount, request.language, account)
     key = await actions.correct(peer, entry.id, amount, request.note)
     return api.Correction(key, (await queries.open_entry(peer, key)).state)
 
 
-def _as_typed(name: str, given: str | api.ExactAmount, language: str) -> tuple[str, str]:
+def _read_value(
+    name: str, given: str | api.ExactAmount, language: str, account: Account
+) -> Decimal:
+    """Return a member of a request as a value in the unit of an account. Raises ApiError."""
+    return actions.read_value(*as_typed(name, given, language), account)
+
+
+def as_typed(name: str, given: str | api.ExactAmount, language: str) -> tuple[str, str]:
     """Return an amount as a person would type it, and the language of that text."""
     language = language_or_english(language)
     if isinstance(given, str):
@@ -95,5 +136,5 @@ def _as_typed(name: str, given: str | api.ExactAmount, language: str) -> tuple[s
 
 
 METHODS = method_table(
-    _list, _statement, _propose, _agree, _leave, _pay, _charge, _confirm, _dispute, _correct
+    _list, _statement, _propose, _agree, _leave, _pay, _charge, _repay, _confirm, _dispute, _correct
 )

@@ -4,7 +4,7 @@ A message is filed in a *book*, a ledger keyed by its account, unit and readers.
 unit or from an outsider ends up in a book that belongs to no account, so the fold never waits for
 the account. An entry is inserted once and its state only rises. A trigger adds it to the totals
 when it is confirmed, which happens at most once. Sequences show what an author knew when signing;
-they and ``total`` affect advice, never a balance.
+they and ``total`` affect advice, never a balance. Nor does ``bill``, which only groups entries.
 """
 
 from collections.abc import Sequence
@@ -22,6 +22,7 @@ from lichen.apps.market.accounts.content import (
     LIMIT,
     TYPES,
     Content,
+    parse_bill,
     parse_line,
     parse_thousandths,
 )
@@ -67,6 +68,10 @@ CREATE INDEX market_entries_asked ON market_entries(book, asked) WHERE state = 0
 CREATE INDEX market_entries_open ON market_entries(book, author) WHERE state < 2;
 CREATE INDEX market_entries_corrects ON market_entries(corrects, book) WHERE corrects NOT NULL;
 CREATE INDEX market_entries_deal ON market_entries(deal) WHERE deal NOT NULL;
+CREATE TABLE market_shares(
+    author TEXT NOT NULL, bill TEXT NOT NULL, book TEXT NOT NULL, payer TEXT NOT NULL,
+    entry TEXT NOT NULL UNIQUE, sequence INTEGER NOT NULL, total INTEGER NOT NULL,
+    shares INTEGER NOT NULL, PRIMARY KEY (author, bill, book, payer)) STRICT, WITHOUT ROWID;
 CREATE TABLE market_answers(
     entry TEXT NOT NULL, book TEXT NOT NULL, author TEXT NOT NULL, confirms INTEGER NOT NULL,
     note TEXT NOT NULL, sequence INTEGER NOT NULL,
@@ -115,6 +120,13 @@ INSERT OR IGNORE INTO market_entries SELECT *, (
     WHERE entry = column1 AND book = column2 AND (+author = column4 OR +author = column5))
 FROM (VALUES {})
 """
+# A bill has one share for each payer. A later one is an ordinary entry, and never looks like it.
+_ADD_SHARES = """
+INSERT INTO market_shares VALUES {} ON CONFLICT (author, bill, book, payer) DO UPDATE
+SET (entry, sequence, total, shares)
+    = (excluded.entry, excluded.sequence, excluded.total, excluded.shares)
+WHERE excluded.sequence < sequence
+"""
 _SET_GROUP_NAME = """
 INSERT INTO market_group_names VALUES (?, ?, ?) ON CONFLICT DO UPDATE
 SET at_ms = excluded.at_ms, name = excluded.name
@@ -125,11 +137,11 @@ _Values = tuple[str | int | None, ...]
 
 
 class AccountsView:
-    """Indexes accounts, their members' limits, entries, answers and totals."""
+    """Indexes accounts, their members' limits, entries, shares of bills, answers and totals."""
 
     name = "market_accounts"
     title = N_("Accounts")
-    version = 5
+    version = 6
     types = TYPES | {"about"}
     visibilities = frozenset({Visibility.SHOWN, Visibility.SILENCED})
     """Removing somebody from a group must not change a balance."""
@@ -139,6 +151,7 @@ class AccountsView:
         """Add messages to their books."""
         entries: list[_Values | None] = []
         answers: list[_Values | None] = []
+        shares: list[_Values | None] = []
         for row in rows:
             content = row.content
             if not isinstance(content, dict):
@@ -155,7 +168,9 @@ class AccountsView:
                 continue
             book = _book(account, unit, readers)
             if row.type == ENTRY:
-                entries.append(_entry(row, content, book, readers))
+                entry = _entry(row, content, book, readers)
+                entries.append(entry)
+                shares.append(entry and _share(row, content, book))
             elif row.type == ANSWER:
                 answers.append(_answer(row, content, book))
             else:
@@ -165,6 +180,7 @@ class AccountsView:
                 if most is not None and row.type == ACCOUNT:
                     db.execute(_ADD_ACCOUNT, _account(row, content, book, unit, readers))
         _add(db, [*filter(None, entries)], [*filter(None, answers)])
+        _insert(db, _ADD_SHARES, [*filter(None, shares)])
 
 
 def _add(db: apsw.Connection, entries: list[_Values], answers: list[_Values]) -> None:
@@ -234,6 +250,16 @@ def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values |
     total = parse_thousandths(content, "total")
     fields = (payer, payee, amount, note, _time_of(row), corrects, deal)
     return row.key, book, row.author, *fields, row.sequence, total
+
+
+def _share(row: FoldRow, content: Content, book: str) -> _Values | None:
+    """Return the share that a valid entry is, if its author says that they have paid a bill."""
+    bill = parse_bill(content, parse_thousandths(content, "amount") or 0)
+    is_plain = content.get("corrects") is None and content.get("deal") is None
+    if not (bill and is_plain and content["payee"] == row.author):
+        return None
+    id_, total, shares = bill
+    return row.author, id_, book, str(content["payer"]), row.key, row.sequence, total, shares
 
 
 def _answer(row: FoldRow, content: Content, book: str) -> _Values | None:

@@ -2,7 +2,8 @@
 
 from lichen.apps.market.accounts.conflicts import DONE, DOUBLE, RIVAL, VOID
 from lichen.apps.market.accounts.rules import Gap
-from lichen.words import N_, Phrase
+from lichen.apps.market.amounts import Amount, format_amount
+from lichen.words import N_, N_many, Phrase, Words
 
 PAID = N_("A payment for this deal is already in an account.")
 ONLY_MEMBERS = N_("Only members of the circle can open its account or take part in it.")
@@ -18,6 +19,7 @@ NO_KEY = N_(
     "The circle has a new key, which you do not have, so you see no new entries or answers. "
     "Your open entries may already be confirmed. Ask a member for your balance."
 )
+JOIN_FIRST = N_("Agree to the account first. Your balance then includes that of your old identity.")
 ADVICE = {
     RIVAL: N_(
         "You each entered an amount, so compare them. Only the other entry can be confirmed."
@@ -28,6 +30,26 @@ ADVICE = {
     VOID: N_("You each entered an amount, and neither entry can be confirmed. Enter it again."),
     DOUBLE: N_("This may have been entered twice."),
 }
+
+
+def describe_balance(balance: Amount, words: Words, *, is_confirmed: bool) -> str:
+    """Return the owner's balance after an entry, which may still need its confirmation."""
+    amount = format_amount(Amount(abs(balance.value), balance.unit), words)
+    if balance.value < 0:
+        now = N_("You now owe {amount} in all.", amount=amount)
+        later = N_("Once it is confirmed, you owe {amount} in all.", amount=amount)
+    elif balance.value > 0:
+        now = N_("You are now owed {amount} in all.", amount=amount)
+        later = N_("Once it is confirmed, you are owed {amount} in all.", amount=amount)
+    else:
+        now = N_("Your balance is now zero.")
+        later = N_("Once it is confirmed, your balance is zero.")
+    return words.translate(now if is_confirmed else later)
+
+
+def unconfirmed(count: int) -> Phrase:
+    """Return how many people have not confirmed their shares of a bill."""
+    return N_many("{n} has not confirmed", "{n} have not confirmed", count)
 
 
 def describe_gap(gap: Gap, name: str, other: str) -> Phrase:

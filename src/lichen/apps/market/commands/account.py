@@ -11,8 +11,9 @@ from lichen.appkit.commands.groups import resolve_group
 from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
-from lichen.apps.market.accounts.wording import ADVICE, describe_gap
-from lichen.apps.market.amounts import format_amount, in_hours, typed
+from lichen.apps.market.accounts.wording import ADVICE, describe_balance, describe_gap, unconfirmed
+from lichen.apps.market.amounts import Amount, format_amount, in_hours, typed
+from lichen.apps.market.commands.bills import split_command
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk.cli import (
     DATA_EXITS,
@@ -120,6 +121,9 @@ async def show_command(
         header = ("ID", _("When"), _("Payer"), _("Payee"), _("Amount"), _("State"))
         rows = [_row(statement, entry, names) for entry in entries]
         out.table((*header, _("Your balance"), _("What for")), rows)
+    for bill in statement.bills:
+        progress = WORDS.translate(unconfirmed(bill.unconfirmed))
+        out.info(f"{bill.note} ({_amount(account, bill.total)}): {progress}")
     for line in _warnings(statement, names):
         out.warning(line)
     if statement.older:
@@ -183,7 +187,10 @@ async def leave_command(session: Session, key: MsgId) -> None:
 @_note
 @_person
 async def pay_command(session: Session, key: MsgId, amount: str, note: str, person: str) -> None:
-    """Pay for something that you got. Your balance goes down."""
+    """Pay for something that you got. Your balance goes down.
+
+    If you have paid a debt back, use "repay" instead.
+    """
     await _publish(session, api.Pay(key, amount, note, person, WORDS.language))
 
 
@@ -197,11 +204,42 @@ async def charge_command(session: Session, key: MsgId, amount: str, note: str, p
     await _publish(session, api.Charge(key, amount, note, person, WORDS.language))
 
 
-@command("confirm", examples=("lichen market account confirm %p0Lm2c",), exits=PUBLISHES)
+@command(
+    "repay",
+    examples=(
+        "lichen market account repay %Kwa6Ey",
+        "lichen market account repay %Kwa6Ey 10 --with bert",
+    ),
+    exits=PUBLISHES,
+)
+@_account
+@click.argument("amount", default="")
+@_note
+@_person
+async def repay_command(session: Session, key: MsgId, amount: str, note: str, person: str) -> None:
+    """Enter that you have paid a debt back, by default all of it. Your balance goes up."""
+    await _publish(session, api.Repay(key, amount, note, person, WORDS.language))
+
+
+@command(
+    "confirm",
+    examples=(
+        "lichen market account confirm %p0Lm2c",
+        'lichen market account confirm %p0Lm2c --credit-limit "1000 EUR"',
+    ),
+    exits=PUBLISHES,
+)
 @_entry
-async def confirm_command(session: Session, key: MsgId) -> None:
+@click.option(
+    "--credit-limit",
+    "limit",
+    metavar="AMOUNT",
+    default="",
+    help=_("If you do not take part in the account yet, agree to it with this limit."),
+)
+async def confirm_command(session: Session, key: MsgId, limit: str) -> None:
     """Confirm an entry. After that only a correction can change it."""
-    await _publish(session, api.ConfirmEntry(key))
+    await _publish(session, api.ConfirmEntry(key, limit, WORDS.language))
 
 
 @command("dispute", examples=('lichen market account dispute %p0Lm2c "Twice"',), exits=PUBLISHES)
@@ -223,16 +261,18 @@ async def correct_command(session: Session, key: MsgId, amount: str, note: str) 
 
 async def _publish(session: Session, request: api.Change[Any]) -> None:
     """Send a request whose ids are still as they were typed, and print the result."""
-    published: api.Published | api.Correction
-    if isinstance(request, api.EntryRequest) and request.person:
-        published = await session.ask(request, id=MESSAGE, person=FEED)
-    else:
-        published = await session.ask(request, id=MESSAGE)
+    has_person = isinstance(request, api.EntryRequest | api.Repay) and bool(request.person)
+    kinds = {"id": MESSAGE, "person": FEED} if has_person else {"id": MESSAGE}
+    published: api.Published = await session.ask(request, **kinds)
     session.out.value(published, published.id)
     if isinstance(published, api.Correction) and published.state == "confirmed":
         session.out.info(_("The other person had written the same correction. It is confirmed."))
-    elif isinstance(request, api.EntryRequest | api.CorrectEntry):
+    elif isinstance(request, api.EntryRequest | api.Repay | api.CorrectEntry):
         session.out.info(_("An entry counts once the other person confirms it."))
+    if isinstance(published, api.Booked) and published.balance:
+        balance = Amount(Decimal(published.balance.value), published.balance.unit)
+        is_confirmed = isinstance(request, api.ConfirmEntry)
+        session.out.info(describe_balance(balance, WORDS, is_confirmed=is_confirmed))
 
 
 def _warnings(statement: Statement, names: Names) -> Iterator[str]:
@@ -299,6 +339,8 @@ account_command = command_group(
     leave_command,
     pay_command,
     charge_command,
+    split_command,
+    repay_command,
     confirm_command,
     dispute_command,
     correct_command,

@@ -532,6 +532,8 @@ async def export_command(
 
     "entries" and "deals" are CSV, "due" is iCalendar, "all" is JSON-LD. Without FILE, the text is
     written to standard output.
+
+    The export names your private circles and their members.
     """
     file = None if file == Path("-") else file
     if file and not force:
@@ -544,6 +546,8 @@ async def export_command(
                 async for piece in pieces:
                     opened.write(piece.encode())
             session.out.value({"file": str(file)}, _("Saved."))
+            if what in {"all", "entries"}:
+                session.out.info(_("The export names your private circles and their members."))
         elif session.out.is_json:
             session.out.line_of_json({"text": "".join([piece async for piece in pieces])})
         else:

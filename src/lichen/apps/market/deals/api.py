@@ -61,7 +61,7 @@ class Case(Struct, frozen=True, rename="camel"):
         return self.section != "witnessed" and any(reasons)
 
 
-class Payment(Entry, frozen=True):
+class Payment(Entry, frozen=True, kw_only=True):
     """An account entry that pays for a deal."""
 
     corrected: Decimal

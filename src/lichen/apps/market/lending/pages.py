@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from lichen.apps.market.accounts import pages as accounts
 from lichen.apps.market.app import LOANS_PATH, circle_offers_path, offer_path, parse_key
+from lichen.apps.market.bills.cards import waiting_cards
 from lichen.apps.market.deals import actions
 from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals.api import AcceptOffer, Case
@@ -56,6 +57,7 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
     if scope is None:
         return books
     cases, items, count = await asyncio.to_thread(_section, peer, scope, visit.now)
+    bills = await asyncio.to_thread(waiting_cards, peer, circle.id) if books else []
     data = {
         "top": "market/lending/waiting.html",
         "circle": scope.label,
@@ -63,9 +65,10 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
         "listed": items,
         "count": count,
         "books": books,
-        "version": digest_of([cases, items, count]),
+        "bills": bills,
+        "version": digest_of([cases, items, count, bills]),
     }
-    named = [*faces_in([books])] if books else []
+    named = [*faces_in([books]), *(each.bill.author for each in bills)] if books else []
     return await _render(
         visit, "circle", data, [*_people(peer, cases, items), *named], scope.circle
     )

@@ -1,0 +1,1 @@
+"""Bills that one person has paid for several. Each share is an entry in an account."""

@@ -1,0 +1,93 @@
+"""The card of a bill, for the chat, Home, Activity and its own page. Call these in a thread."""
+
+from decimal import Decimal
+
+from lichen.apps.market.accounts import queries as accounts
+from lichen.apps.market.accounts.rules import ZERO, Account, Entry
+from lichen.apps.market.accounts.wording import ADVICE, describe_balance, unconfirmed
+from lichen.apps.market.amounts import format_amount, in_hours, typed
+from lichen.apps.market.bills import queries
+from lichen.apps.market.bills.rules import Bill
+from lichen.feed.boxes.hidden import Hidden
+from lichen.sdk import MsgId, Peer, Words, network_of
+
+WAITING_MAX = 5
+"""The cards on Home and on the page of a circle. Answering one makes room for the next."""
+
+
+class Card(Hidden, frozen=True):
+    """A bill from the owner's point of view."""
+
+    bill: Bill
+    own: Entry | None
+    """The owner's share. Its amount and note, and nothing of ``bill``, are what Agree signs."""
+    note: str
+    """Empty if the owner blocks the author."""
+    act: str
+    """``agree``; ``join`` if that agrees to the account too; ``account`` if that comes first."""
+    doubt: str
+    """A warning that the owner's share may duplicate an entry of theirs."""
+
+    def amount(self, value: Decimal, words: Words) -> str:
+        """Return a value in the unit of the account, for display."""
+        return format_amount(self.bill.account.amount(value), words)
+
+    def typed_limit(self, words: Words) -> str:
+        """Return the account's limit, as a form sends it."""
+        account = self.bill.account
+        return typed(in_hours(account.amount(account.lowest_limit)), words.language)
+
+    def outcome(self, words: Words) -> str:
+        """Return what the owner's balance is after agreeing."""
+        assert self.own is not None, "only a share can be agreed to"
+        account = self.bill.account
+        after = account.balances.get(self.own.payer, ZERO) - self.own.amount
+        return describe_balance(account.amount(after), words, is_confirmed=False)
+
+    def progress(self, words: Words) -> str:
+        """Return how far the bill is answered."""
+        if self.bill.is_withdrawn:
+            return words.gettext("withdrawn")
+        if count := len(self.bill.open_shares):
+            return words.translate(unconfirmed(count))
+        if any(each.state == "withdrawn" for each in self.bill.shares):
+            return words.gettext("No share is open")
+        return words.gettext("All shares are confirmed")
+
+
+def read_card(peer: Peer, key: MsgId, account: Account | None = None) -> Card | None:
+    """Return the card of the bill that a share belongs to; None for any other entry."""
+    bill = queries.read_bill(peer, key, account)
+    if bill is None:
+        return None
+    own = bill.share_of(peer.id)
+    is_open = own is not None and own.is_open
+    advice = accounts.advice_for(peer, [own]).get(own.id) if own and is_open else None
+    is_blocked = bill.author in network_of(peer, peer.id).blocks
+    return Card(
+        bill=bill,
+        own=own,
+        note="" if is_blocked else (own or bill.shares[0]).note,
+        act=_act(peer, bill.account) if is_open else "",
+        doubt=ADVICE[advice.kind] if advice else "",
+    )
+
+
+def waiting_cards(peer: Peer, circle: MsgId | None = None) -> list[Card]:
+    """Return the oldest bills that wait for the owner, in all accounts or in a circle's."""
+    found = [
+        (share, account)
+        for account in accounts.accounts_of(peer)
+        if circle in (None, account.circle)
+        for share in queries.waiting_shares(peer, account)
+    ]
+    found.sort(key=lambda each: each[0].at_ms)
+    cards = (read_card(peer, share.id, account) for share, account in found[:WAITING_MAX])
+    return [*filter(None, cards)]
+
+
+def _act(peer: Peer, account: Account) -> str:
+    if peer.id in account.traders:
+        return "agree"
+    can_join = peer.id in account.people and peer.id not in account.to_carry.values()
+    return "join" if can_join else "account"

@@ -1,0 +1,102 @@
+"""The form that splits a bill, in a circle or in an account."""
+
+from functools import partial
+
+from lichen.apps.market import amounts
+from lichen.apps.market.accounts.actions import find_circle
+from lichen.apps.market.accounts.content import LINE_CHARACTERS_MAX
+from lichen.apps.market.app import account_path, bill_path, circle_offers_path
+from lichen.apps.market.bills import actions, plans, rules, wording
+from lichen.apps.market.bills.api import Split, SplitBill
+from lichen.apps.market.bills.places import open_place
+from lichen.apps.market.drafts import draft_of
+from lichen.sdk import ApiError, FeedId
+from lichen.sdk.web import Answer, Moved, Shown, Visit, chosen_in, message_at, segment_of
+from lichen.words import N_
+
+
+async def compose(visit: Visit) -> Answer:
+    """Lead from the menu of a circle to its form."""
+    circle = await find_circle(visit.peer, visit.form.get("circle", ""))
+    return Moved(f"{circle_offers_path(circle.id)}/split")
+
+
+async def show(visit: Visit, error: ApiError | None = None, tried: Split | None = None) -> Answer:
+    """Show the form. ``tried`` is a bill that was not sent because it leaves somebody out."""
+    peer = visit.peer
+    circle, account = _ids(visit)
+    place = await open_place(peer, circle, account)
+    draft = draft_of(visit, "bill", circle or account)
+    typed = {**draft.fields, **visit.form}
+    usual = place.usual
+    chosen = [peer.id, *rules.usual_people(usual)] if usual else place.people
+    faces = await peer.faces(place.people, circle=place.circle)
+    data = {
+        "circle": place.circle,
+        "account": usual,
+        "may_open": not (usual or place.is_chosen),
+        "back": f"/circles/{segment_of(circle)}" if circle else account_path(account),
+        "people": sorted(place.people, key=lambda feed: (faces[feed].name or feed).casefold()),
+        "chosen": chosen_in(typed) if "bill" in typed else chosen,
+        "tried": tried,
+        "fault": error,
+        "faces": faces,
+    }
+    # The id stays with the draft, so that a form whose answer was lost can be sent again.
+    is_taken = isinstance(error, plans.IdTakenError)
+    only = {
+        "bill_id": plans.new_id() if is_taken else typed.get("bill") or plans.new_id(),
+        "draft": draft,
+        "typed": typed,
+        "line_max": LINE_CHARACTERS_MAX,
+        "limit_min": rules.LIMIT_MIN,
+        "left_out": partial(_left_out, tried) if tried else None,
+        "format_amount": partial(amounts.format_amount, words=visit.words),
+        "format_unit": partial(amounts.format_unit, words=visit.words),
+    }
+    status = 400 if error or tried else 200
+    return Shown("market/bills/form.html", data, status, template_only=only)
+
+
+async def send(visit: Visit) -> Answer:
+    """Enter the shares. If somebody would be left out, ask first."""
+    form = visit.form
+    circle, account = _ids(visit)
+    request = SplitBill(
+        amount=form.get("amount", ""),
+        note=form.get("note", ""),
+        circle=circle,
+        account=account,
+        people=chosen_in(form),
+        without_owner=visit.peer.id not in chosen_in(form),
+        id=form.get("bill", ""),
+        limit=form.get("limit", "").strip(),
+        language=visit.words.language,
+    )
+    if not request.people:  # to a method, that means everybody
+        return await show(visit, ApiError("usage", N_("Choose at least one other person.")))
+    without = [*map(FeedId, form.get("without", "").split())]
+    try:
+        split = await actions.split(visit.peer, request, visit.now * 1000, without)
+    except ApiError as error:
+        if isinstance(error, plans.IdTakenError):
+            error.hint = N_("If this is another bill, send it again.")
+        return await show(visit, error)
+    entries = [each.entry for each in split.shares if each.entry]
+    if entries and len(entries) == len(split.shares):
+        return Moved(bill_path(entries[0]))
+    if split.account and not split.left_out:  # it was sent before, and withdrawn
+        return Moved(account_path(split.account))
+    return await show(visit, tried=split)
+
+
+def _ids(visit: Visit) -> tuple[str, str]:
+    """Return the circle and the account in the path, of which one is empty."""
+    if "circle" in visit.path:
+        return message_at(visit, "circle"), ""
+    return "", message_at(visit, "account")
+
+
+def _left_out(tried: Split, feed: FeedId, name: str) -> str:
+    limit = amounts.Amount(tried.limit, tried.unit)
+    return wording.describe_left_out(tried.left_out[feed], name, limit)

@@ -1,0 +1,30 @@
+"""The texts about bills that pages, commands and the chat share."""
+
+from collections.abc import Mapping
+
+from lichen.apps.market.accounts import content
+from lichen.apps.market.amounts import Amount, amount_of, phrase_of
+from lichen.apps.market.bills.rules import DECLINED
+from lichen.feed.canonical import JsonValue
+from lichen.words import N_, Phrase
+
+
+def announcement(total: Amount, note: str) -> Phrase:
+    """Return the text of the post that brings a bill into the chat."""
+    return N_("I paid {total}, to be split: {note}", total=phrase_of(total), note=note)
+
+
+def caption(entry: Mapping[str, JsonValue], _post: Mapping[str, JsonValue]) -> str:
+    """Return the text of a bill's post, for the reader's language."""
+    share = dict(entry)
+    bill = content.parse_bill(share, content.parse_thousandths(share, "amount") or 0)
+    if bill is None:
+        return ""
+    return announcement(amount_of(bill[1], str(share["unit"])), content.parse_line(share, "note"))
+
+
+def describe_left_out(why: str, name: str, limit: Amount) -> Phrase:
+    """Return why somebody's share is not entered."""
+    if why == DECLINED:
+        return N_("{name} does not take part in the account.", name=name)
+    return N_("{name} would owe more than the limit of {limit}.", name=name, limit=phrase_of(limit))

@@ -1,0 +1,327 @@
+"""Splitting a bill in a private circle, agreeing to a share, and paying it back."""
+
+import html
+import json
+import re
+from collections.abc import Iterator
+from decimal import Decimal
+from typing import Any
+
+import pytest
+from circle_scenes import found_circle, refused, text_of
+from msgspec.structs import replace
+
+from lichen.apps.activity.api import ListActivity
+from lichen.apps.circles.api import GetCircle
+from lichen.apps.market.accounts import api as accounts
+from lichen.apps.market.accounts import content
+from lichen.apps.market.app import account_path, bill_path
+from lichen.apps.market.bills import actions, queries
+from lichen.apps.market.bills.api import SplitBill
+from lichen.apps.market.export.api import ExportMarket
+from lichen.feed.identity import generate_identity
+from lichen.feed.uris import to_uri
+from lichen.sdk import ApiError
+from lichen.sdk.testing import Response, RunningPeer, peers
+from lichen.sdk.web import segment_of
+
+Street = list[RunningPeer]
+HOSTILE = '"><img src=x onerror=alert(1)> {name} %(x)s'
+
+
+def named_peers() -> Iterator[Street]:
+    with peers(3) as found:
+        for peer, name in zip(found, ("Ana", "Bea", "Cy"), strict=True):
+            peer.call("social.introduce", name)
+        yield found
+
+
+street = pytest.fixture(named_peers, scope="module", name="street")
+new_street = pytest.fixture(named_peers, name="new_street")
+"""For a test that reads Home and Activity, where the bills of other tests would wait."""
+
+
+@pytest.fixture
+def lane(street: Street) -> str:
+    return found_circle(*street, is_private=True)
+
+
+def written(peer: RunningPeer) -> int:
+    return peer._service.store.log.received(peer.id)
+
+
+def statement(peer: RunningPeer, account: Any) -> Any:
+    return peer.call(accounts.GetStatement(account, limit=200))
+
+
+def accounts_in(peer: RunningPeer, circle: str) -> list[Any]:
+    return [each for each in peer.call(accounts.ListAccounts()) if each.circle == circle]
+
+
+def share_of(peer: RunningPeer, split: Any) -> Any:
+    return next(each.entry for each in split.shares if each.person == peer.id)
+
+
+def chat_of(peer: RunningPeer, circle: str) -> str:
+    return re.findall(r'href="(/groups/[\w-]+)', peer.get(f"/circles/{segment_of(circle)}").text)[0]
+
+
+def submit(peer: RunningPeer, page: Response, label: str, **typed: str) -> Response:
+    """Send the first form that has a button, with its fields as a browser would."""
+    for action, body in re.findall(r'<form[^>]* action="(.*?)"(.*?)</form>', page.text, re.DOTALL):
+        if button := re.search(f"<button[^>]*>{label}<", body):
+            tags = re.findall("<input[^>]*>", body)
+            sent = [e for e in tags if "checked" in e or not re.search("checkbox|radio", e)]
+            fields = re.findall(r'name="([\w-]+)" value="(.*?)"', "".join([*sent, button[0]]))
+            fields += re.findall(r'<select[^>]* name="(\w+)".*value="([^"]*)" selected', body)
+            return peer.post(action, {name: html.unescape(text) for name, text in fields} | typed)
+    raise AssertionError(f"no button {label}")
+
+
+def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -> None:
+    ana, bea, cy = new_street
+    lane = found_circle(*new_street, is_private=True)
+    home = f"/circles/{segment_of(lane)}"
+    form = ana.post("/market/split", {"circle": lane})
+    assert "with its currency" in submit(ana, form, "Send", amount="86", note="x").text
+    assert accounts_in(ana, lane) == []
+    bill = text_of(submit(ana, form, "Send", amount="86€50", note=HOSTILE))
+    assert "You paid 86.50 EUR, split among 3" in bill
+    assert "2 have not confirmed" in bill
+    assert "bears the rest 28.84 EUR" in bill
+
+    (account,) = accounts_in(bea, lane)
+    news = [
+        each.detail for each in bea.call(ListActivity(unread=True)).items if "/market" in each.link
+    ]
+    assert news == ["{name} asks you to agree to your share of a bill"]
+    for path in (home, chat_of(bea, lane), "/", "/activity"):
+        shown = text_of(bea.get(path))
+        assert f"{HOSTILE} Ana paid 86.50 EUR, split among 3" in shown, path
+        assert shown.count("Your share: 28.83 EUR") == 1, path
+        assert "anybody may owe up to 1,000 EUR" in shown, path
+    card = bea.get("/activity")
+    assert "You owe 28.83 EUR" in text_of(submit(bea, card, "Agree"))
+    before = written(bea)
+    assert "You owe 28.83 EUR" in text_of(submit(bea, card, "Agree"))
+    assert written(bea) == before
+    assert "Your share" not in text_of(bea.get("/"))
+
+    shown = text_of(bea.get(account_path(account.id)))
+    assert "1 has not confirmed" in shown
+    assert "No answer" not in shown
+    page = cy.get(re.findall(r'href="(/market/bills/[\w-]+)', cy.get(home).text)[0])
+    submit(cy, page, "Dispute", note="I was away")
+    assert "I was away" in text_of(ana.get(page.path))
+    assert "No share is open" in text_of(submit(ana, ana.get(page.path), "Withdraw"))
+    assert "already confirmed or withdrawn" in submit(cy, page, "Agree").text
+    assert not accounts_in(ana, lane)[0].has(cy.id)
+
+    (link,) = re.findall(r'href="([^"]*\?repay=[\w-]+)', bea.get(page.path).text)
+    shown = text_of(submit(bea, bea.get(link), "Send"))
+    assert "Once it is confirmed, your balance is zero." in shown
+    assert "I paid it back" not in shown
+    submit(ana, ana.get(account_path(account.id)), "Confirm")
+    assert set(accounts_in(cy, lane)[0].balances.values()) == {0}
+
+
+def test_a_repeated_request_does_nothing_twice(street: Street, lane: str) -> None:
+    ana, bea, _cy = street
+    request = SplitBill("86 EUR", "Dinner", lane)
+    assert ana.call(replace(request, dry_run=True)).account is None
+    first = ana.call(request)
+    before = written(ana)
+    for again in (request, replace(request, id=first.id)):
+        assert ana.call(again) == replace(first, is_repeated=True)
+    for changes in ({"amount": "68 EUR"}, {"note": "Lunch"}, {"people": [bea.id]}):
+        with refused("other details"):
+            ana.call(replace(request, id=first.id, **changes))
+    assert written(ana) == before
+
+    assert not ana.call(replace(request, id="second")).is_repeated
+    assert not bea.call(replace(request, id=first.id)).is_repeated
+    assert len(accounts_in(ana, lane)) == 1
+    assert len(statement(ana, first.account).entries) == 6
+
+
+def test_an_equal_bill_is_a_new_one_later(
+    street: Street, lane: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    request = SplitBill("9 EUR", "Coffee", lane)
+    first = street[0].call(request)
+    monkeypatch.setattr(queries, "REPEAT_MS_MAX", -1000)
+    assert street[0].call(request).id != first.id
+
+
+@pytest.mark.parametrize("step", ["_enter", "_announce"])
+def test_a_form_that_is_sent_again_finishes_an_interrupted_bill(
+    street: Street, lane: str, monkeypatch: pytest.MonkeyPatch, step: str
+) -> None:
+    async def stop(*_arguments: object) -> None:
+        raise ApiError("refused", "stopped")
+
+    ana, bea, _cy = street
+    form = ana.post("/market/split", {"circle": lane})
+    with monkeypatch.context() as patch:
+        patch.setattr(actions, step, stop)
+        assert submit(ana, form, "Send", amount="86 EUR", note="Dinner").status == 400
+    draft = ana.get(form.path)
+    for once in ("first", "second"):
+        assert "2 have not confirmed" in text_of(submit(ana, draft, "Send", once=once))
+    (account,) = accounts_in(bea, lane)
+    assert len(statement(bea, account.id).entries) == 2
+    assert text_of(bea.get(chat_of(bea, lane))).count("Your share") == 1
+
+    changed = submit(ana, draft, "Send", amount="9")
+    assert "with other details" in changed.text
+    assert "You paid 9 EUR" in text_of(submit(ana, changed, "Send"))
+
+
+def test_whoever_would_exceed_the_limit_is_named_and_left_out(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    taxi = ana.call(SplitBill("40 EUR", "Taxi", lane, people=[bea.id], limit="30"))
+    before = written(ana)
+    form = ana.get(f"{account_path(taxi.account)}/split")
+    asked = submit(ana, form, "Send", amount="45", note="Wine")
+    assert "Bea would owe more than the limit of 30 EUR." in asked.text
+    assert written(ana) == before
+    assert "bears the rest 30 EUR" in text_of(submit(ana, asked, "Send the other shares"))
+    with refused("No share can be entered"):
+        ana.call(SplitBill("93", "Feast", lane))
+
+    (wine,) = statement(cy, taxi.account).waiting
+    ana.call(accounts.DisputeEntry(share_of(bea, taxi)))
+    again = ana.call(SplitBill("45", "Wine", lane, id=wine.bill.id))
+    assert ([each.person for each in again.shares], again.rest) == ([cy.id, bea.id], 15)
+    assert text_of(bea.get(chat_of(bea, lane))).count("Your share: 15 EUR") == 1
+
+    before = written(cy)
+    with refused("The present one is 30 EUR"):
+        cy.call(accounts.ConfirmEntry(wine.id))
+    with refused("more than the agreed limit"):
+        cy.call(accounts.ConfirmEntry(wine.id, limit="10"))
+    assert written(cy) == before
+    cy.call(accounts.LeaveAccount(taxi.account))
+    assert len(ana.call(SplitBill("2", "Tea", lane)).shares) == 1
+    named = ana.call(SplitBill("3", "Tea", lane, people=[bea.id, cy.id]))
+    assert named.left_out == {cy.id: "declined"}
+
+
+def test_two_accounts_that_were_opened_apart_are_followed_by_one(street: Street, lane: str) -> None:
+    ana, bea, _cy = street
+    with bea.offline():
+        opened = {each.call(SplitBill("9 EUR", "Bread", lane)).account for each in (ana, bea)}
+    assert len(opened) == 2
+    assert bea.call(SplitBill("9 EUR", "Bread", lane)).is_repeated
+    assert len({each.call(SplitBill("6", "Milk", lane)).account for each in street}) == 1
+
+
+def test_many_unanswered_proposals_do_not_hide_the_account(
+    street: Street, lane: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ana, bea, _cy = street
+    monkeypatch.setattr("lichen.apps.market.accounts.queries.PROPOSALS_MAX", 1)
+    for circle in (lane, found_circle(*street, is_private=True)):
+        account = ana.call(accounts.ProposeAccount("1000 EUR", circle=circle)).id
+        assert bea.call(SplitBill("6", "Milk", circle, dry_run=True)).account == account
+
+
+def test_a_card_shows_what_agreeing_signs(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    group = ana.call(GetCircle(lane)).group
+    account: Any = ana.call(accounts.ProposeAccount("1000 EUR", circle=lane)).id
+    bea.call(accounts.AgreeToAccount(account, "1000"))
+
+    def claim(payer: RunningPeer, amount: int, total: int, note: str) -> str:
+        bill = content.encode_bill("lie", Decimal(total), 2)
+        said = content.encode_entry(
+            account, "EUR", payer.id, ana.id, Decimal(amount), note=note, bill=bill
+        )
+        return ana.publish({**said, "recps": [group]}).key
+
+    card = claim(cy, 5, 10, "Tea")
+    inflated = claim(bea, 500, 10, "Tea")
+    own = claim(bea, 5, 10, "Rent")
+    twice = claim(bea, 5, 10, "Rent")
+    ana.publish({"type": "post", "text": "Tea", "card": card, "recps": [group]})
+    chat = bea.get(chat_of(bea, lane))
+    assert "Rent Ana paid 10 EUR, split among 2" in text_of(chat)
+    assert submit(bea, chat, "Agree").path == bill_path(own)
+    assert "Agree" not in text_of(bea.get(chat.path))
+    waiting = statement(bea, account).waiting
+    assert {each.id: each.bill for each in waiting} == {inflated: None, twice: None}
+    assert bea.get(bill_path(inflated)).status == 404
+    assert bea.post(bill_path(inflated), {"act": "agree"}).status == 400
+
+
+def test_commands_split_confirm_and_repay(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    split = ("market", "account", "split", "100 EUR", "Paint", "--circle", lane)
+    assert "Nothing was published" in ana.run(*split, "--dry-run").stderr
+    bill = json.loads(ana.run(*split, "--json").stdout)
+    assert (bill["rest"], bill["isRepeated"]) == ("33.34", False)
+    account = bill["account"]
+    (share,) = (each["entry"] for each in bill["shares"] if each["person"] == bea.id)
+    confirmed = bea.run("market", "account", "confirm", share, "--credit-limit", "1000")
+    assert "You now owe 33.33 EUR in all." in confirmed.stderr
+    assert "Paint (100 EUR): 1 has not" in bea.run("market", "account", "show", account).stderr
+
+    paid = bea.run("market", "account", "pay", account, "33.33", "paid back", "--with", ana.id)
+    assert "Once it is confirmed, you owe 66.66 EUR in all." in paid.stderr
+    bea.call(accounts.DisputeEntry(paid.stdout.strip()))
+    cake = cy.call(SplitBill("5", "Cake", lane, people=[bea.id], without_owner=True))
+    assert bea.call(accounts.ConfirmEntry(share_of(bea, cake))).balance.value == "-38.33"
+    with refused("name the other person"):
+        bea.call(accounts.Repay(account))
+    assert bea.call(accounts.Repay(account, person=cy.id)).balance.value == "-33.33"
+    repaid = bea.run("market", "account", "repay", account).stdout.strip()
+    with refused("You owe nothing"):
+        bea.call(accounts.Repay(account))
+    assert ana.call(accounts.ConfirmEntry(repaid)).balance.value == "0"
+
+    fixed = ana.call(accounts.CorrectEntry(share, "30")).id
+    bea.call(accounts.ConfirmEntry(fixed))
+    assert "With confirmed corrections: 30 EUR" in text_of(cy.get(bill_path(share)))
+    nodes = json.loads("".join(cy.call(ExportMarket("all"))))["@graph"]
+    (paint,) = (each for each in nodes if each.get("name") == "Paint")
+    assert {*paint["realizes"]} == {to_uri(share), to_uri(fixed)}
+
+
+def test_hours_are_split_in_an_account_of_two(street: Street) -> None:
+    ana, bea, _cy = street
+    account = ana.call(accounts.ProposeAccount("10 h", [bea.id])).id
+    with refused("counted in min"):
+        ana.call(SplitBill("5 EUR", "Hedge", account=account))
+    split = ana.call(SplitBill("2 horas y media", "Hedge", account=account, language="es"))
+    page = bea.get(bill_path(share_of(bea, split)))
+    assert "You owe 1 h 15 min" in text_of(submit(bea, page, "Agree"))
+    assert statement(ana, account).account.limit == 600
+
+
+def test_thirty_shares_take_as_many_queries_as_three(
+    street: Street, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ana, bea, _cy = street
+    people = [bea.id, *(generate_identity(bytes([n]) * 32).id for n in range(28))]
+    group: Any = ana.call("groups.create", {"name": "Block", "people": people[:15]})
+    ana.call("groups.invite", {"group": group["id"], "people": people[15:]})
+    bea.call("groups.accept", {"group": group["id"]})
+    account = ana.call(accounts.ProposeAccount("1000 EUR", group=group["id"])).id
+    views = type(ana._service.peer_for("market").private.views)
+    read = views.read
+    statements: list[str] = []
+    monkeypatch.setattr(views, "read", lambda *a: statements.append(a[1]) or read(*a))
+
+    def count(among: list[Any]) -> tuple[int, Any]:
+        statements.clear()
+        split = ana.call(SplitBill("86", f"Salt {len(among)}", account=account, people=among))
+        assert "Your share" in text_of(bea.get(bill_path(split.shares[0].entry)))
+        return sum("market_entries" in each for each in statements), split
+
+    count(people[:1])
+    few, _ = count(people[:2])
+    many, split = count(people)
+    assert many < few + 10  # background work may add some
+    assert [each.amount for each in split.shares] == [Decimal("2.86")] * 29
+    assert split.rest == Decimal("3.06")
+    assert "29 have not confirmed" in text_of(bea.get(account_path(account)))
