@@ -1,4 +1,4 @@
-"""The exports of a peer with a loan, a sale, a request and an account."""
+"""The exports of a peer with a loan, a sale, a request, an account and a bill."""
 
 import csv
 import io
@@ -21,6 +21,7 @@ from lichen.api.client import OfflineClient
 from lichen.apps.market.accounts.content import (
     encode_account,
     encode_answer,
+    encode_bill,
     encode_entry,
     encode_limit,
 )
@@ -40,7 +41,7 @@ FILES = ("entries.csv", "deals.csv", "due.ics", "market.jsonld")
 TITLE, PRICE = "=Ladder; groß, " + "ü" * 60, Amount(Decimal("2.5"), "h")
 
 
-async def trade(site: Any, other: Any) -> None:
+async def trade(site: Any, other: Any, *, has_bills: bool = False) -> None:
     peer, pair = site.service.peer_for("market"), [site.own, other.id]
 
     async def mine(content: Any) -> Any:
@@ -71,6 +72,10 @@ async def trade(site: Any, other: Any) -> None:
     less = await mine(encode_entry(account, "h", *pair, Decimal(1), corrects=paid))
     theirs(encode_answer(account, "h", less, True))
     theirs(encode_entry(account, "h", *pair, Decimal(7), note="a\u202eb\x9b"))
+    for name in ("Dinner", "Unconfirmed") if has_bills else ():
+        bill = encode_bill(name, Decimal(6), 2)
+        share = theirs(encode_entry(account, "h", *pair, Decimal(3), note=name, bill=bill))
+        await mine(encode_answer(account, "h", share, name == "Dinner"))
     await site.receive(other)
 
 
@@ -93,17 +98,27 @@ def terms_in(graph: Graph) -> list[str]:
 @pytest.mark.filterwarnings("ignore::DeprecationWarning:rdflib")
 def test_json_ld_has_the_checked_terms_and_only_what_both_signed(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        await trade(site, writer(1))
+        await trade(site, writer(1), has_bills=True)
+        lane = (await site.call("circles.create", {"name": "Lane", "private": True}))["id"]
+        await site.call("market.accounts.propose", {"circle": lane, "limit": "9 EUR"})
         text = (await site.get("/market/export/market.jsonld")).text
         assert r'"note":"\u009b"' in text
         graph = Graph().parse(data=text, format="json-ld")
         assert terms_in(graph) == TERMS.read_text().splitlines(), "see SOURCE.md"
-        assert len([*graph.subjects(RDF.type, VF.Agreement)]) == 2
+        assert len([*graph.subjects(RDF.type, VF.Agreement)]) == 3
+        dinner = graph.value(predicate=VF.name, object=Literal("Dinner"))
+        amount = VF.realizes / VF.resourceQuantity / VF.hasNumericalValue
+        assert graph.value(dinner, amount).value == 3
+        circle = URIRef(to_uri(lane))
+        assert (circle, RDF.type, VF.Organization) in graph
+        member = ~VF.primaryAccountable / VF.contains / VF.primaryAccountable
+        assert graph.value(circle, member) == URIRef(to_uri(site.own))
         events = graph.subjects(RDF.type, VF.EconomicEvent)
         values = [graph.value(each, VF.resourceQuantity / VF.hasNumericalValue) for each in events]
-        assert sorted(map(str, values)) == ["-1", "1", "1", "2.5"]
+        assert sorted(map(str, values)) == ["-1", "1", "1", "2.5", "3"]
         balance = ~VF.primaryAccountable / VF.accountingQuantity / VF.hasNumericalValue
-        assert graph.value(URIRef(to_uri(site.own)), balance).value == Decimal("1.5")
+        balances = {each.value for each in graph.objects(URIRef(to_uri(site.own)), balance)}
+        assert balances == {0, Decimal("-1.5")}
 
     visit(scene)
 

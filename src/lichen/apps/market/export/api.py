@@ -6,7 +6,7 @@ from lichen.sdk import StreamRequest
 class ExportMarket(StreamRequest[str]):
     """Stream a file in pieces of text, which the caller joins.
 
-    It contains private deals and accounts, unencrypted.
+    It contains private deals and accounts, and names private circles, all unencrypted.
     """
 
     METHOD = "market.export"

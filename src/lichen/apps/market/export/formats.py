@@ -47,6 +47,8 @@ class Records(Struct, frozen=True):
     accounts: list[Account]
     names: Mapping[FeedId, str]
     """Public names only: an export may be passed on."""
+    circles: Mapping[MsgId, str]
+    """The names of the private circles that have one of the accounts."""
 
     def name(self, feed: FeedId) -> str:
         """Return a person's public name, or their id."""
@@ -66,7 +68,13 @@ async def read_records(peer: Peer, words: Words, account: object = None) -> Reco
     people.update((deal.other(peer.id) for deal in mine), *(each.balances for each in kept))
     faces = await peer.faces(people, unpictured=people)
     names = {feed: face.public_name or "" for feed, face in faces.items()}
-    return Records(peer, words, offers, mine, kept, names)
+    circles = await asyncio.to_thread(_circle_names, peer, kept)
+    return Records(peer, words, offers, mine, kept, names, circles)
+
+
+def _circle_names(peer: Peer, kept: Iterable[Account]) -> dict[MsgId, str]:
+    keys = {each.circle for each in kept if each.circle and not each.lacks_minutes}
+    return {each.id: each.name for each in map(peer.circles.get, keys) if each}
 
 
 def _offers_and_deals(peer: Peer) -> tuple[dict[MsgId, Offer], list[Deal]]:

@@ -1,4 +1,4 @@
-"""Offers, deals and accounts as JSON-LD in the terms of Value Flows 1.0.
+"""Offers, deals, accounts and bills as JSON-LD in the terms of Value Flows 1.0.
 
 Only what both sides have signed becomes an agreement or an economic event. The file contains its
 context and every node that it refers to, so it can be read without a network.
@@ -6,6 +6,7 @@ context and every node that it refers to, so it can be read without a network.
 
 from collections.abc import Iterator
 from decimal import Decimal
+from typing import NamedTuple
 
 import orjson
 
@@ -20,6 +21,7 @@ from lichen.apps.market.units import UNITS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.uris import to_uri
+from lichen.sdk.web import segment_of
 
 Node = dict[str, JsonValue]
 VF = "https://w3id.org/valueflows/ont/vf#"
@@ -30,7 +32,7 @@ _TYPED = {
     "@vocab": "action purpose",
     "@id": """provider receiver primaryAccountable hasUnit conformsTo resourceConformsTo
         resourceInventoriedAs toResourceInventoriedAs satisfies fulfills corrects
-        reciprocalRealizationOf""",
+        reciprocalRealizationOf realizes contains""",
     "xsd:decimal": "hasNumericalValue",
     "xsd:dateTimeStamp": "created due hasBeginning hasEnd hasPointInTime",
     "xsd:anyURI": "image omUnitIdentifier",
@@ -40,6 +42,13 @@ _CONTEXT = {
     "xsd": "http://www.w3.org/2001/XMLSchema#",
     **{term: {"@type": kind} for kind, terms in _TYPED.items() for term in terms.split()},
 }
+
+
+class _Bill(NamedTuple):
+    """One confirmed share of a bill, and the events of all of them."""
+
+    share: Entry
+    events: list[JsonValue]
 
 
 def encode_graph(records: Records) -> Iterator[str]:
@@ -73,6 +82,8 @@ class _Graph:
         yield from map(self._agreement, self._agreed.values())
         for account in self._records.accounts:
             yield from self._account(account)
+        for key, name in sorted(self._records.circles.items()):
+            yield _node("Organization", to_uri(key), name=name, note="A private circle")
         for feed in sorted(self._people):
             yield _node("Person", to_uri(feed), name=self._records.names.get(feed))
         for code in sorted(self._units):
@@ -147,11 +158,28 @@ class _Graph:
         yield _node("ResourceSpecification", uri, name=name, mediumOfExchange=True)
         # Summed here, so that the file is consistent even if entries arrive during the export.
         balances = dict.fromkeys(account.balances, Decimal(0))
+        bills: dict[str, _Bill] = {}
         for entry in all_entries(self._records.peer, account):
             if entry.state == "confirmed":
                 for feed in (entry.payer, entry.payee):
                     balances[feed] = balances.get(feed, 0) + entry.change_for(feed)
-                yield self._payment(account, entry)
+                first = self._first_of(entry)
+                yield self._payment(account, entry, first)
+                if first.bill:
+                    key = f"{uri}#bill/{segment_of(first.author)}/{first.bill.id}"
+                    bills.setdefault(key, _Bill(first, [])).events.append(to_uri(entry.id))
+        for key, (share, events) in bills.items():
+            created = self._time(share.at_ms)
+            yield _node("Agreement", key, name=share.note, created=created, realizes=events)
+        if account.circle and account.circle in self._records.circles:
+            # People remain provider and receiver, since a circle signs nothing.
+            yield _node(
+                "EconomicResource",
+                f"{uri}#balances",
+                conformsTo=uri,
+                primaryAccountable=to_uri(account.circle),
+                contains=[_balance_uri(account, feed) for feed in sorted(balances)],
+            )
         for feed, balance in sorted(balances.items()):
             yield _node(
                 "EconomicResource",
@@ -161,10 +189,13 @@ class _Graph:
                 accountingQuantity=self._measure(account.amount(balance)),
             )
 
-    def _payment(self, account: Account, entry: Entry) -> Node:
-        """Return the event of an entry. A correction has its payment's direction, and is signed."""
+    def _first_of(self, entry: Entry) -> Entry:
+        """Return the confirmed payment that an entry corrects, or else the entry."""
         first = history_of(self._records.peer, entry)[0] if entry.corrects else entry
-        first = first if first.state == "confirmed" else entry
+        return first if first.state == "confirmed" else entry
+
+    def _payment(self, account: Account, entry: Entry, first: Entry) -> Node:
+        """Return the event of an entry. A correction has its payment's direction, and is signed."""
         event = _node(
             "EconomicEvent",
             to_uri(entry.id),
