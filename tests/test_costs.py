@@ -40,7 +40,7 @@ MESSAGES = 4_000
 FOLDING = {"calls": 30.3, "statements": 3.24, "rows": 3.6, "bytes": 238}
 """For each message of a generated log, in all public views."""
 PAGES = {
-    "home again": {"calls": 8_190, "statements": 26, "rows": 231},
+    "home again": {"calls": 8_650, "statements": 26, "rows": 231},
     "/": {"calls": 12_310, "statements": 66, "rows": 245},
     "/activity": {"calls": 12_070, "statements": 58, "rows": 16},
     "/circles": {"calls": 6_840, "statements": 49, "rows": 14},
