@@ -32,7 +32,7 @@ _TYPED = {
     "@vocab": "action purpose",
     "@id": """provider receiver primaryAccountable hasUnit conformsTo resourceConformsTo
         resourceInventoriedAs toResourceInventoriedAs satisfies fulfills corrects
-        reciprocalRealizationOf realizes contains""",
+        reciprocalRealizationOf""",
     "xsd:decimal": "hasNumericalValue",
     "xsd:dateTimeStamp": "created due hasBeginning hasEnd hasPointInTime",
     "xsd:anyURI": "image omUnitIdentifier",
@@ -167,7 +167,7 @@ class _Graph:
                 yield self._payment(account, entry, first)
                 if first.bill:
                     key = f"{uri}#bill/{segment_of(first.author)}/{first.bill.id}"
-                    bills.setdefault(key, _Bill(first, [])).events.append(to_uri(entry.id))
+                    bills.setdefault(key, _Bill(first, [])).events.append({"@id": to_uri(entry.id)})
         for key, (share, events) in bills.items():
             created = self._time(share.at_ms)
             yield _node("Agreement", key, name=share.note, created=created, realizes=events)
@@ -178,7 +178,7 @@ class _Graph:
                 f"{uri}#balances",
                 conformsTo=uri,
                 primaryAccountable=to_uri(account.circle),
-                contains=[_balance_uri(account, feed) for feed in sorted(balances)],
+                contains=[{"@id": _balance_uri(account, feed)} for feed in sorted(balances)],
             )
         for feed, balance in sorted(balances.items()):
             yield _node(
