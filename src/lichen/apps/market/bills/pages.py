@@ -68,7 +68,11 @@ async def answer_bill(visit: Visit) -> Answer:
 async def watch_bill(visit: Visit) -> JsonValue:
     """Return the version of the page of the bill with the share ``of``."""
     key = parse_key(visit.query.get("of", ""))
-    return {"version": digest_of((await _read(visit.peer, key))[1])}
+    try:
+        _card, data = await _read(visit.peer, key)
+    except ApiError:
+        return {"version": ""}
+    return {"version": digest_of(data)}
 
 
 async def _read(peer: Peer, key: MsgId | None) -> tuple[cards.Card, dict[str, object]]:
