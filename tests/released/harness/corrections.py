@@ -74,6 +74,8 @@ AFTER_B76538DC = (
 AFTER_A7F43747 = (
     # Twins have amounts and balances.
     r'^/(market|circles).*\.json .* -> \.data\..*: was null, is "-?[\d.]+"$',
+    # A private circle has one more form, which splits a bill.
+    r'\.data\.composers: had [23] items, has 4: .*"path": "/market/compose"',
 )
 CORRECTIONS = {
     "385b0c59": AFTER_385B0C59,
