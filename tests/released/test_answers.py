@@ -125,6 +125,7 @@ def test_a_story(release: Release, machine: Machine, name: str) -> None:
         ("<number>", "1", 1),
         ([1, 2], [2, 1], 2),
         ([], [1], 1),
+        (['{"@context":1,"@graph":[1,', "2]}"], ['{"@context":1,"@graph":[3,2]}'], 1),
         (["<at least>", 1, 2, 3], [4, 2, 1], 1),
         ([{"check": 1}, {"check": 2}], [{"check": 3}, {"check": 1}], 1),
     ],

@@ -37,6 +37,10 @@ def differences(saved: Any, found: Any, path: str = "") -> Iterator[str]:
                 yield from differences(value, found[key], f"{path}.{key}")
             else:
                 yield f"{path}.{key}: is missing beside {_short(found)}"
+    elif _is_graph(saved) and _is_graph(found):
+        graph = json.loads("".join(saved))
+        graph["@graph"].insert(0, AT_LEAST)
+        yield from differences(graph, json.loads("".join(found)), path)
     elif (wanted := _items_in_any_order(saved)) is not None:
         for item in wanted:
             if all(any(differences(item, each)) for each in found):
@@ -46,6 +50,11 @@ def differences(saved: Any, found: Any, path: str = "") -> Iterator[str]:
     else:
         for index, pair in enumerate(zip(saved, found, strict=True)):
             yield from differences(*pair, f"{path}[{index}]")
+
+
+def _is_graph(pieces: list[Any]) -> bool:
+    """Return whether a stream is a JSON-LD export, which may gain nodes."""
+    return bool(pieces) and str(pieces[0]).startswith('{"@context":')
 
 
 def _items_in_any_order(saved: list[Any]) -> list[Any] | None:
