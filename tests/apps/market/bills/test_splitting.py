@@ -284,7 +284,7 @@ def test_commands_split_confirm_and_repay(street: Street, lane: str) -> None:
     assert "With confirmed corrections: 30 EUR" in text_of(cy.get(bill_path(share)))
     nodes = json.loads("".join(cy.call(ExportMarket("all"))))["@graph"]
     (paint,) = (each for each in nodes if each.get("name") == "Paint")
-    assert {*paint["realizes"]} == {to_uri(share), to_uri(fixed)}
+    assert {each["@id"] for each in paint["realizes"]} == {to_uri(share), to_uri(fixed)}
 
 
 def test_hours_are_split_in_an_account_of_two(street: Street) -> None:
