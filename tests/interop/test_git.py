@@ -161,3 +161,21 @@ def test_real_histories(pair: Pair, history: str) -> None:
     for start in range(0, len(tags), 50):
         gitssb.push(pair.old, url, *tags[start : start + 50])
     assert pair.clone(url).refs() == pair.old.refs()
+
+
+def test_git_ssb_follows_a_removal_and_a_cancellation(pair: Pair) -> None:
+    url = pair.create()
+    pair.new.commit("Ours", {"ours.txt": "1"})
+    pair.new.git("push", url, "master")
+    before = pair.new.refs()
+    team = {"repo": url, "fromNow": True}
+    pair.lichen.call("git.who", {**team, "add": [pair.server.feed]})
+    pair.settle()
+    pair.old.commit("Theirs", {"theirs.txt": "1"})
+    gitssb.push(pair.old, url, "master")
+    assert pair.clone(url).refs() == pair.old.refs()
+    pair.lichen.call("git.who", {**team, "remove": [pair.server.feed]})
+    assert pair.fetch_old(url).refs() == pair.clone(url).refs() == pair.old.refs()
+    theirs = json.loads(next(pair.lichen.source("git.log", {"repo": url})))["id"]
+    pair.lichen.call("git.who", {**team, "cancelFrom": [theirs]})
+    assert pair.fetch_old(url).refs() == pair.clone(url).refs() == before

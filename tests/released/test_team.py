@@ -6,6 +6,8 @@ Mal runs the release. He may fall behind, but loses no commit and publishes noth
 import json
 import subprocess
 import sys
+from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -49,12 +51,14 @@ class Team:
     def clone(self, who: Neighbour) -> None:
         self.machine.git(repr(who), ".", "clone", "-q", self.url, f"{who}-work")
 
-    def commit(self, who: Neighbour, title: str, *push: str) -> None:
+    def commit(
+        self, who: Neighbour, title: str, *push: str, among: Sequence[Neighbour] = ()
+    ) -> None:
         (self.machine.folder / f"{who}-work" / title).write_text(SECRET)
         self.git(who, "add", "-A")
         self.git(who, "commit", "-qm", title)
         self.git(who, "push", "-q", self.url, *(push or ["HEAD:main"]))
-        self.street.sync()
+        sync(*(among or self.street.peers))
 
     def pull(self, who: Neighbour) -> list[str]:
         """Return the titles of the commits on a member's main, oldest first."""
@@ -67,7 +71,7 @@ class Team:
 
 
 def told(who: Neighbour) -> str:
-    return json.dumps(who.client.call("activity.list", {"private": True}))
+    return json.dumps(who.client.call("activity.list", {}))
 
 
 @pytest.mark.parametrize("release", since("a7f43747"), ids=str)
@@ -76,7 +80,11 @@ def test_a_team_changes_and_no_work_is_undone(release: Release, tmp_path: Path) 
         machine.environment["LICHEN_GIT_WAIT"] = "120"
         team = Team(machine)
         street = team.street
-        ana, ben, mal = street.add("ana"), street.add("ben"), street.add("mal", release)
+        ana, ben, mal = (
+            street.add("ana", has_web=True),
+            street.add("ben"),
+            street.add("mal", release),
+        )
         mirror = street.add("mirror")
         team.circle = ana.call(circles.Create("Mill", private=True)).id
         for each in ben, mal:
@@ -96,7 +104,8 @@ def test_a_team_changes_and_no_work_is_undone(release: Release, tmp_path: Path) 
         team.lichen(ben, "git", "issue", "close", bug)
         street.sync()
         until(lambda: "closed this" in told(ana))
-        assert SECRET not in json.dumps([*ana.client.source("groups.read", {"group": "Mill"})])
+        chat = {"group": ana.call(circles.GetCircle(team.circle)).group}
+        assert SECRET not in json.dumps([*ana.client.source("groups.threads", chat)])
 
         # Cleo joins, and reads all of it.
         cleo = street.add("cleo")
@@ -151,5 +160,64 @@ def test_a_team_changes_and_no_work_is_undone(release: Release, tmp_path: Path) 
         assert mirror.id in team.lichen(cleo, "git", "sync", "--replicas", "4")["holders"]
         assert machine.command("mirror", ["git", "clone", team.url])["exit"] == 6
 
+        # Cleo pays for the dinner, and each of the others agrees to their share.
+        bill = team.lichen(
+            cleo, "market", "account", "split", "86 EUR", "Dinner", "--circle", "mill"
+        )
+        shares = {each["person"]: each["entry"] for each in bill["shares"]}
+        account = {"id": bill["account"]}
+        street.sync()
+        ana.client.call("market.accounts.confirm", {"id": shares[ana.id], "limit": "1000"})
+        mal.client.call("market.accounts.agree", {**account, "limit": "1000"})
+        mal.client.call("market.accounts.confirm", {"id": shares[mal.id]})
+        expected = {cleo.id: "57.32", ana.id: "-28.66", mal.id: "-28.66"}
+        for each in ana, cleo, mal:
+            statement = partial(each.client.call, "market.accounts.statement", account)
+            until(lambda read=statement: read()["account"]["balances"] == expected)
+
+        street.sync()
         public = [each["value"]["content"] for each in mirror.client.source("createLogStream", {})]
         assert {each["type"] for each in public if isinstance(each, dict)} == {"contact"}
+
+
+@pytest.mark.parametrize("release", since("a7f43747"), ids=str)
+def test_work_on_a_hidden_push_outlasts_a_removal_for_good(
+    release: Release, tmp_path: Path
+) -> None:
+    with Machine(tmp_path) as machine:
+        machine.environment["LICHEN_GIT_WAIT"] = "120"
+        team = Team(machine)
+        street = team.street
+        ana, ben, cleo = map(street.add, ("ana", "ben", "cleo"))
+        mal = street.add("mal", release)
+        team.circle = ana.call(circles.Create("Mill", private=True)).id
+        for each in ben, cleo, mal:
+            team.admit(ana, each)
+        team.url = ana.client.call("git.create", {"name": "notes", "circle": "Mill"})["url"]
+        ana.client.call("git.who", {"repo": team.url, "add": [ben.id, cleo.id, mal.id]})
+        machine.git("ana", ".", "init", "-q", "-b", "main", "ana-work")
+        team.commit(ana, "first")
+        for each in ben, cleo, mal:
+            team.clone(each)
+
+        with street.apart(ana, mal):
+            for each in ben, cleo:
+                team.pull(each)
+                team.commit(each, repr(each), among=(ben, cleo))
+            team.commit(ben, "side", "HEAD:refs/heads/side", among=(ben, cleo))
+            team.git(cleo, "fetch", "-q")
+            ana.call(circles.RemoveForGood(team.circle, [ben.id]))
+        until(lambda: "kept as refs/proposals" in str(team.lichen(cleo, "git", "who")["warnings"]))
+        assert team.pull(ana) == team.pull(cleo) == ["first", "ben", "cleo"]
+
+        # The release lacks the hidden pack, and its push must not take the two commits off main.
+        until(lambda: team.pull(mal) == ["first"])
+        team.commit(mal, "mal")
+        until(lambda: team.lichen(ana, "git", "who", team.url)["conflicts"])
+        (conflict,) = team.lichen(ana, "git", "who", team.url)["conflicts"]
+        team.git(ana, "fetch", "-q", team.url, "main", conflict["ref"])
+        team.git(
+            ana, "merge", "-q", "--no-edit", conflict["chosen"]["sha"], conflict["other"]["sha"]
+        )
+        team.commit(ana, "merged")
+        until(lambda: {"ben", "cleo", "mal", "merged"} <= {*team.pull(mal)})

@@ -9,7 +9,7 @@ import pytest
 from lichen.apps.git import limits
 from lichen.apps.git.process import read_git
 from lichen.apps.git.remote.actions import publish_push
-from lichen.apps.git.repos import actions, checks
+from lichen.apps.git.repos import checks
 from lichen.node.errors import ApiError
 
 MAIN = "refs/heads/main"

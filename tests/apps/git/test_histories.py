@@ -60,7 +60,7 @@ class World:
         self.expected: dict[str, set[str]] = {feed: set() for feed in PEOPLE}
         """The commits that each person has had on main, unless the owner has undone them."""
         self.undoing: dict[str, Collection[str]] = {}
-        """The lists that are meant to undo something, each with the people whose pushes those are."""
+        """The lists that are meant to undo pushes, each with the authors of those pushes."""
         self.overlooked: set[tuple[str, str]] = set()
         """What the older program may push over unseen: its own, and that of people added later."""
         self.story: list[str] = []

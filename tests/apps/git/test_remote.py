@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from peers import wait_until
 from scenes import befriend
+from terminals import on_terminal
 from working import Work, lichen_environment
 
 
@@ -158,3 +159,49 @@ def test_peer_killed_in_a_push(start_peer: Any, tmp_path: Path) -> None:
     copy = Work(tmp_path / "copy", lichen_environment(two.home))
     copy.git("clone", url, ".")
     assert copy.refs() == work.refs()
+
+
+def test_a_contributor_in_a_clone_with_its_own_home(start_peer: Any, tmp_path: Path) -> None:
+    one, two = start_peer(), start_peer()
+    befriend(one, two)
+    two.connect(one.address)
+    ours = Work(tmp_path / "notes", lichen_environment(one.home)).init()
+    url = lichen(ours, "create")
+    ours.commit("First")
+    ours.git("push", "ssb", "main")
+    two.wait_for({one.feed: one.received(one.feed)})
+    unused = tmp_path / "default"
+    theirs = Work(tmp_path / "theirs", lichen_environment(two.home) | {"HOME": str(unused)})
+    for name in ("LICHEN_HOME", "XDG_DATA_HOME"):
+        theirs.environment.pop(name, None)
+    lichen(theirs, "clone", "--home", str(two.home), url, ".")
+
+    theirs.git("switch", "-c", "fix")
+    fix = theirs.commit("Fix")
+    theirs.git("push", "-u", "origin", "fix")
+    theirs.git("pull", "--rebase")
+    assert theirs.git("rev-parse", "HEAD") == fix
+    key = lichen(theirs, "pr", "create", "-t", "Fix")
+    assert not unused.exists()
+    assert not [*two.home.glob("apps/git/scratch-*")]
+
+    one.wait_for({two.feed: two.received(two.feed)})
+    lichen(ours, "pr", "review", key, "changes", "-m", "Not yet")
+    with on_terminal(one.home, "git", "hand-over", url, two.feed) as terminal:
+        assert "This is final" in terminal.wait_for(r"(?s).*over to .*\?")
+        terminal.type("n")
+        terminal.wait_for("Nothing was published")
+    lichen(ours, "hand-over", two.feed, code=2)
+    lichen(ours, "who", "--add-checker", one.feed)
+    with on_terminal(one.home, "git", "pr", "merge", key) as terminal:
+        assert "Checks failed" in terminal.wait_for(r"(?s).*all the same\?")
+        terminal.type("n")
+        terminal.wait_for("Nothing was published")
+    merged = ours.run("lichen", "git", "pr", "merge", key)
+    assert (merged.returncode, b"has failed" in merged.stderr) == (0, True)
+
+    ours.git("pull", "ssb", "main")
+    ours.git("tag", "v1")
+    ours.git("push", "ssb", "v1")
+    lichen(ours, "release", "create", "v1", "-t", "One", "--attach", ".git/HEAD")
+    assert lichen(ours, "release", "list").split()[:2] == ["v1", fix[:8]]

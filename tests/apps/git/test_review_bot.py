@@ -64,3 +64,27 @@ def test_a_private_repository_needs_read_private(visit: Any, project: Any, more:
         assert [*map(type, site.own_messages()[count:])] == [str] * len(more)
 
     visit(scene)
+
+
+def test_the_check_bot_runs_no_strangers_code(
+    visit: Any, project: Any, writer: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, eve = await project(site, {"a": "1"}), writer(1), writer(2)
+        await made.change(add=[ben.id])
+        repos = dict.fromkeys(("project", "head_repo"), made.repo.id)
+        for author, name in (ben, "ben"), (eve, "eve"):
+            author.write(type="pull-request", branch="main", head_branch=name, **repos)
+            await made.push_as(author, {f"refs/heads/{name}": made.work.commit("Fix", {"a": name})})
+        secret, _ = await create_token(site.service.store.local, "bot", 0, ["read", *SCOPES])
+        monkeypatch.setenv("LICHEN_TOKEN", secret)
+        ran = tmp_path / "ran"
+        test = ["sh", "-c", f'cat a >> {ran}; test -z "$LICHEN_TOKEN"']
+        async with open_web(site.service, 0) as server:
+            command = [sys.executable, BOT.with_name("check_bot.py"), server.origin, "notes", *test]
+            for results in ([b"passed"], []):
+                printed = await asyncio.to_thread(subprocess.check_output, command, timeout=60)
+                assert printed.split()[2:] == results
+        assert ran.read_text() == "ben"
+
+    visit(scene)

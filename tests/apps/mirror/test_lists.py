@@ -200,3 +200,29 @@ def test_commands_work_without_a_running_peer(tmp_path: Path) -> None:
     assert json.loads(mirror("publish", "--dry-run")) == {"type": "mirror", "feeds": {A: 0}}
     assert "Nobody has sent their messages yet." in mirror("list")
     assert json.loads(mirror("copies", A, "--json"))["count"] == 0
+
+
+def test_a_daily_list_reports_a_new_copy_at_once(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(replicator, "EARLY_S", 0)
+    monkeypatch.setattr("lichen.apps.mirror.app.LOOK_S", 0.01)
+
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        await site.call("mirror.add", {"ids": [anna.id], "list": True})
+        await site.call("mirror.publish", {"daily": True})
+        anna.write(type="post", text="One")
+        await site.receive(anna)
+        peer, growth = site.service.peer_for(APP.name), site.service.hub.growth()
+        async with mirroring(peer), asyncio.timeout(60):
+            await growth.wait()
+        assert site.own_messages() == [{"type": "mirror", "copies": {anna.id: 1}}]
+        anna.write(type="post", text="Two")
+        await site.receive(anna)
+        for _ in range(2):
+            await peer.shared(Replicator).refresh()
+            await peer.shared(Replicator)._publish_daily()
+        assert len(site.own_messages()) == 1
+
+    visit(scene)

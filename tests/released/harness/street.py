@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -29,7 +30,7 @@ class Neighbour(ExitStack):
     def __repr__(self) -> str:
         return self._home.name
 
-    def start(self, release: Release | None) -> None:
+    def start(self, release: Release | None, *, has_web: bool = False) -> None:
         variables = self._machine.environment | {"LICHEN_HOME": str(self._home)}
         spawn = forking.spawn
         if release is not None:
@@ -38,7 +39,8 @@ class Neighbour(ExitStack):
                 release.unpack("program", program)
             variables["PYTHONPATH"] += f"{os.pathsep}{program / 'src'}"
             spawn = subprocess.Popen  # a forked process has imported the current code
-        command = [sys.executable, str(HARNESS / "launcher.py"), "run", *PEER, "--no-web", "--json"]
+        command = [sys.executable, str(HARNESS / "launcher.py"), "run", *PEER, "--json"]
+        command += [] if has_web else ["--no-web"]
         output = self._home.with_suffix(".output")
         with output.open("w") as file:
             process = self.enter_context(spawn(command, stdout=file, env=variables))
@@ -47,6 +49,9 @@ class Neighbour(ExitStack):
         assert process.returncode is None
         started = json.loads(output.read_text().splitlines()[0])
         self.id, self.address = started["id"], started["addresses"][0]
+        if has_web:
+            events = until(lambda: re.findall(r'"origin":"([^"]+)"', output.read_text()))
+            self.origin = events[0]
         self.client = self.enter_context(blocking.connect(self._home, timeout_s=WAIT_S_MAX))
         if release is not None:
             new = self.client.manifest().keys() - release.load("interface")["methods"].keys()
@@ -88,9 +93,9 @@ class Street:
         self._machine = machine
         self.peers: list[Neighbour] = []
 
-    def add(self, name: str, release: Release | None = None) -> Neighbour:
+    def add(self, name: str, release: Release | None = None, *, has_web: bool = False) -> Neighbour:
         new = self._machine.enter_context(Neighbour(self._machine, name))
-        new.start(release)
+        new.start(release, has_web=has_web)
         for other in self.peers:
             for one, two in (new, other), (other, new):
                 one.publish({"type": "contact", "contact": two.id, "following": True})

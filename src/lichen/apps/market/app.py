@@ -68,7 +68,8 @@ async def _home_part(visit: Visit) -> Shown | None:
 
 
 def _has_shares(peer: Peer) -> bool:
-    return bool(peer.private.views.read("SELECT 1 FROM market_shares LIMIT 1", ()))
+    any_share = "SELECT 1 FROM market_shares WHERE author > '' LIMIT 1"
+    return bool(peer.private.views.read(any_share, ()))
 
 
 def offer_path(key: str) -> str:

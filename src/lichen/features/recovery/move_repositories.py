@@ -50,7 +50,7 @@ async def owned(service: "Service", old: FeedId, *, is_cut: bool) -> list[MoveRe
     can_sign = old == service.keyring.id and may_publish(service) and not is_cut
 
     def is_open_group(reader: str) -> bool:
-        """Fixed readers cannot include the new key, and a group that was left takes no message."""
+        # Fixed readers cannot include the new key, and a group that was left takes no message.
         group = None if is_feed_id(reader) else service.groups.get(reader)
         return group is not None and not group.is_left
 

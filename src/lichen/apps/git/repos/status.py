@@ -143,7 +143,8 @@ def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
     if mirror.lineage[-1].lacks_list:
         warnings.append(
             N_(
-                "The newest list of maintainers is not here yet. Branches may change when it arrives."
+                "The newest list of maintainers is not here yet. "
+                "Branches may change when it arrives."
             )
         )
     if mirror.fetch.unknown and (mirror.resolved.behind or not mirror.refs):

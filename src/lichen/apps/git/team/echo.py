@@ -1,7 +1,8 @@
 """The push that repeats a leaver's work for programs that know no ``until``.
 
 Lichen 0.4.0 drops all that a removed maintainer did, and git-ssb counts even a cancelled push. Both
-follow an ordinary push by the owner. Current peers take from it only the branches that preserve conflicts.
+follow an ordinary push by the owner. Current peers take from it only the branches that preserve
+conflicts.
 """
 
 from collections.abc import Collection
