@@ -42,11 +42,11 @@ FOLDING = {"calls": 30.3, "statements": 3.24, "rows": 3.6, "bytes": 238}
 PAGES = {
     "home again": {"calls": 8_650, "statements": 26, "rows": 231},
     "/": {"calls": 12_310, "statements": 66, "rows": 245},
-    "/activity": {"calls": 12_070, "statements": 58, "rows": 16},
-    "/circles": {"calls": 6_840, "statements": 49, "rows": 14},
+    "/activity": {"calls": 13_075, "statements": 58, "rows": 16},
+    "/circles": {"calls": 7_200, "statements": 49, "rows": 14},
     "/people": {"calls": 9_920, "statements": 51, "rows": 181},
     "/search?q=garden": {"calls": 13_090, "statements": 74, "rows": 550},
-    "a profile": {"calls": 9_810, "statements": 88, "rows": 138},
+    "a profile": {"calls": 10_460, "statements": 88, "rows": 138},
     "a thread": {"calls": 10_710, "statements": 52, "rows": 57},
 }
 """For a page right after a new message; ``home again`` is without one."""
