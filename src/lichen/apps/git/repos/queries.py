@@ -382,9 +382,8 @@ def _find(peer: Peer, text: str) -> Repo:
         for repo in (list_repos(peer, limit=SEARCHED_MAX) if text else ())
         if (repo.id.startswith(text) if is_id else repo.name.casefold() == text.casefold())
     ]
-    if (
-        not is_id
-    ):  # a fork has the name of its upstream, which is meant unless the fork is one's own
+    if not is_id:
+        # A fork has the name of its upstream, which is meant unless only the fork is one's own.
         named = {repo.id: repo for repo in found}
         found = [
             repo
@@ -439,6 +438,7 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
     else:
         hint = N_(
             "Ask whoever gave you the URL for the owner's id. Run lichen follow with that id, and "
-            "connect to somebody who has their messages."
+            "connect to somebody who has their messages. If you have a mirror's address, connect "
+            "to it, and run lichen mirror add --list with its id."
         )
     return ApiError("not-found", words, hint)
