@@ -133,7 +133,9 @@ class World:
             if claim.author == self.older or any(claim.author in each for each in undone):
                 self.expected[viewer] -= self.commits_of(claim.sha) - shown
         lost = self.expected[viewer] - shown - self.asked
-        lost -= {sha for feed, sha in self.overlooked if feed in mirror.trust.released}
+        lost -= {
+            sha for feed, sha in self.overlooked if feed in (self.older, *mirror.trust.released)
+        }
         # While earlier messages are on their way, one of them may have the conflict's branch.
         has = self.has[viewer]
         needed = (self.known_at[feed, last] for feed, last in has.items() if last)
@@ -182,6 +184,8 @@ class World:
             sha = self.commit(base)
         # Either git has demanded force, or Lichen has said what the proposal lacks.
         self.asked |= (self.commits_of(base) | self.commits_of(tip)) - self.ancestors[sha]
+        if base and base not in self.ancestors[sha]:  # rewriting a proposal ends its warning
+            self.asked |= self.ancestors[base] - self.commits_of(tip)
         return MAIN, sha
 
     async def push(self, author: str) -> None:
@@ -239,9 +243,8 @@ class World:
         self.story.append(f"{name(author)}: {told}")
         is_larger = not {*before.trust.counted}.issuperset(after.trust.counted)
         is_lower = after.trust.threshold < before.trust.threshold
-        if not (
-            key in self.undoing or is_larger or is_lower
-        ):  # the owner has all that the list keeps
+        if not (key in self.undoing or is_larger or is_lower or before.resolved.conflicts):
+            # The owner has all that the list keeps. Only the sides of a conflict may swap.
             assert self.commits_of(before.refs.get(MAIN)) <= self.commits_of(after.refs.get(MAIN))
         await self.judge(author, may_undo=key in self.undoing)
 

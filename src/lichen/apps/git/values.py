@@ -8,6 +8,7 @@ same commit, since any two proposals contain some old one.
 Each period of a threshold starts from the values that the one before it has left.
 """
 
+from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 
 import msgspec
@@ -40,16 +41,19 @@ def decide(
     values: list[_Value] = []
     for index, threshold in enumerate(thresholds):
         current = [claim for claim in claims if periods[claim] == index]
-        earlier = unreplaced([claim for claim in claims if periods[claim] < index], clocks)
-        waiting = [
+        earlier = [claim for claim in claims if periods[claim] < index]
+        standing = set(unreplaced(earlier, clocks))
+        proposed = [
             claim
-            for claim in reversed(earlier)
+            for claim in earlier
             if thresholds[periods[claim]] > 1 and claim.author in trust.periods[index - 1].staying
         ]
+        waiting = [claim for claim in proposed if claim in standing]
         if threshold == 1:
             values = _pushed(values, waiting, current, clocks, contains)
         else:
-            values = _agreed(values, [*waiting, *current], clocks, threshold, contains)
+            replaced = [claim for claim in proposed if claim not in standing]
+            values = _agreed(values, replaced, [*waiting, *current], clocks, threshold, contains)
     return [each.claim for each in values]
 
 
@@ -88,17 +92,22 @@ def _pushed(
 
 def _agreed(
     values: list[_Value],
+    replaced: Sequence[Claim],
     claims: Sequence[Claim],
     clocks: Clocks,
     threshold: int,
     contains: Contains,
 ) -> list[_Value]:
-    """Apply the pushes of a period with a threshold, one after the other."""
+    """Apply the pushes of a period with a threshold, one after the other.
+
+    They can also agree to the ``replaced`` proposals of earlier periods.
+    """
     start = _last_unanimous(values, claims, clocks, threshold)
     if start:
         values = []
     latest = {claim.author: claim for claim in reversed(_latest(claims[:start]))}
-    for index, claim in enumerate(claims[start:], start):
+    recent = deque([*replaced, *claims[:start]], RECENT_CLAIMS_MAX)
+    for claim in claims[start:]:
         latest.pop(claim.author, None)
         latest[claim.author] = claim
         votes = [*reversed(latest.values())]
@@ -108,12 +117,12 @@ def _agreed(
             _overrules(new, values[0], clocks, threshold, contains) for new in agreed
         ):
             kept = values[1:]  # the losers of a conflict stay
-        recent = claims[max(0, index - RECENT_CLAIMS_MAX) : index]
         passed = _passed(claim, kept, recent, votes, clocks, threshold, contains)
         # A value keeps its first claim, after which the branch of a conflict is named.
         by_sha = {each.claim.sha: each for each in (*passed, *reversed(agreed), *values)}
         found = _furthest([each.claim for each in (*agreed, *kept, *passed)], contains)
         values = [by_sha[each.sha] for each in found]
+        recent.append(claim)
     return values
 
 
