@@ -62,7 +62,7 @@ def test_a_removal_from_now_on_keeps_the_work(visit: Any, project: Any, writer: 
         last = ben.messages[-1].key
         kept = ({MAIN: sha, TAG: sha}, ["v1"], "closed")
         notes = " ".join(await made.change(remove=[ben.id], is_from_now=True))
-        assert "No branch, tag, release or issue changes" in notes
+        assert "releases and issues stay as they are" in notes
         assert f"that counts is {last[:9]} (v1 {sha[:8]})" in notes
         assert await state_of(made, issue) == kept
         echo = site.own_messages()[-2]
@@ -123,13 +123,29 @@ def test_a_thief_is_cancelled_from_one_push_on(visit: Any, project: Any, writer:
         page = f"{repo_path(made.repo)}/people"
         assert 'name="scope" value="now"' in (await site.get(page)).text
         shown = await site.browser.get(f"{page}/change", params={"remove": ben.id, "scope": "now"})
-        assert "No branch, tag, release or issue changes" in shown.text
+        assert "releases and issues stay as they are" in shown.text
         fields = {"remove": ben.id, "scope": stolen}
         assert "loses 1 commit" in (await site.browser.get(f"{page}/change", params=fields)).text
         assert (await made.mirror()).refs == {MAIN: made.work.refs()[MAIN]}
         await site.post(page, fields)
         assert await state_of(made, issue) == ({MAIN: good, TAG: good}, ["v1"], "closed")
         assert not await warnings(made)
+
+    visit(scene)
+
+
+def test_a_cancelled_commit_that_is_built_on_is_named(
+    visit: Any, project: Any, writer: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        await made.change(add=[ben.id, cleo.id])
+        stolen, key = await push_on(made, ben, "Stolen")
+        request = {"repo": made.repo.id, "cancelFrom": [key], "dryRun": True}
+        assert "git revert" not in str(await site.call("git.who", request))
+        await push_on(made, cleo, "On top")
+        notes = " ".join(await made.change(cancel={ben.id: 0}))
+        assert f"main keeps the commit {stolen[:8]}" in notes
 
     visit(scene)
 

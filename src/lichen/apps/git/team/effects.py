@@ -11,6 +11,7 @@ from lichen.apps.git.issues.content import ISSUE, PULL
 from lichen.apps.git.issues.queries import issues_of
 from lichen.apps.git.issues.rules import Issue
 from lichen.apps.git.process import run_git
+from lichen.apps.git.repos.checks import contains
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import name_people
 from lichen.apps.git.team.readers import roles_of
@@ -72,6 +73,7 @@ async def describe(peer: Peer, effects: Effects) -> list[Phrase]:
     """Return what a change undoes or lets through, what it keeps, and who reads on."""
     names = [*effects.moved]
     refs = [await _of_ref(effects, name) for name in names[:LISTED_MAX]]
+    remaining = await _of_remaining(effects)
 
     def rest() -> list[Phrase]:
         releases = [*_of_releases(peer, effects)]
@@ -80,8 +82,8 @@ async def describe(peer: Peer, effects: Effects) -> list[Phrase]:
         if more := len(names) + len(releases) + len(issues) - len(changes):
             changes.append(N_many("There is {n} more change.", "There are {n} more changes.", more))
         if not changes:
-            changes = [N_("No branch, tag, release or issue changes.")]
-        return [*changes, *_kept(peer, effects), *_of_readers(peer, effects)]
+            changes = [N_("All branches, tags, releases and issues stay as they are.")]
+        return [*changes, *remaining, *_kept(peer, effects), *_of_readers(peer, effects)]
 
     return await asyncio.to_thread(rest)
 
@@ -108,6 +110,25 @@ async def _of_ref(effects: Effects, ref: str) -> Phrase:
             new=new[:8],
         )
     return N_("{name} moves forward to {new}, which was a proposal.", name=name, new=new[:8])
+
+
+async def _of_remaining(effects: Effects) -> list[Phrase]:
+    """Name the branches that keep a cancelled push, since somebody else has built on it."""
+    after = effects.after
+    old = effects.before.lineage[-1]
+    new = after.lineage[-1]
+    cancelled = [claim for claim in old.claims if old.counts(claim) and not new.counts(claim)]
+    first = {claim.name: claim.sha for claim in reversed(cancelled) if claim.name.startswith(HEADS)}
+    return [
+        N_(
+            "{name} keeps the commit {commit} of a cancelled push, because a push that counts "
+            "contains it too. If you do not want it, use git revert.",
+            name=ref.removeprefix(HEADS),
+            commit=sha[:8],
+        )
+        for ref, sha in [*first.items()][:LISTED_MAX]
+        if sha and ref in after.refs and await contains(after.path, after.refs[ref], sha)
+    ]
 
 
 def _of_releases(peer: Peer, effects: Effects) -> Iterator[Phrase]:
