@@ -72,6 +72,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("git", name) for name in ("clone", "create", "forget", "fork", "forks", "list")),
         *(("git", name) for name in ("log", "name", "quota", "star", "sync", "who")),
         ("git", "default-branch"),
+        ("git", "hand-over"),
         *(("market", name) for name in market.split()),
         *(("circle", name) for name in ("admit", "change", "hand-over", "invite", "join", "leave")),
         *(("circle", name) for name in ("list", "minutes", "create", "remove", "show", "unseat")),
@@ -124,6 +125,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("market", "account", name) for name in account.split()),
         *(("git", kind, name) for kind in ("issue", "pr") for name in tracking.split()),
         *(("git", "pr", name) for name in ("checkout", "diff", "merge", "ready", "review")),
+        *(("git", "release", name) for name in ("create", "list")),
     }
 
 

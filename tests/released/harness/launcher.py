@@ -79,6 +79,12 @@ def withhold_additions() -> None:
     patch("lichen.apps.circles.membership.actions._say_what_founder_reads", AsyncMock()).start()
 
 
+def withhold_repositories() -> None:
+    """Leave the news of repositories out of Activity, where they would shift lists and counts."""
+    if find_spec("lichen.apps.git.news"):
+        patch("lichen.apps.git.app._news", AsyncMock(return_value=[])).start()
+
+
 def withhold_copies() -> None:
     """Keep the peer from repeating edits for Poncho Wonky, which would shift every sequence."""
     if find_spec("lichen.feed.foreign"):
@@ -147,6 +153,8 @@ if __name__ == "__main__":
         replace_port(SITE_PORT, int(os.environ["RELEASED_SITE_PORT"]))
     if "RELEASED_WIFI" in os.environ:
         use_loopback_as_wifi()
+    if "RELEASED_NO_REPOSITORIES" in os.environ:
+        withhold_repositories()
     if "RELEASED_NO_ADDITIONS" in os.environ:
         withhold_additions()
     if "RELEASED_NO_UPDATE" in os.environ:

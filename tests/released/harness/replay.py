@@ -78,6 +78,8 @@ class Machine(ExitStack):
         for origin in release.unpack("data", self.folder).glob("**/origin"):
             mark_as_original(origin.parent)
         self.environment["RELEASED_ANY_PORT"] = "1"
+        if release not in since("a7f43747")[1:]:
+            self.environment["RELEASED_NO_REPOSITORIES"] = "1"
         if release not in since("a7f43747"):
             self.environment["RELEASED_NO_ADDITIONS"] = "1"
         if release not in since("b76538dc"):
