@@ -43,7 +43,7 @@ WAY_BACK = N_(
     "move, your new identity takes the place of the old one, and they can hand over."
 )
 REPOSITORIES = N_("Who owns your repositories")
-NEEDS_CLAIM = N_("A hand-over names both identities, so it needs the claim.")
+NEEDS_CLAIM = N_("A hand-over names both identities, so you must also name the old one in public.")
 AFTER_RETURN = N_("You can use it again once you are back in its circle.")
 START_ANEW = N_(
     "Without a hand-over, nobody can change a repository's maintainers any more. To start anew, "
