@@ -87,10 +87,13 @@ def check(key: str, own: str) -> None:
 try:
     own_id = call("whoami")[0]["id"]
     pulls = call("git.issues.list", repo=REPO, pulls=True)
-except RuntimeError as error:
-    sys.exit(str(error))
+except (RuntimeError, OSError) as error:
+    sys.exit(f"{ORIGIN}: {error}")
+has_failed = False
 for listed in pulls:
     try:
         check(listed["id"], own_id)
     except (RuntimeError, subprocess.CalledProcessError) as error:  # such as for missing commits
         print(listed["id"], error, file=sys.stderr)
+        has_failed = True
+sys.exit(has_failed)

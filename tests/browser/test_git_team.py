@@ -36,6 +36,9 @@ def test_a_check_a_removal_and_a_hand_over(
     url = page.get_by_text("git remote add").inner_text().split()[4]
     people = f"{page.url}/people"
     audit_page(page)
+    page.get_by_role("link", name="Mill").click()
+    expect(page.locator("#repositories")).to_contain_text("notes")
+    audit_page(page)
     plain.goto(people)
     plain.get_by_label("Name or id", exact=True).fill(ben.feed)
     plain.get_by_role("button", name="Add as maintainer").click()
@@ -61,6 +64,12 @@ def test_a_check_a_removal_and_a_hand_over(
     page.get_by_role("link", name="notes: Third").click()
     expect(page.get_by_text("Checks failed").first).to_be_visible()
     audit_page(page)
+    page.get_by_label("Your text").fill("Not now")
+    page.get_by_role("button", name="Close", exact=True).click()
+    expect(page.get_by_text("This is not published yet.")).to_be_visible()
+    expect(page.get_by_label("Your text")).to_have_value("Not now")
+    page.get_by_role("link", name="Discussion").click()
+    page.get_by_role("button", name="Reopen").click()
     page.get_by_role("button", name="Merge revision 1").click()
     expect(page.get_by_role("heading", name="Merge it all the same?")).to_be_visible()
     audit_page(page)

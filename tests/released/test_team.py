@@ -96,6 +96,7 @@ def test_a_team_changes_and_no_work_is_undone(release: Release, tmp_path: Path) 
         assert {each["id"] for each in made["readers"]} == {ana.id, ben.id, mal.id}
         team.lichen(ana, "git", "who", "--add", ben.id, "--add", mal.id)
         team.commit(ana, "first")
+        until(lambda: "created a repository" in told(ben) and "you a maintainer" in told(ben))
         bug = team.lichen(ana, "git", "issue", "create", "-t", SECRET, "-m", "It fails.")["id"]
         for each in mal, ben:
             team.clone(each)
@@ -126,6 +127,8 @@ def test_a_team_changes_and_no_work_is_undone(release: Release, tmp_path: Path) 
         street.sync()
         team.commit(ana, "later")
         assert team.pull(ben) == ["first", "mal", "ben"]
+        assert "no longer in" in str(team.lichen(ben, "git", "who")["warnings"])
+        assert not team.lichen(ana, "git", "who")["warnings"]
         until(lambda: team.pull(mal)[-1] == "later")
         team.commit(mal, "older")
 

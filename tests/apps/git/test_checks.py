@@ -125,6 +125,38 @@ def test_activity_has_what_concerns_the_owner(visit: Any, project: Any, writer: 
     visit(scene)
 
 
+def test_activity_has_the_changes_of_a_team(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        peer, ben, cleo = site.service.peer_for("git"), writer(1), writer(2)
+        repo = now(ben, type="git-repo", name="notes")
+        team = {"type": "git-maintainers", "repo": repo}
+        now(ben, **team, maintainers=[site.own])
+        now(ben, **team, maintainers=[site.own, cleo.id])
+        follows = now(ben, **team, maintainers=[site.own, cleo.id], owner=cleo.id)
+        now(cleo, **team, maintainers=[], follows=follows)
+        await site.receive(ben)
+        await site.receive(cleo)
+        assert [each.sentence for each in await APP.activity(peer, time.time() * 1000)] == [
+            "{name} made you a maintainer",
+            "{name} handed a repository over to somebody else",
+            "{name} removed you as a maintainer",
+        ]
+
+    visit(scene)
+
+
+def test_closing_keeps_a_typed_comment(visit: Any, project: Any) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, recps=[])
+        key = (await site.call("git.issues.create", {"repo": made.repo.id, "title": "Bug"}))["id"]
+        shown = await site.post(f"{issue_path(key)}/state", {"open": "false", "text": "All done"})
+        issue = await open_issue(made.peer, key)
+        assert (issue.state, issue.comments) == ("closed", 0)
+        assert "All done</textarea>" in shown.text
+
+    visit(scene)
+
+
 def test_a_stranger_gets_a_text_to_send(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         made, owner = await project(site), writer(1)

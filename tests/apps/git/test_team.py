@@ -84,6 +84,8 @@ def test_a_removal_from_now_on_keeps_the_work(visit: Any, project: Any, writer: 
         for words in ("loses 1 commit", "tag v1 disappears", "release v1 disappears", "open again"):
             assert words in notes
         assert site.own_messages()[-2]["refs"] == {**first, TAG: None}
+        await site.call("publish", {"type": "contact", "contact": ben.id, "blocking": False})
+        assert "The release v1 appears." in await made.change(add=[ben.id])
 
     visit(scene)
 
@@ -130,6 +132,12 @@ def test_a_thief_is_cancelled_from_one_push_on(visit: Any, project: Any, writer:
         await site.post(page, fields)
         assert await state_of(made, issue) == ({MAIN: good, TAG: good}, ["v1"], "closed")
         assert not await warnings(made)
+
+        own = made.work.commit("On top of the stolen one")
+        with pytest.raises(ApiError, match="which the owner has cancelled"):
+            await made.push({MAIN: own})
+        await made.push({MAIN: own}, options={"keep-cancelled": ""})
+        await made.push({MAIN: made.work.commit("Next")})
 
     visit(scene)
 

@@ -52,7 +52,7 @@ def test_the_new_key_owns_what_was_handed_over(peer: Any, writer: Any, monkeypat
             assert not any((await offered(ana, as_of_ms=1)).values())
             with pytest.raises(ApiError, match="does not offer"):
                 await move(ana, ids["fixed"])
-            with pytest.raises(ApiError, match="needs the claim"):
+            with pytest.raises(ApiError, match="names both identities"):
                 await move(ana, ids["open"], claim=False)
             with monkeypatch.context() as patch:
                 patch.setattr(moves, "hand_over", None)

@@ -17,6 +17,7 @@ from lichen.sdk import (
     ActivityItem,
     ApiError,
     App,
+    Circle,
     Kind,
     NavItem,
     Opened,
@@ -26,7 +27,7 @@ from lichen.sdk import (
     later,
     log,
 )
-from lichen.sdk.web import Visit, Watch, segment_of
+from lichen.sdk.web import Shown, Visit, Watch, segment_of
 from lichen.words import N_
 
 LOOK_S = 1.0
@@ -35,6 +36,7 @@ FAILED_S = 60.0
 """The pause after an error, such as a full disk."""
 _ANY_REPO = "SELECT key FROM git_repos WHERE received_no > 0 LIMIT 1"
 _news = later("lichen.apps.git.news:items")
+_show_repos = later("lichen.apps.git.pages.circle:show_part")
 
 
 @asynccontextmanager
@@ -81,6 +83,19 @@ async def _list_news(peer: Peer, now_ms: float) -> list[ActivityItem]:
     changes = peer.views.changes(view.ReposView.name)
     private_changes = peer.private.views.changes(view.PrivateReposView.name)
     return await _news(peer, now_ms) if cached(peer, _has_repos, changes, private_changes) else []
+
+
+async def _circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
+    peer = visit.peer
+    if circle is None or circle.group is None:
+        return None
+    changes = peer.private.views.changes(view.PrivateReposView.name)
+    has_any = cached(peer, _has_private_repos, changes)
+    return await _show_repos(peer, circle.group) if has_any else None
+
+
+def _has_private_repos(peer: Peer) -> bool:
+    return bool(view.read(peer, True, _ANY_REPO))
 
 
 def _repo_title(content: Mapping[str, JsonValue]) -> str:
@@ -151,9 +166,11 @@ APP = App(
     work=update_repos,
     ties=later("lichen.apps.git.pages.frame:ties_with"),
     activity=_list_news,
+    circle_part=_circle_part,
     open_in_group=later("lichen.apps.git.team.matters:open_in_group"),
     open_with_member=later("lichen.apps.git.team.matters:open_with_member"),
 )
 if not HAS_SHELL:  # its messages are still passed on, and shown by their titles
     _UNLINKED = tuple(replace(each, template="", path=None) for each in APP.kinds)
-    APP = replace(APP, places=(), work=None, kinds=_UNLINKED, private_path=None, activity=None)
+    APP = replace(APP, places=(), work=None, kinds=_UNLINKED, private_path=None)
+    APP = replace(APP, activity=None, circle_part=None)

@@ -22,6 +22,8 @@ Refs = dict[str, str | None]
 HEADS = "refs/heads/"
 PROPOSALS = "refs/proposals/"
 REQUESTS = "refs/for/"
+REQUEST_PREFIX = "pr-"
+"""Begins the name of the branch that a push to ``refs/for/…`` creates."""
 MARK_CHARACTERS = 12
 """The beginning of an id that stands for a maintainer: 66 bits. Whole ids would not fit."""
 EMPTY_TREE = "4b825dc642cb6eb9a060e54bf8d69288fbee4904"

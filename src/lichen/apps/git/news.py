@@ -1,4 +1,4 @@
-"""The app's items in Activity: issues, pull requests, hand-overs, and own pushes that are left out.
+"""The app's items in Activity: issues, pull requests, changes of a team, and pushes that wait.
 
 Maintainers hear of what is opened and merged. Whoever has written in an issue, or is mentioned or
 assigned there, hears of the rest. Activity itself lists public comments, and the chat has those of
@@ -12,13 +12,20 @@ import orjson
 
 from lichen.appkit.mentions import mentioned_in
 from lichen.apps.git.app import issue_path
-from lichen.apps.git.content import Message, Repo
+from lichen.apps.git.content import HEADS, REQUEST_PREFIX, Message, Repo, parse_maintainers
 from lichen.apps.git.issues.queries import get_issue, people_in
 from lichen.apps.git.issues.rules import Event, Issue
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.repos import queries
 from lichen.apps.git.repos.mirror import Mirror, builders_of
-from lichen.apps.git.repos.view import InvolvedView, PrivateInvolvedView, ReposView, read_both
+from lichen.apps.git.repos.view import (
+    InvolvedView,
+    PrivateInvolvedView,
+    PrivateReposView,
+    ReposView,
+    read_both,
+)
+from lichen.apps.git.rules import Claim
 from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ActivityItem, Peer, cached, feed_mark, network_of
@@ -29,8 +36,9 @@ NEWS_MS = 30 * 86_400_000
 ISSUES_MAX = 200
 """The number of last changed issues that are read, of public and of private repositories."""
 EVENTS_MAX = 50
-"""The number of an issue's newest events that are listed."""
+"""The number of an issue's newest events that are listed, and of a repository's proposals."""
 
+_PRIVATE_VIEWS = (PrivateInvolvedView, PrivateReposView)
 _CONCERNING = """
 SELECT max(involved.received_no), count(*), subject, issue.repo FROM git_involved involved
 CROSS JOIN git_issues issue ON issue.key = subject
@@ -53,6 +61,11 @@ _MERGES = N_("{name} merged a pull request", name="{name}")
 _CLOSES = N_("{name} closed this", name="{name}")
 _REOPENS = N_("{name} reopened this", name="{name}")
 _HANDS_OVER = N_("{name} made you the owner of a repository", name="{name}")
+_NEW_OWNER = N_("{name} handed a repository over to somebody else", name="{name}")
+_ADDS = N_("{name} made you a maintainer", name="{name}")
+_REMOVES = N_("{name} removed you as a maintainer", name="{name}")
+_CREATES = N_("{name} created a repository in your circle", name="{name}")
+_PROPOSES = N_("{name} has pushed a proposal", name="{name}")
 _LOST = N_("The branch that {name} pushed lacks your push. Merge it again", name="{name}")
 _LATE = N_("Your push has become a proposal, because {name} changed the team", name="{name}")
 
@@ -67,14 +80,15 @@ class _Memory:
 async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     """Return the news of all repositories."""
     await peer.folded(InvolvedView.name)
-    await peer.private.folded(PrivateInvolvedView.name)
+    await peer.private.folded(*(view.name for view in _PRIVATE_VIEWS))
     mirrors = [each.mirror for each in builders_of(peer).values() if each.mirror]
 
     def read() -> list[ActivityItem]:
         changes = [peer.views.changes(view.name) for view in (InvolvedView, ReposView)]
-        changes.append(peer.private.views.changes(PrivateInvolvedView.name))
+        changes += [peer.private.views.changes(view.name) for view in _PRIVATE_VIEWS]
         found = cached(peer, _read_news, changes, network_of(peer, peer.id).hidden)
-        recent = [each for each in found if now_ms < each.at_ms + NEWS_MS]
+        proposed = [item for each in mirrors for item in _of_proposals(peer, each)]
+        recent = [each for each in (*found, *proposed) if now_ms < each.at_ms + NEWS_MS]
         return [*recent, *(item for each in mirrors for item in _of_pushes(peer, each))]
 
     return await asyncio.to_thread(read)
@@ -102,7 +116,8 @@ def _read_news(peer: Peer) -> list[ActivityItem]:
             known[key] = basis, [*_of_issue(peer, issue, trust)] if issue else []
     memory.issues = known
     found = [item for _basis, its in known.values() for item in its]
-    found += [item for repo in listed for item in _of_hand_over(peer, repo)]
+    found += [item for repo in listed for item in _of_team(peer, repo)]
+    found += _of_circles(peer)
     return [each for each in found if each.author not in hidden]
 
 
@@ -149,12 +164,48 @@ def _of_event(own: FeedId, repo: Repo, event: Event, *, is_mentioned: bool) -> P
     return _MENTIONS if is_mentioned else _COMMENTS if is_post else None
 
 
-def _of_hand_over(peer: Peer, repo: Repo) -> Iterator[ActivityItem]:
-    key = queries.team_of(peer, repo).follows if repo.owner == peer.id else None
-    if message := queries.get_message(peer, key):
-        is_request = message.author not in peer.known()
-        path = f"{repo_path(repo)}/people"
-        yield from _item(peer, message, _HANDS_OVER, repo.name, path, is_request)
+def _of_team(peer: Peer, repo: Repo) -> Iterator[ActivityItem]:
+    """Yield an item for each list that changes the owner's part in a team, or hands it over."""
+    was_named = False
+    lists = [*queries.team_of(peer, repo).lists][1:]
+    for message in filter(None, (queries.get_message(peer, key) for key in lists)):
+        given = parse_maintainers(message.content)
+        is_named = peer.id in (*given.people, given.owner or message.author)
+        sentence = None
+        if given.owner == peer.id:
+            sentence = _HANDS_OVER
+        elif is_named != was_named:
+            sentence = _ADDS if is_named else _REMOVES
+        elif is_named and given.owner:
+            sentence = _NEW_OWNER
+        was_named = is_named
+        if sentence:
+            is_request = message.author not in peer.known()
+            path = f"{repo_path(repo)}/people"
+            yield from _item(peer, message, sentence, repo.name, path, is_request)
+
+
+def _of_circles(peer: Peer) -> Iterator[ActivityItem]:
+    for repo in queries.repos_in(peer):
+        if message := queries.get_message(peer, repo.id):
+            yield from _item(peer, message, _CREATES, repo.name, repo_path(repo), is_request=False)
+
+
+def _of_proposals(peer: Peer, mirror: Mirror) -> Iterator[ActivityItem]:
+    """Yield the proposals of known people that a maintainer has not pushed too."""
+    if not _is_maintainer(peer.id, mirror.trust):
+        return
+    own = {claim.sha for claim in mirror.resolved.pushed.get(peer.id, {}).values()}
+    people = {*peer.known(), *mirror.trust.counted} if mirror.resolved.proposals else ()
+    waiting = {
+        claim.update: claim
+        for claim in mirror.resolved.proposals.values()
+        if claim.author in people and claim.sha not in own
+        if not claim.name.startswith(HEADS + REQUEST_PREFIX)  # the pull request is listed
+    }
+    for claim in [*waiting.values()][-EVENTS_MAX:]:
+        if stored := peer.log.get(claim.update):
+            yield _about(mirror, claim, claim.author, _PROPOSES, stored.received_ms)
 
 
 def _item(
@@ -193,13 +244,19 @@ def _of_pushes(peer: Peer, mirror: Mirror) -> Iterator[ActivityItem]:
     ]
     for claim, cause, author, sentence in lost:
         if stored := peer.log.get(cause):
-            yield ActivityItem(
-                id=f"lost {claim.update} {claim.name}",
-                message=claim.update,
-                author=author,
-                sentence=sentence,
-                text=f"{mirror.repo.name}: {claim.name.split('/', 2)[-1]}",
-                path=f"{repo_path(mirror.repo)}/branches",
-                at_ms=stored.received_ms,
-                is_private=mirror.repo.is_private,
-            )
+            yield _about(mirror, claim, author, sentence, stored.received_ms)
+
+
+def _about(
+    mirror: Mirror, claim: Claim, author: FeedId, sentence: Phrase, at_ms: float
+) -> ActivityItem:
+    return ActivityItem(
+        id=f"{claim.update} {claim.name}",
+        message=claim.update,
+        author=author,
+        sentence=sentence,
+        text=f"{mirror.repo.name}: {claim.name.split('/', 2)[-1]}",
+        path=f"{repo_path(mirror.repo)}/branches",
+        at_ms=at_ms,
+        is_private=mirror.repo.is_private,
+    )

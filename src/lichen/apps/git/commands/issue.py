@@ -158,7 +158,7 @@ async def _read(session: Session, key: str) -> tuple[api.IssueWithRevisions, str
         issue.events = [each for each in events if isinstance(each, Event)]
         names = Names(client)
         await names.learn([issue.author, *(each.author for each in issue.revisions)])
-        await names.learn(issue.checkers)
+        await names.learn([*issue.checkers, *issue.mergers])
         await names.learn(
             feed for each in issue.events for feed in (each.author, *each.change.assignees)
         )
@@ -191,6 +191,9 @@ def _issue_lines(
         yield _byline(f"{label}  {each.commit[:8]}", each, names)
     for feed, result in issue.checkers.items():
         yield f"{_result_of(result)}: {names.name(feed)}"
+    if issue.mergers:
+        who = ", ".join(map(names.name, issue.mergers))
+        yield f"{_('Merged so far by')}: {who}. {_('More maintainers must merge it.')}"
     if issue.labels:
         yield safe_line(f"{_('Labels')}: {', '.join(issue.labels)}")
     if issue.assignees:

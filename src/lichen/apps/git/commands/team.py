@@ -116,9 +116,9 @@ async def hand_over_command(
         names = Names(client)
         await _learn(names, who)
         if not (yes or dry_run):
+            print_phrases(session, who.notes, is_urgent=True)
             if not out.can_ask():
                 raise usage_error(_("Nothing was published."), _("To agree, add --yes."))
-            print_phrases(session, who.notes, is_urgent=True)
             question = _("Hand {repo} over to {name}?").format(repo=name, name=names.name(heir))
             if not out.confirm(question):
                 out.info(_("Nothing was published."))

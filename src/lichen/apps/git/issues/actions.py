@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+from collections.abc import Sequence
 
 from lichen.apps.git.content import HEADS, Content, Repo
 from lichen.apps.git.issues import api, content, pulls, queries, rules
@@ -10,7 +11,7 @@ from lichen.apps.git.issues.push_hook import merged_item, publish_item
 from lichen.apps.git.issues.rules import Issue
 from lichen.apps.git.limits import WAIT_S
 from lichen.apps.git.process import read_git, run_git
-from lichen.apps.git.remote.actions import publish_push, pushable_refs
+from lichen.apps.git.remote.actions import publish_push, pushable_refs, why_not_moved
 from lichen.apps.git.remote.push import Push
 from lichen.apps.git.repos.actions import publish_to
 from lichen.apps.git.repos.checks import contains
@@ -19,6 +20,7 @@ from lichen.apps.git.repos.queries import open_repo, trust_of
 from lichen.apps.git.repos.replication import wait_until_indexed
 from lichen.apps.git.repos.status import encode_phrases
 from lichen.apps.git.repos.view import PrivateIssuesView
+from lichen.apps.git.rules import Claim
 from lichen.apps.git.team.reach import unheard
 from lichen.apps.git.viewer.objects import checked_path, path_bytes
 from lichen.feed.message import MsgId
@@ -208,7 +210,8 @@ async def merge(peer: Peer, issue: Issue, seen: str = "") -> Push:
     wanted = pulls.pick(known, seen)
     review = issue.reviews.get(peer.id)
     if (review.commit if review and not seen else wanted.commit) != known[-1].commit:
-        raise ApiError("refused", N_("There is a newer revision. Look at it first."))
+        hint = N_("Review it, or choose it when you merge.")
+        raise ApiError("refused", N_("There is a newer revision. Look at it first."), hint)
     async with pulls.compare(peer, issue, known[-1], WAIT_S) as one:
         name = HEADS + branch
         if any(claim.name == name for claim in one.base.resolved.behind):
@@ -221,8 +224,24 @@ async def merge(peer: Peer, issue: Issue, seen: str = "") -> Push:
             await publish_item(peer, issue.repo, merged_item(issue, one.commit))
             notes: list[str] = [N_("Merged {id}", id=issue.id)]
             return Push(one.base, one.path, {}, {}, {}, {}, notes=notes)
-        merged = await _merged(peer, issue, one, tip)
-        return await publish_push(peer, issue.repo, one.path, {name: merged}, expected={name: tip})
+        waiting = await pulls.waiting_merges(one.base, issue, known)
+        merged = await _same_merge(one, await _merged(peer, issue, one, tip), waiting)
+        push = await publish_push(peer, issue.repo, one.path, {name: merged}, expected={name: tip})
+        if not push.published:  # the owner has proposed this merge before
+            push.notes += why_not_moved(one.base, peer.id)
+        return push
+
+
+async def _same_merge(one: pulls.Comparison, merged: str, waiting: Sequence[Claim]) -> str:
+    """Return a waiting commit with the tree and parents of ``merged``, or else that one.
+
+    A threshold counts the pushes of one commit, and each maintainer would write their own.
+    """
+    for sha in sorted(str(claim.sha) for claim in waiting):
+        output = await read_git(one.path, "show", "--no-patch", "--format=%T %P", sha, merged)
+        if len(set(output.splitlines())) == 1:
+            return sha
+    return merged
 
 
 async def _merged(peer: Peer, issue: Issue, one: pulls.Comparison, tip: str) -> str:

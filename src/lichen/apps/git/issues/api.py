@@ -35,6 +35,8 @@ class IssueWithRevisions(Issue):
     revisions: list[Revision] = []
     maintainers: list[FeedId] = []
     """Those of its repository, as the owner lists them."""
+    mergers: list[FeedId] = []
+    """The maintainers whose merge of the latest revision waits for the threshold."""
 
 
 class DiffPiece(msgspec.Struct, frozen=True):

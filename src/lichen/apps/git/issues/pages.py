@@ -89,7 +89,9 @@ async def show_list(kind: str, visit: Visit) -> Shown:
 async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
     """Return the template data that all pages of an issue share."""
     await asyncio.to_thread(queries.add_reactions, peer, issue)
-    known, maintainers = await pulls.revisions(peer, issue), trust_of(peer, issue.repo).counted
+    known = await pulls.revisions(peer, issue)
+    maintainers = trust_of(peer, issue.repo).counted
+    mergers = await pulls.mergers_of(peer, issue, known)
     return {
         "tab": "pulls" if issue.pull else "issues",
         "issue": issue,
@@ -97,10 +99,11 @@ async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
         "revisions": known,
         "source": pulls.head_of(peer, issue) if issue.pull else None,
         "maintainers": maintainers,
+        "mergers": mergers,
         "involved": sorted(
             {*maintainers, *issue.checkers, *queries.people_in(issue), *(e.author for e in known)}
         ),
-        "version": digest_of([issue, known]),
+        "version": digest_of([issue, known, *mergers]),
     }
 
 
@@ -315,8 +318,8 @@ async def change(visit: Visit) -> Answer:
     key = message_at(visit)
     members: dict[str, JsonValue] = {name: form.get(name) for name in ("open", "draft", "title")}
     had = {*filter(None, form.get("had", "").split(","))}
-    typed = {label_of(each): each.strip() for each in split_commas(form.get("labels", ""))}
-    members["labels"] = {typed.get(name, name): name in typed for name in had ^ {*typed} if name}
+    labels = {label_of(each): each.strip() for each in split_commas(form.get("labels", ""))}
+    members["labels"] = {labels.get(name, name): name in labels for name in had ^ {*labels} if name}
     members["assignees"] = {
         form[name]: name == "assign" for name in ("assign", "unassign") if form.get(name)
     }
@@ -325,6 +328,24 @@ async def change(visit: Visit) -> Answer:
     except ApiError as error:
         return await (await comment_form(visit)).show(visit, error=error)
     return Moved(issue_path(key))
+
+
+async def set_state(visit: Visit) -> Answer:
+    """Close or reopen. The button sends the comment form, whose text is then shown as unsent."""
+    key = message_at(visit)
+    fault = None
+    try:
+        await actions.edit(
+            visit.peer, api.Edit.parse([{"id": key, "open": visit.form.get("open")}])
+        )
+    except ApiError as error:
+        fault = error
+    has_text = bool(visit.form.get("text", "").strip())
+    if not (fault or has_text):
+        return Moved(issue_path(key))
+    page = await comment_form(visit)
+    typed = await page.form(visit).send(page.publish, page.path) if has_text else None
+    return typed if isinstance(typed, Moved) else await page.show(visit, typed, fault)
 
 
 async def react(visit: Visit) -> Answer:
@@ -364,6 +385,7 @@ PAGES = everyday(
     *pages_of("/issues/{message}/line/{place}", line_form),
     Page("/issues/{message}/files", show_files),
     Page("/issues/{message}/change", change, "POST"),
+    Page("/issues/{message}/state", set_state, "POST"),
     Page("/issues/{message}/react", react, "POST"),
     Page("/issues/{message}/merge", merge, "POST"),
 )

@@ -13,9 +13,9 @@ from lichen.apps.git.process import read_git, run_git
 from lichen.apps.git.repos import bare, checks, queries
 from lichen.apps.git.repos.mirror import Mirror, builder_of, open_mirror
 from lichen.apps.git.repos.replication import POLL_S, may_arrive
-from lichen.apps.git.rules import in_order
+from lichen.apps.git.rules import Claim, in_order
 from lichen.apps.git.team.rules import Trust
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Peer
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -74,6 +74,26 @@ def read_revisions(peer: Peer, issues: Iterable[Issue]) -> dict[MsgId, list[Revi
 async def revisions(peer: Peer, issue: Issue) -> list[Revision]:
     """Return the revisions of one pull request."""
     return (await asyncio.to_thread(read_revisions, peer, [issue])).get(issue.id, [])
+
+
+async def waiting_merges(mirror: Mirror, issue: Issue, known: Sequence[Revision]) -> list[Claim]:
+    """Return the maintainers' proposals that would merge the latest revision of an open request."""
+    if not (known and issue.state == "open" and mirror.trust.threshold > 1):
+        return []
+    return [
+        claim
+        for claim in mirror.resolved.proposals.values()
+        if claim.name == HEADS + pull_of(issue).base and claim.author in mirror.trust.counted
+        if await checks.contains(mirror.path, str(claim.sha), known[-1].commit)
+    ]
+
+
+async def mergers_of(peer: Peer, issue: Issue, known: Sequence[Revision]) -> list[FeedId]:
+    """Return the maintainers whose merge waits for others."""
+    if not known or queries.trust_of(peer, issue.repo).threshold == 1:
+        return []
+    mirror = await open_mirror(peer, issue.repo)
+    return [claim.author for claim in await waiting_merges(mirror, issue, known)]
 
 
 def pick(known: Sequence[Revision], wanted: str = "") -> Revision:

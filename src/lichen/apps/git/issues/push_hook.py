@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Mapping
 from itertools import chain
 
-from lichen.apps.git.content import HEADS, REQUESTS, Content, Repo, is_sha
+from lichen.apps.git.content import HEADS, REQUEST_PREFIX, REQUESTS, Content, Repo, is_sha
 from lichen.apps.git.issues import content, pulls, queries
 from lichen.apps.git.issues.checks import add_checks, doubts_about
 from lichen.apps.git.issues.content import ISSUE, PULL, IssueChange
@@ -13,14 +13,14 @@ from lichen.apps.git.process import read_git
 from lichen.apps.git.remote.push import Push
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.actions import publish_to
-from lichen.apps.git.repos.mirror import open_mirror
+from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.rules import Conflict
 from lichen.apps.git.team.reach import unheard
 from lichen.feed.canonical import encode_compact
 from lichen.feed.refs import feed_key_bytes
 from lichen.sdk import ApiError, Peer
 from lichen.text.lines import clean_line
-from lichen.words import N_
+from lichen.words import N_, Phrase
 
 TEXT_BYTES_MAX = 3_500
 """The text of a pull request opened by a push. It must fit into a message, even if encrypted."""
@@ -64,7 +64,7 @@ async def _request(peer: Peer, push: Push, base: str, sha: str, offered: _Open) 
         raise pulls.no_branch(base)
     if not is_sha(sha) or await checks.contains(push.path, push.mirror.refs[HEADS + base], sha):
         raise ApiError("usage", N_("There are no new commits for {name}.", name=base))
-    prefix = f"pr-{feed_key_bytes(peer.id).hex()[:6]}-"
+    prefix = f"{REQUEST_PREFIX}{feed_key_bytes(peer.id).hex()[:6]}-"
     own = [
         (each, last)
         for each, last in offered
@@ -170,7 +170,19 @@ async def _close(peer: Peer, push: Push, offered: _Open) -> None:
     push.callbacks.append(finish)
 
 
-def _note_of(item: Content) -> str:
+async def after_move(peer: Peer, before: Mirror, after: Mirror) -> list[Phrase]:
+    """Record what has been merged and closed without a push, by a lower threshold."""
+    await queries.folded(peer)
+    refs = {name: sha for name, sha in after.refs.items() if before.refs.get(name) != sha}
+    push = Push(before, after.path, {})
+    offered = await asyncio.to_thread(_open_pulls, peer, push)
+    items = await _ended(peer, push, refs, offered, await _added(push, refs, offered))
+    for item in items:
+        await publish_item(peer, after.repo, item)
+    return [*map(_note_of, items)]
+
+
+def _note_of(item: Content) -> Phrase:
     key = str(item["link"])
     if item.get("open"):
         return N_("Reopened {id}, because its commits are not in the branch.", id=key)

@@ -33,10 +33,12 @@ async def _read(peer: Peer, request: api.Read) -> AsyncIterator[api.IssueWithRev
     await asyncio.to_thread(queries.add_reactions, peer, issue)
     events, issue.events = issue.events, []
     trust = await asyncio.to_thread(trust_of, peer, issue.repo)
+    known = await pulls.revisions(peer, issue)
     yield api.IssueWithRevisions(
         **asdict(issue),
-        revisions=await pulls.revisions(peer, issue),
+        revisions=known,
         maintainers=[trust.owner, *trust.named],
+        mergers=await pulls.mergers_of(peer, issue, known),
     )
     for event in events:
         yield event

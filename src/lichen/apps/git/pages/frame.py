@@ -10,7 +10,7 @@ from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.queries import get_repo, handed_to, keys_of, open_repo, stars_of
 from lichen.apps.git.repos.status import warnings_of
 from lichen.apps.git.repos.view import read_both
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import RefError, is_feed_id
 from lichen.sdk import ApiError, Peer, Tie, feeds_named, network_of
@@ -33,6 +33,8 @@ class Heading(msgspec.Struct, frozen=True):
     is_starred: bool
     warnings: list[str]
     state: str
+    circle: tuple[MsgId, str] | None
+    """The id and name of the circle that the repository belongs to."""
 
 
 def repo_path(repo: Repo) -> str:
@@ -77,7 +79,10 @@ async def show_in_repo(
         stars = stars_of(peer, repo)
         warnings = [visit.words.translate(each) for each in warnings_of(peer, mirror)]
         upstream = get_repo(peer, repo.upstream)
-        return Heading(upstream, len(stars), peer.id in stars, warnings, state_of(peer, mirror))
+        circles = peer.circles.in_group(repo.group) if repo.group else []
+        circle = (circles[-1].id, circles[-1].name) if circles else None
+        state = state_of(peer, mirror)
+        return Heading(upstream, len(stars), peer.id in stars, warnings, state, circle)
 
     heading = await asyncio.to_thread(read)
     faces = await peer.faces({repo.owner, *people})

@@ -42,6 +42,8 @@ from lichen.words import N_
 COMMITS_MAX = 20
 """The number of commits that a message lists for timelines. The rest are counted."""
 TITLE_CHARACTERS_MAX = 200
+KEEP_CANCELLED = "keep-cancelled"
+"""The push option with which a maintainer accepts commits that the owner has cancelled."""
 
 
 def decides(mirror: Mirror, own: FeedId) -> bool:
@@ -125,6 +127,8 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None], curr
             words = N_("{name} has changed in the meantime.", name=name)
             raise ApiError("refused", words, N_("Fetch, and try again."))
     direct = list(push.refs)
+    if peer.id in mirror.trust.counted and KEEP_CANCELLED not in push.options:
+        await _check_cancelled(push)
     await before_push(peer, push)
     _check_names(before, push.refs)
     behind = {claim.name for claim in mirror.resolved.behind}
@@ -141,12 +145,43 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None], curr
         push.notes.append(N_("Published as {id}", id=push.published[-1]))
         after = await open_mirror(peer, mirror.repo)
         if any(after.refs.get(name) != push.refs[name] for name in direct if name in push.refs):
-            push.notes += _why_not_moved(after, peer.id)
+            push.notes += why_not_moved(after, peer.id)
             push.notes += await _what_it_lacks(push, after, peer.id)
+        if _conflicts_of(mirror) and not _conflicts_of(after):
+            push.notes.append(N_("No conflict is left."))
         if peer.id not in mirror.trust.counted and not push.requests:
             push.notes += await asyncio.to_thread(unheard, peer, mirror.repo, push.published[-1])
     for step in push.callbacks:
         await step()
+
+
+def _conflicts_of(mirror: Mirror) -> list[rules.Conflict]:
+    return [*mirror.resolved.conflicts, *mirror.resolved.unmerged]
+
+
+async def _check_cancelled(push: Push) -> None:
+    """Refuse to bring back cancelled commits. A clone that had pulled them still has them."""
+    mirror = push.mirror
+    history = mirror.lineage[-1]
+    people = {feed for feed, each in mirror.trust.former.items() if each.is_cancelled}
+    cancelled = {claim.sha for claim in history.claims if claim.author in people}
+    cancelled -= {claim.sha for claim in history.claims if history.counts(claim)}
+    tips = [sha for sha in push.refs.values() if is_sha(sha)]
+    if not (cancelled and tips):
+        return
+    old = filter(None, map(mirror.refs.get, (mirror.head, *push.refs)))
+    revisions = lines_of(*tips, *(f"^{sha}" for sha in old))
+    output = await read_git(push.path, "rev-list", "--stdin", data=revisions)
+    if found := next((sha for sha in output.decode().split() if sha in cancelled), None):
+        words = N_(
+            "This push has the commit {commit}, which the owner has cancelled.", commit=found[:8]
+        )
+        hint = N_(
+            "To drop it, run: {command}. To keep it, push with -o {option}.",
+            command="git rebase -i @{upstream}",
+            option=KEEP_CANCELLED,
+        )
+        raise ApiError("refused", words, hint)
 
 
 def _check_names(before: Mapping[str, str], refs: Refs) -> None:
@@ -212,7 +247,8 @@ async def restate(push: Push, own: FeedId) -> None:
             push.refs.setdefault(each.ref, each.other.sha)
 
 
-def _why_not_moved(mirror: Mirror, own: FeedId) -> list[str]:
+def why_not_moved(mirror: Mirror, own: FeedId) -> list[str]:
+    """Return why the owner's push is a proposal."""
     if own not in mirror.trust.counted:
         return [N_("You are not a maintainer, so your push is a proposal; see lichen git who.")]
     if (count := mirror.trust.threshold) > 1:

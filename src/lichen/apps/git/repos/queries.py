@@ -61,6 +61,8 @@ VOTES_MAX = 5_000
 NAMES_MAX = 500
 SEARCHED_MAX = 10_000
 """The number of newest repositories searched for a name. The main network has about 1,000."""
+GROUP_REPOS_MAX = 200
+"""The number of newest private repositories among which those of circles are listed."""
 TEAMS_MAX = 1_000
 """The number of repositories whose teams stay in memory."""
 SHOWN_MAX = 5
@@ -205,6 +207,14 @@ def list_repos(
         before = int(str(rows[-1][0]))
     handed = [each for each in handed_to(peer, owner) if each.received_no < end] if owner else []
     return sorted([*found, *handed], key=lambda repo: -repo.received_no)[:limit]
+
+
+def repos_in(peer: Peer, group: str | None = None) -> list[Repo]:
+    """Return the repositories of one circle's group, or of all; newest first, without forks."""
+    sql = """SELECT received_no, key FROM git_repos WHERE upstream IS NULL
+        ORDER BY received_no DESC LIMIT ?"""
+    found = _repos(peer, read(peer, True, sql, GROUP_REPOS_MAX))
+    return [repo for repo in found if repo.group and group in {None, repo.group}]
 
 
 def naming(peer: Peer, feed: FeedId) -> list[Repo]:
@@ -439,6 +449,6 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
         hint = N_(
             "Ask whoever gave you the URL for the owner's id. Run lichen follow with that id, and "
             "connect to somebody who has their messages. If you have a mirror's address, connect "
-            "to it, and run lichen mirror add --list with its id."
+            "to it, and run lichen mirror add --list with its id, and then lichen sync."
         )
     return ApiError("not-found", words, hint)

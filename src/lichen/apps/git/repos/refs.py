@@ -8,7 +8,7 @@ from pathlib import Path
 import msgspec
 
 from lichen.apps.git import rules, values
-from lichen.apps.git.content import HEADS, Update, conflict_base
+from lichen.apps.git.content import HEADS, REQUEST_PREFIX, Update, conflict_base
 from lichen.apps.git.limits import PROPOSALS_MAX, STRANGER_HALVINGS_MAX
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.ancestry import Ancestry
@@ -256,6 +256,8 @@ class RefResolver:
         for name, offered in by_name.items():
             unmerged = {str(claim.sha) for claim in offered}
             base = resolved.chosen.get(name) or resolved.chosen.get(conflict_base(name) or "")
+            if base is None and name.startswith(HEADS + REQUEST_PREFIX):
+                base = resolved.chosen.get(resolved.head)
             if base and name.startswith(HEADS):
                 unmerged = await checks.find_unmerged(self._path, unmerged, str(base.sha))
             found |= {rules.proposal_ref(c.author, name): c for c in offered if c.sha in unmerged}

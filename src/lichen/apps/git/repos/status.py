@@ -13,9 +13,9 @@ from lichen.words import N_, N_many, Phrase
 
 QUOTA_HINT = N_("Raise the quota with lichen git quota, or free space with lichen git forget.")
 PRIVATE_PACKS = N_(
-    "A mirror cannot see which files a private repository has. It keeps them only if it follows "
-    "the readers, from before they push. It then learns who pushes, when and how much, and its "
-    "follows are public. It cannot read the files."
+    "A mirror must follow every reader of a private repository, including you: it takes its files "
+    "only from those, when they push, and gives them only to those. It then learns who pushes, "
+    "when and how much, and its follows are public. It cannot read the files."
 )
 _REASONS = {str(each): each for each in (checks.TOO_LARGE, checks.NO_PACK, checks.NO_MODULES)}
 
@@ -28,6 +28,10 @@ def encode_phrases(texts: Iterable[str]) -> list[JsonValue]:
 def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
     """Return what is missing, refused or in conflict, with remedies; empty if all is well."""
     warnings = [*_of_packs(peer, mirror), *_of_feeds(peer, mirror)]
+    if _is_shut_out(peer, mirror):
+        warnings.append(
+            N_("You are no longer in this repository's circle, so you may see nothing new.")
+        )
     if behind := mirror.resolved.behind:
         names = ", ".join(sorted({each.name.removeprefix(HEADS) for each in behind})[:SHOWN_MAX])
         warnings.append(
@@ -42,6 +46,11 @@ def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
             )
         )
     return [*warnings, *_of_conflicts(peer, mirror), *_of_late_pushes(peer, mirror)]
+
+
+def _is_shut_out(peer: Peer, mirror: Mirror) -> bool:
+    group = peer.groups.get(mirror.repo.group) if mirror.repo.group else None
+    return group is not None and (group.is_left or peer.id in group.keyless)
 
 
 def _of_conflicts(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
@@ -87,7 +96,7 @@ def _of_late_pushes(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
         )
         if peer.id == mirror.trust.owner and claim.author not in mirror.trust.counted:
             command = f"lichen git who --cancel-from {claim.update[:9]}"
-            yield N_("Merge it and push, or reject it: {command}", command=command)
+            yield N_("Fetch it and push it yourself, or reject it: {command}", command=command)
 
 
 def progress_of(peer: Peer, mirror: Mirror) -> Phrase:
@@ -110,9 +119,14 @@ def _of_packs(peer: Peer, mirror: Mirror) -> list[Phrase]:
         warnings += [N_("Connect to a reader who has them."), PRIVATE_PACKS]
     elif fetch.missing and (asked := peer.neighbours()):
         who = name_people(peer, *asked)
-        warnings.append(
-            N_("Asked for them: {who}. To wait for them, run lichen git sync.", who=who)
-        )
+        warnings += [
+            N_("Asked for them: {who}. To wait for them, run lichen git sync.", who=who),
+            N_(
+                "If that does not help, connect to their author, or run this on a mirror that you "
+                "both use: {command}",
+                command=f"lichen mirror add {fetch.authors[0]}",
+            ),
+        ]
     elif fetch.missing:
         warnings.append(
             N_("Nobody is connected. Start Lichen and connect to somebody who has them.")

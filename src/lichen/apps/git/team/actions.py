@@ -9,6 +9,7 @@ import msgspec
 from lichen.appkit.readers import check_newcomers
 from lichen.apps.git.content import MaintainerList, Refs, Repo, encode_maintainers
 from lichen.apps.git.issues import queries as issues
+from lichen.apps.git.issues.push_hook import after_move
 from lichen.apps.git.limits import CHECKERS_MAX, MAINTAINERS_MAX
 from lichen.apps.git.remote.actions import publish_echo, push_lock
 from lichen.apps.git.repos import queries
@@ -18,7 +19,7 @@ from lichen.apps.git.repos.replication import wait_until_indexed
 from lichen.apps.git.team import rules
 from lichen.apps.git.team.echo import echo_of
 from lichen.apps.git.team.effects import Effects, compare, describe
-from lichen.apps.git.team.readers import can_write
+from lichen.apps.git.team.readers import can_write, roles_of
 from lichen.apps.git.team.rules import Change, Team, Trust
 from lichen.apps.git.viewer.releases import releases_folded
 from lichen.feed.message import FeedId
@@ -60,7 +61,10 @@ async def change_team(
             notes += await _echo(peer, effects)  # first, so that no older peer ever goes back
         await publish_to(peer, repo, encode_maintainers(repo.id, given))
         await queries.folded(peer)
-    return Outcome(await open_mirror(peer, repo), effects.moved, notes)
+        after = await open_mirror(peer, repo)
+        if before.trust.owner == peer.id and after.trust.threshold < before.trust.threshold:
+            notes += await after_move(peer, before, after)
+    return Outcome(after, effects.moved, notes)
 
 
 async def hand_over(
@@ -141,7 +145,8 @@ def _next_own_list(
     if change.cancel or change.owner or change.add_checkers or change.remove_checkers:
         raise ApiError("refused", _ONLY_OWNER)
     if {*team.people} & ({*change.remove} - {*own.people}):
-        raise ApiError("refused", N_("You can only remove people whom you added."))
+        hint = N_("The owner can remove the others.")
+        raise ApiError("refused", N_("You can only remove people whom you added."), hint)
     if change.is_from_now and (change.remove or change.threshold):
         hint = N_("Your own list always applies to the whole history.")
         raise ApiError("refused", _ONLY_OWNER, hint)
@@ -155,10 +160,14 @@ def _next_own_list(
 
 
 def _check_readers(peer: Peer, repo: Repo, people: Iterable[FeedId]) -> None:
-    if not all(can_write(peer, repo, feed) for feed in people):
-        words = N_("Only readers of a private repository can push to it.")
-        hint = N_("Admit them to the circle first.") if repo.group else ""
-        raise ApiError("refused", words, hint)
+    for feed in people:
+        if not can_write(peer, repo, feed):
+            words = N_(
+                "{who} cannot read this private repository.", who=queries.name_people(peer, feed)
+            )
+            is_admissible = repo.group and roles_of(peer, repo).get(feed) != "removed"
+            hint = N_("Admit them to the circle first.") if is_admissible else ""
+            raise ApiError("refused", words, hint)
 
 
 def _check_sizes(given: MaintainerList, change: Change, team_size: int) -> None:

@@ -97,6 +97,8 @@ async def _of_ref(effects: Effects, ref: str) -> Phrase:
         return N_("The branch {name} disappears. It was at {old}.", name=name, old=str(old)[:8])
     if new is None:
         return N_("The tag {name} disappears.", name=name)
+    if old is None and is_branch:
+        return N_("The branch {name} appears, at {new}.", name=name, new=new[:8])
     if old is None or not is_branch:
         return N_("{name} is set to {new}.", name=name, new=new[:8])
     ended = await run_git(effects.after.path, "rev-list", "--count", f"{new}..{old}")
@@ -132,10 +134,10 @@ async def _of_remaining(effects: Effects) -> list[Phrase]:
 
 
 def _of_releases(peer: Peer, effects: Effects) -> Iterator[Phrase]:
-    kept = {each.key for each in releases_of(peer, effects.after, 0, RELEASES_MAX)}
-    for each in releases_of(peer, effects.before, 0, RELEASES_MAX):
-        if each.key not in kept:
-            yield N_("The release {name} disappears.", name=each.tag)
+    old = {each.key: each.tag for each in releases_of(peer, effects.before, 0, RELEASES_MAX)}
+    new = {each.key: each.tag for each in releases_of(peer, effects.after, 0, RELEASES_MAX)}
+    yield from (N_("The release {name} disappears.", name=old[e]) for e in old if e not in new)
+    yield from (N_("The release {name} appears.", name=new[e]) for e in new if e not in old)
 
 
 def _of_issues(effects: Effects) -> Iterator[Phrase]:
@@ -165,10 +167,15 @@ def _kept(peer: Peer, effects: Effects) -> Iterator[Phrase]:
             )
         else:
             yield N_("No push of {who} counts. Any that arrive stay proposals.", who=who)
+    old = effects.before.trust.threshold
+    if trust.threshold != old:  # a removal can lower it
+        yield N_(
+            "Maintainers who must agree: {new} instead of {old}.", new=trust.threshold, old=old
+        )
     is_new_period = trust.periods and trust.periods != effects.before.trust.periods
     if is_new_period and (last := _last(pushes, trust.ever)):
         yield N_(
-            "The old threshold applies up to the push {push}. Later ones need the new threshold.",
+            "That applies to what is pushed after {push}.",
             push=_name_push(last),
         )
 

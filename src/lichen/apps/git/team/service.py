@@ -89,13 +89,13 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
     gone.update(network_of(peer, peer.id).successors)
     if trust.owner in gone:
         yield N_(
-            "The owner, {who}, has left this identity or the circle without a hand-over. Nobody "
-            "can change the team any more. To go on, run: lichen git fork",
+            "The owner, {who}, has moved to a new identity or left the circle without a hand-over. "
+            "Nobody can change the team any more. To go on, run: lichen git fork",
             who=name_people(peer, trust.owner),
         )
     if left := [feed for feed in trust.named if feed in gone]:
         yield N_(
-            "Still a maintainer, though gone from this identity or the circle: {who}. The owner "
+            "These maintainers have moved to a new identity or left the circle: {who}. The owner "
             "should run: {command}",
             who=name_people(peer, *left),
             command=f"lichen git who --from-now --remove {left[0]}",
@@ -104,8 +104,12 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
         if feed != peer.id and not peer.log.received(feed):
             yield N_("A checker's messages are missing. To get them: lichen follow {id}", id=feed)
     group = peer.groups.get(repo.group) if repo.group else None
-    if group and group.may_have_more:
-        yield N_("Somebody's invitations do not arrive here, so more people may have the key.")
+    readers = group.readers if group else ()
+    if unheard := [feed for feed in readers if feed != peer.id and not peer.replicates(feed)]:
+        yield N_(
+            "The messages of {who} do not arrive here. They may have given the key to more people.",
+            who=name_people(peer, *unheard),
+        )
 
 
 METHODS = method_table(_who, _hand_over)

@@ -103,7 +103,9 @@ async def publish_release(
         raise ApiError("refused", N_("Only maintainers can publish a release."))
     if TAGS + tag not in mirror.refs:
         words = N_("There is no tag {name}.", name=clean_line(tag, 100))
-        raise ApiError("not-found", words, N_("Push it first."))
+        is_proposed = any(each.name == TAGS + tag for each in mirror.resolved.proposals.values())
+        hint = N_("It is a proposal; see lichen git who.") if is_proposed else N_("Push it first.")
+        raise ApiError("not-found", words, hint)
     commit = await find_commit(mirror, TAGS + tag)
     _check(peer, repo, [(each.name, len(each.data)) for each in files])
     added = [await _add(peer, each, is_private=repo.is_private) for each in files]
