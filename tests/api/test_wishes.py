@@ -22,28 +22,28 @@ blobs.changes blobs.createWants blobs.pin blobs.rm blobs.room blobs.want bookmar
 circles.list circles.minutes circles.people circles.previewReplacement conn.connect conn.disconnect
 conn.forget createWriteStream del ebt.block ebt.request friends.stream gatherings.reminders
 git.defaultBranch git.forget git.forks git.get git.issues.list git.issues.read git.list git.log
-git.open git.pulls.diff git.pulls.locate git.quota git.sync git.who gossip.add gossip.changes
-gossip.connect gossip.disable gossip.disconnect gossip.enable gossip.ping gossip.reconnect
-gossip.remove groups.invitations groups.isHost groups.list groups.members groups.messages
-groups.threads groups.unsettled groups.writeAnyway host.checkTakeOver invite.preview invite.refuse
-invite.revoke lichen.addRadio lichen.allowPrivateLink lichen.answerHostQuestion lichen.backUpNow
-lichen.backup lichen.checkHostMove lichen.closeHostAddress lichen.compact lichen.confirmOnlyCopy
-lichen.continueBranch lichen.createToken lichen.deleteMember lichen.endHosting lichen.feedLimit
-lichen.fsck lichen.hear lichen.hostOnWifi lichen.hostPoster lichen.hostQuestion lichen.hostedMembers
-lichen.hosting lichen.identityStatus lichen.importFile lichen.importIdentity lichen.inviteMember
-lichen.lan lichen.lastMove lichen.liftGuard lichen.makeBundle lichen.makeClock lichen.metered
-lichen.moveHost lichen.noteMemberWords lichen.noteWordsChecked lichen.previewMove lichen.proxy
-lichen.pubs lichen.readBundle lichen.rebuild lichen.removeMember lichen.removeRadio
-lichen.restoreMembers lichen.revokeDevice lichen.revokeToken lichen.saveSetting lichen.setBackups
-lichen.setHops lichen.setReach lichen.shares lichen.signInMember lichen.startHosting
-lichen.stepAside lichen.stop lichen.storage lichen.sync lichen.tellStrangers lichen.trust
-links2.read market.accounts.list market.accounts.statement market.deal market.export market.mine
-market.thing mirror.add mirror.copies mirror.list mirror.quota mirror.remove moderation.hidden
-moderation.preview moderation.previewBlock moderation.previewRemoval moderation.settings polls.get
-polls.list poster.cancel poster.requests poster.show private.conversations private.markRead
-private.messages private.read query.read rebuild replicate.block replicate.changes replicate.request
-rooms.attendants rooms.signIn rooms.signOut social.channels social.hasPublicNetwork social.home
-social.undoTime
+git.open git.pulls.diff git.pulls.locate git.quota git.releases.list git.sync git.who gossip.add
+gossip.changes gossip.connect gossip.disable gossip.disconnect gossip.enable gossip.ping
+gossip.reconnect gossip.remove groups.invitations groups.isHost groups.list groups.members
+groups.messages groups.threads groups.unsettled groups.writeAnyway host.checkTakeOver invite.preview
+invite.refuse invite.revoke lichen.addRadio lichen.allowPrivateLink lichen.answerHostQuestion
+lichen.backUpNow lichen.backup lichen.checkHostMove lichen.closeHostAddress lichen.compact
+lichen.confirmOnlyCopy lichen.continueBranch lichen.createToken lichen.deleteMember
+lichen.endHosting lichen.feedLimit lichen.fsck lichen.hear lichen.hostOnWifi lichen.hostPoster
+lichen.hostQuestion lichen.hostedMembers lichen.hosting lichen.identityStatus lichen.importFile
+lichen.importIdentity lichen.inviteMember lichen.lan lichen.lastMove lichen.liftGuard
+lichen.makeBundle lichen.makeClock lichen.metered lichen.moveHost lichen.noteMemberWords
+lichen.noteWordsChecked lichen.previewMove lichen.proxy lichen.pubs lichen.readBundle lichen.rebuild
+lichen.removeMember lichen.removeRadio lichen.restoreMembers lichen.revokeDevice lichen.revokeToken
+lichen.saveSetting lichen.setBackups lichen.setHops lichen.setReach lichen.shares
+lichen.signInMember lichen.startHosting lichen.stepAside lichen.stop lichen.storage lichen.sync
+lichen.tellStrangers lichen.trust links2.read market.accounts.list market.accounts.statement
+market.deal market.export market.mine market.thing mirror.add mirror.copies mirror.list mirror.quota
+mirror.remove moderation.hidden moderation.preview moderation.previewBlock moderation.previewRemoval
+moderation.settings polls.get polls.list poster.cancel poster.requests poster.show
+private.conversations private.markRead private.messages private.read query.read rebuild
+replicate.block replicate.changes replicate.request rooms.attendants rooms.signIn rooms.signOut
+social.channels social.hasPublicNetwork social.home social.undoTime
 """
 """The methods that are not read-only, and publish never, or only when they are given a change."""
 POST: Any = {"type": "post", "text": "door code"}
@@ -79,7 +79,7 @@ def test_recommended_calls_exist() -> None:
             assert "type" in members or {*members} <= {*members_of(methods[name])}, call
 
 
-def test_every_publisher_refuses_a_dry_run_that_it_would_ignore(visit: Any) -> None:
+def test_every_publisher_refuses_a_dry_run_that_it_would_ignore(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         for name in publishers.PUBLISHING - {"blobs.add"}:  # a sink; see the test of the socket
             for member in {*DRY_RUNS} - {*members_of(site.service.methods[name])}:
@@ -88,8 +88,10 @@ def test_every_publisher_refuses_a_dry_run_that_it_would_ignore(visit: Any) -> N
         error = await refusal(site, "social.post", {"text": "x", "dry_run": True})
         assert "social.post {dryRun: true}" in error.hint
         await site.call("git.create", {"name": "notes"})
-        await site.call("git.who", {"repo": "notes", "dryRun": True})
-        error = await refusal(site, "git.who", {"repo": "notes", "threshold": 1, "dryRun": True})
+        await site.call("git.who", {"repo": "notes", "dry_run": True})
+        change = {"repo": "notes", "add": [writer(1).id], "dry_run": True}
+        assert "git.who {dryRun: true}" in (await refusal(site, "git.who", change)).hint
+        error = await refusal(site, "git.star", {"repo": "notes", "dryRun": True})
         assert "no dry run" in error.hint
 
     visit(scene)

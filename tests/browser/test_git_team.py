@@ -99,7 +99,7 @@ def test_a_check_a_removal_and_a_hand_over(
     plain.get_by_role("button", name="Preview").click()
     page.goto(plain.url)
     audit_page(page)
-    plain.get_by_role("button", name="Hand over").click()
+    plain.get_by_role("button", name="Change the owner").click()
     expect(plain.get_by_text("Hand the repository over")).to_have_count(0)
     assert ana.call("git.who", {"repo": url})["owner"] == ben.feed
     assert ours.git("ls-remote", url, "main").split()[0] == ours.git("rev-parse", "HEAD")
