@@ -162,8 +162,11 @@ def test_the_invite_page_says_why_a_friend_is_not_offered(trio: Trio) -> None:
     key = found_circle(ana, ben, is_private=True)
     unfollow(cy, ana)
     page = text_of(ben.get(f"{circle_path(key)}/invite"))
-    assert "Send them a link to the circle" in page
+    assert "does not follow the founder. Send them a link to the circle" in page
     assert "Make a link" in page
+    for words in "does not follow the founder", f"lichen circle invite {key[:9]}":
+        with refused(words):
+            ben.call(api.Invite(key, [cy.id]))
 
 
 def test_a_pin_follows_its_message_and_keeps_its_readers(trio: Trio) -> None:

@@ -108,6 +108,34 @@ def test_a_circle_is_handed_over_offline_and_comes_back(
     asyncio.run(scene())
 
 
+def test_a_founder_is_invited_back_without_following_the_old_identity(
+    peer: Any, until: Any, link_up: Any, join: Any
+) -> None:
+    async def scene() -> None:
+        async with peer("ben") as ben, run_app_work(ben):
+            async with peer("ana") as ana, run_app_work(ana):
+                circle = (await send(ana, api.Create(NAME, private=True))).id
+                await join(ana, ben, circle)
+                moved = await move(ana, {circle: ben.keyring.id})
+            async with peer("ana") as ana, run_app_work(ana):
+                await OfflineClient(ben).call("social.follow", moved.new)
+                await link_up(ana, ben)
+                await until(lambda: ben.store.log.received(moved.new))
+                with pytest.raises(ApiError, match="does not follow the founder"):
+                    await send(ben, api.Invite(circle, [moved.new]))
+                await OfflineClient(ben).call("social.answerMove", moved.old, moved.new, "accept")
+                (key, *_) = (await send(ben, api.Invite(circle, [moved.new]))).messages
+                await until(lambda: ana.store.log.get(key))
+                group = (await send(ben, api.GetCircle(circle))).group
+                await OfflineClient(ana).call("groups.accept", {"group": group})
+                await send(ana, api.Join(circle))
+                circles = ana.peer_for("").circles
+                assert await until(lambda: circles.get(circle).replaced) == {moved.old: moved.new}
+                assert ana.context.relation(moved.old) is None
+
+    asyncio.run(scene())
+
+
 def test_after_a_theft_a_connected_heir_has_the_circle_before_the_key_changes(
     peer: Any, join: Any
 ) -> None:

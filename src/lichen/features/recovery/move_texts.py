@@ -40,7 +40,9 @@ NOT_OFFERED = N_("The preview does not offer this hand-over.")
 OLD_HEIR = N_("The new steward may have to update Lichen to see who asks by poster.")
 WAY_BACK = N_(
     "To get a circle back, join it with a link from its new steward. Once they accept your "
-    "move, your new identity takes the place of the old one, and they can hand over."
+    "move, your new identity takes the place of the old one, and they can hand over. A link "
+    "makes you follow the founder in public, even your old identity. To avoid that in a private "
+    "circle that you founded, have the steward accept your move first, and then invite you."
 )
 REPOSITORIES = N_("Who owns your repositories")
 NEEDS_CLAIM = N_("A hand-over names both identities, so you must also name the old one in public.")

@@ -282,15 +282,15 @@ async def invite(peer: Peer, request: api.Invite) -> api.Done:
     await asyncio.to_thread(peer.circles.check_inviter, circle)
     check_room(circle, len({*people} - {*circle.members}))
     keyless = [feed for feed in people if feed not in (info.creator, peer.id)]
-    for feed in keyless:
-        if reason := await asyncio.to_thread(invitations.why_not_invite, peer, circle, feed):
-            raise ApiError("refused", reason)
+    await asyncio.to_thread(invitations.check_invitable, peer, circle, keyless)
     await check_newcomers(peer.id, people)
     marks = [*_invited(peer), *(_mark(peer, circle, feed) for feed in people)]
     peer.set_note(INVITED, [*dict.fromkeys(marks[-INVITED_MAX:])])
-    chunks = parts(keyless, PEOPLE_PER_INVITATION)
-    sent = [await peer.groups.invite(info.id, each, results.name_of(circle)) for each in chunks]
-    made = [each.key for each in sent]
+    made = []
+    for part in parts(keyless, PEOPLE_PER_INVITATION):
+        # ``check_invitable`` has required the follow of everybody who needs it.
+        sent = await peer.groups.invite(info.id, part, results.name_of(circle), is_lichen=True)
+        made.append(sent.key)
     declined = [feed for feed in access.declined_unawares(circle) if feed in people]
     if declined and circle.steward == peer.id:
         made += (await admit(peer, api.Admit(circle.id, [*declined]))).messages
