@@ -10,6 +10,7 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import api
+from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.features.recovery.api.move import GetLastMove, Move, MoveResult, PreviewMove
 from lichen.feed.circles import encode_entry
@@ -151,6 +152,39 @@ def test_after_a_theft_a_connected_heir_has_the_circle_before_the_key_changes(
     asyncio.run(scene())
 
 
+def test_a_member_without_the_new_key_stops_the_move_before_any_hand_over(
+    peer: Any, until: Any, join: Any, lichen: Any
+) -> None:
+    async def scene() -> tuple[Path, str]:
+        async with peer("ana") as ana, run_app_work(ana):
+            choir = (await send(ana, api.Create("Choir"))).id
+            circle = (await send(ana, api.Create(NAME, private=True))).id
+            async with peer("ben") as ben, peer("mal") as mal, run_app_work(ben), run_app_work(mal):
+                for newcomer, key in (ben, choir), (ben, circle), (mal, circle):
+                    await join(ana, newcomer, key)
+            heir = ben.keyring.id
+            await send(ana, api.RemoveForGood(circle, [mal.keyring.id]))
+            group = (await send(ana, api.GetCircle(circle))).group
+            await until(lambda: ana.groups.keys.status(group).has_changed)
+            preview = await send(ana, PreviewMove(private=True))
+            found = {each.id: each.obstacles for each in preview.circles}
+            assert found == {choir: {}, circle: {heir: "lacks-key"}}
+            with pytest.raises(ApiError, match=f"You have not moved, since {NAME}.*new key yet"):
+                await move(ana, {choir: heir, circle: heir})
+            assert steward(ana, choir) == ana.keyring.id
+        return ana.home.directory, heir
+
+    home, heir = asyncio.run(scene())
+    command = "identity", "move", "--home", str(home)
+    preview = lichen(*command, "--dry-run").out
+    assert preview.count("--hand-over %") == 1
+    assert f"under the circle's new key: {heir[:7]}" in preview
+    ended = lichen(*command, "--yes", "--hand-over", "mill", heir)
+    assert ended.code == Exit.REFUSED
+    assert "You have not moved" in ended.err
+    assert "is the steward once" not in ended.err
+
+
 async def found_circle(site: Any, *members: Any, name: str = NAME, **changes: Any) -> str:
     circle = (await send(site.service, api.Create(name))).id
     for each in members:
@@ -185,6 +219,28 @@ def test_the_page_offers_the_members_whom_a_hand_over_can_reach(visit: Any, writ
             assert words in done
         assert "ask a member for a link" in done
         assert "<b>Cy" not in done
+
+    visit(scene)
+
+
+def test_the_page_names_who_cannot_take_over_and_says_that_nothing_moved(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        ben = writer(1)
+        ben.write(type="about", about=ben.id, name="<b>Ben")
+        circle = await found_circle(site, ben)
+
+        def outdated(*_: object) -> dict[str, str]:
+            return {ben.id: "must-update"}
+
+        # The obstacle arises after the move has checked, so the hand-over itself is refused.
+        monkeypatch.setattr("lichen.apps.circles.membership.actions.obstacles_of", outdated)
+        form = {"digest": (await send(site.service, PreviewMove())).digest}
+        page = (await site.post(PATH, form | {f"heir-{circle}": ben.id})).text
+        assert f"You have not moved, since {NAME}" in page
+        monkeypatch.setattr("lichen.features.recovery.move_circles.obstacles_of", outdated)
+        assert "updated Lichen:\n<bdi>&lt;b&gt;Ben" in (await site.get(PATH)).text
 
     visit(scene)
 

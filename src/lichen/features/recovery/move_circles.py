@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from lichen.api.client import OfflineClient
+from lichen.appkit.heirs import obstacles_of
 from lichen.features.recovery import move_texts as texts
 from lichen.features.recovery.api.move import MoveCircle
 from lichen.feed.circles import NAME_CHARACTERS_MAX, Circle
@@ -48,20 +49,23 @@ async def stewarded(service: "Service", old: FeedId, *, is_cut: bool) -> list[Mo
     if can_sign and not await asyncio.to_thread(peer.circles.has_feed, old):
         folded = service.store.wait_folded(CIRCLES.public.name, CIRCLES.private.name)
         await asyncio.wrap_future(folded)
-    return [
-        MoveCircle(
+
+    def describe(circle: Circle) -> MoveCircle:
+        candidates = _candidates(peer, circle) if can_sign and circle.steward == old else []
+        return MoveCircle(
             id=circle.id,
             name=clean_line(circle.name, NAME_CHARACTERS_MAX),
             deputy=circle.deputy if circle.deputy in circle.remaining() else None,
-            candidates=_candidates(peer, circle) if can_sign and circle.steward == old else [],
+            candidates=candidates,
             heir=None if circle.steward == old else circle.steward,
             needs_new_group=is_cut and circle.group is not None,
             without_posters=[
                 feed for feed in circle.members if circle.poster and not circle.knows_posters(feed)
             ],
+            obstacles=obstacles_of(peer, circle, candidates),
         )
-        for circle in await asyncio.to_thread(_kept_by, peer, old)
-    ]
+
+    return await asyncio.to_thread(lambda: [*map(describe, _kept_by(peer, old))])
 
 
 def _kept_by(peer: Peer, old: FeedId) -> list[Circle]:
@@ -93,11 +97,21 @@ async def hand_over_circles(
 ) -> list[MoveCircle]:
     """Publish the hand-overs that are due; return the circles after them. Raises ApiError."""
     due = _due(circles, heirs)
-    for circle, heir in due.items():
-        await OfflineClient(service).call("circles.handOver", {"circle": circle, "to": heir})
+    chosen = [each for each in circles if each.id in due]
+    for each in chosen:  # all before the first, since a hand-over cannot be taken back
+        texts.check_heir(each, due[each.id])
+    client = OfflineClient(service)
+    for each in chosen:
+        try:
+            await client.call("circles.handOver", {"circle": each.id, "to": due[each.id]})
+        except ApiError as error:
+            raise texts.not_moved(each.name or each.id, error) from error
     if due:
         await wait_at_most(DELIVERY_S_MAX, delivered(service))
-    return [replace(each, candidates=[], heir=due.get(each.id, each.heir)) for each in circles]
+    return [
+        replace(each, candidates=[], obstacles={}, heir=due.get(each.id, each.heir))
+        for each in circles
+    ]
 
 
 def _due(circles: list[MoveCircle], heirs: Mapping[str, FeedId]) -> dict[str, FeedId]:

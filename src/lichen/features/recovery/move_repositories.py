@@ -105,9 +105,13 @@ async def hand_over_repositories(
     if due and not any(each.is_handed_over for each in repositories):
         with store_errors():
             await asyncio.to_thread(_write_next, _path(service), new)
+    names = {str(each.id): each.name for each in repositories}
     for key in due:
         request: JsonValue = {"repo": key, "to": new.id, "leave": True, "anyway": True}
-        await OfflineClient(service).call("git.handOver", request)
+        try:
+            await OfflineClient(service).call("git.handOver", request)
+        except ApiError as error:
+            raise texts.not_moved(names[key] or key, error) from error
     if due:
         await wait_at_most(DELIVERY_S_MAX, delivered(service))
     return [

@@ -1,6 +1,9 @@
 """The texts about a move that the page and the command share."""
 
+from lichen.appkit.heirs import LACKS_KEY, MUST_UPDATE, refusal_for
 from lichen.features.recovery.api.move import MoveCircle, MoveHosting, MoveRepository
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError
 from lichen.words import N_, Phrase
 
 SECTIONS = {
@@ -38,6 +41,13 @@ LOOK_AGAIN = N_("Look at it again.")
 CIRCLES = N_("Who keeps your circles")
 NOT_OFFERED = N_("The preview does not offer this hand-over.")
 OLD_HEIR = N_("The new steward may have to update Lichen to see who asks by poster.")
+_OBSTACLES = {
+    LACKS_KEY: N_(
+        "You cannot hand over to these members until they have synced with you, or written under "
+        "the circle's new key:"
+    ),
+    MUST_UPDATE: N_("You cannot hand over to these members until they have updated Lichen:"),
+}
 WAY_BACK = N_(
     "To get a circle back, join it with a link from its new steward. Once they accept your "
     "move, your new identity takes the place of the old one, and they can hand over. A link "
@@ -100,3 +110,25 @@ def fate_of(circle: MoveCircle, name: str, *, is_chosen: bool = False) -> list[P
     if circle.needs_new_group:
         return [fate, N_("You can return only if it is continued elsewhere, with a new chat.")]
     return [fate]
+
+
+def waiting_heirs(circle: MoveCircle) -> list[tuple[Phrase, list[FeedId]]]:
+    """Return each reason why members cannot become the steward yet, with these members."""
+    return [
+        (text, people)
+        for obstacle, text in _OBSTACLES.items()
+        if (people := [feed for feed, its in circle.obstacles.items() if its == obstacle])
+    ]
+
+
+def check_heir(circle: MoveCircle, heir: FeedId) -> None:
+    """Raise ApiError if a hand-over to one of a circle's candidates would be refused."""
+    if obstacle := circle.obstacles.get(heir):
+        raise not_moved(circle.name or circle.id, refusal_for(obstacle))
+
+
+def not_moved(name: str, error: ApiError) -> ApiError:
+    """Return the error of a move that the hand-over of a circle or repository has stopped."""
+    outcome = N_("You have not moved, since {name} cannot be handed over.", name=name)
+    words = Phrase("{outcome} {reason}", {"outcome": outcome, "reason": error.message})
+    return ApiError(error.slug, words, error.hint)

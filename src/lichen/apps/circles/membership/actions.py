@@ -4,6 +4,7 @@ import asyncio
 import time
 from collections.abc import Iterator, Sequence
 
+from lichen.appkit.heirs import obstacles_of, refusal_for
 from lichen.appkit.readers import check_newcomers
 from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
@@ -265,7 +266,8 @@ async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
         members = await asyncio.to_thread(present, peer, circle)
         if heir not in members or not circle.has_joined(heir):
             raise ApiError("refused", N_("Only a member can become the steward."))
-        await asyncio.to_thread(_check_keys_of_heir, peer, circle, heir)
+        if obstacles := await asyncio.to_thread(obstacles_of, peer, circle, [heir]):
+            raise refusal_for(obstacles[heir])
         return await record(peer, circle, [{"steward": heir}] if heir != peer.id else [])
 
 
@@ -382,19 +384,6 @@ _PUBLIC_INVITE_HINT = N_("Make a link to it, or tell people its id.")
 
 def _admissible(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[FeedId]:
     return [feed for feed in people if peer.circles.can_admit(circle, feed)]
-
-
-def _check_keys_of_heir(peer: Peer, circle: Circle, heir: FeedId) -> None:
-    """Raise ApiError unless an heir can read the whole minutes, and finish a removal."""
-    if circle.group is None:
-        return
-    status = peer.groups.keys.status(circle.group)
-    if status.is_change_due and heir in status.awaited:
-        raise ApiError("refused", _MUST_UPDATE)
-    if heir in status.unreached:
-        words = N_("This person is not known to have the circle's new key yet.")
-        hint = N_("Try again once they have synced with you, or written in the circle.")
-        raise ApiError("refused", words, hint)
 
 
 def _name(text: str) -> str:

@@ -62,6 +62,9 @@ class MoveCircle(Record, Hidden, frozen=True):
     """It is private, and the new identity does not decrypt the old one's last messages."""
     without_posters: list[FeedId] = []
     """If it has a poster: the members whose peers may not show its requests to a steward."""
+    obstacles: dict[FeedId, str] = {}
+    """The candidates to whom a hand-over is refused for now, each with ``lacks-key`` (not known to
+    have the newest key) or ``must-update``."""
 
 
 class MoveRepository(Record, Hidden, frozen=True):

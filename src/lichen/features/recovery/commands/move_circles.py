@@ -36,6 +36,7 @@ async def parse_heirs(
         heir = FeedId(await resolve_id(client, person, PERSON))
         if len(found) != 1 or heir not in (found[0].heir, *found[0].candidates):
             raise usage_error(WORDS.translate(texts.NOT_OFFERED), "lichen identity move --dry-run")
+        texts.check_heir(found[0], heir)
         heirs[found[0].id] = heir
     return heirs
 
@@ -50,8 +51,8 @@ def ask_heirs(out: Output, circles: Sequence[MoveCircle], names: Names) -> dict[
     """Offer to hand each circle to its deputy, or else to its earliest member."""
     heirs: dict[str, FeedId] = {}
     for circle in circles:
-        if circle.candidates:
-            heir = circle.candidates[0]
+        if ready := _ready(circle):
+            heir = ready[0]
             question = _("Hand {circle} over to {name}?")
             if out.confirm(question.format(circle=_title(circle), name=names.name(heir))):
                 heirs[circle.id] = heir
@@ -70,12 +71,18 @@ def format_circles(
         lines.append(f"  {_title(circle)}: {' '.join(map(WORDS.translate, fate))}")
         if {*circle.without_posters}.intersection([heir] if heir else circle.candidates):
             lines.append(f"    {WORDS.translate(texts.OLD_HEIR)}")
-        if circle.candidates and not heir:
-            people = " | ".join(map(names.name, circle.candidates))
-            lines.append(f"    --hand-over {short_id(circle.id)} [{people}]")
+        if not heir:
+            for text, waiting in texts.waiting_heirs(circle):
+                lines.append(f"    {WORDS.translate(text)} {', '.join(map(names.name, waiting))}")
+            if people := " | ".join(map(names.name, _ready(circle))):
+                lines.append(f"    --hand-over {short_id(circle.id)} [{people}]")
     if not lines:
         return []
     return [WORDS.translate(texts.CIRCLES), *lines, f"  {WORDS.translate(texts.WAY_BACK)}"]
+
+
+def _ready(circle: MoveCircle) -> list[FeedId]:
+    return [feed for feed in circle.candidates if feed not in circle.obstacles]
 
 
 def _title(circle: MoveCircle) -> str:
