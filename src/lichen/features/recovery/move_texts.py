@@ -1,7 +1,7 @@
 """The texts about a move that the page and the command share."""
 
 from lichen.appkit.heirs import LACKS_KEY, MUST_UPDATE, refusal_for
-from lichen.features.recovery.api.move import MoveCircle, MoveHosting, MoveRepository
+from lichen.features.recovery.api.move import MoveCircle, MoveEntry, MoveHosting, MoveRepository
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.words import N_, Phrase
@@ -17,6 +17,16 @@ SECTIONS = {
     "fact": N_("Other choices"),
 }
 """The title for the entries of each kind, in the order of a preview."""
+_FACTS = {
+    "activity-thread": N_("Followed thread"),
+    "chat-notify": N_("Notifications of a chat"),
+    "moderation-list": N_("Block list"),
+    "moderation-setting": N_("Setting for hiding people"),
+    "moderation-shown": N_("Shown although others block them"),
+    "poster-link": N_("Link of a poster"),
+    "public-network": N_("Public network"),
+}
+"""The title for each kind of fact that Lichen writes, unless it has a section or is a move."""
 PUBLIC = N_("This becomes public")
 PRIVATE = N_("This stays private")
 TASKS = N_("This does not move with you")
@@ -62,6 +72,17 @@ START_ANEW = N_(
     "create a repository and push to it with git push --mirror from a clone made with --bare. Its "
     "issues stay behind."
 )
+
+
+def title_of_fact(entry: MoveEntry) -> Phrase | None:
+    """Return what an entry under "Other choices" is. None for others, and for an installed app's."""
+    if entry.kind != "fact":
+        return None
+    if entry.text != "social-move":
+        return _FACTS.get(entry.text)
+    answer = entry.content.get("value")
+    is_accepted = isinstance(answer, dict) and answer.get("state") == "accepted"
+    return N_("Accepted move") if is_accepted else N_("Dismissed move")
 
 
 def fate_of_repository(repository: MoveRepository, *, is_chosen: bool = False) -> list[Phrase]:

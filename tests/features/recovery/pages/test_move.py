@@ -2,8 +2,15 @@
 
 import re
 from html import unescape
+from pathlib import Path
 from typing import Any
 from urllib.parse import quote
+
+from lichen.appkit import notify_levels
+from lichen.features.invites.posters import rooms
+from lichen.node.runtime import public_network
+from lichen.people import mutes
+from lichen.people.network import MOVE_FACT
 
 PATH = "/recovery/move"
 
@@ -67,3 +74,33 @@ def test_a_lost_identity_is_awaited_and_then_taken_over(visit: Any, writer: Any)
         ]
 
     visit(scene)
+
+
+def test_the_preview_has_words_for_lichens_own_facts(
+    visit: Any, writer: Any, lichen: Any, tmp_path: Path
+) -> None:
+    old, new, rival = writer(1), writer(2), writer(3)
+    kinds = [mutes.THREAD_FACT, mutes.LIST_FACT, mutes.SHOWN_FACT, mutes.SETTING_FACT]
+    kinds += notify_levels.FACT, rooms.FACT, public_network.SETTING
+
+    def check(preview: str) -> None:
+        assert [kind for kind in (*kinds, MOVE_FACT) if kind in preview] == []
+        assert re.search(r"Accepted move · Cleo \S+ → Clea ", preview)
+        assert "Dismissed move · Cleo" in preview
+        assert "tomato · seeds-wish" in preview
+
+    async def scene(site: Any) -> None:
+        for who, name in (old, "Cleo"), (new, "Clea"):
+            who.write(type="about", about=who.id, name=name)
+        await site.receive(old, new)
+        facts = site.service.peer_for("").private.facts
+        await facts.set(MOVE_FACT, f"{old.id} {new.id}", {"state": "accepted"})
+        await facts.set(MOVE_FACT, f"{old.id} {rival.id}", {"state": "dismissed"})
+        await facts.set("seeds-wish", "tomato", 3)
+        for kind in kinds:
+            await facts.set(kind, rival.id, True)
+        page = (await site.get(PATH)).text.partition("Other choices")[2]
+        check(" ".join(re.sub("<[^>]*>", "", page).split()))
+
+    visit(scene)
+    check(lichen("identity", "move", "--dry-run", "--home", str(tmp_path / "site")).out)

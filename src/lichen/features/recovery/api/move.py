@@ -7,6 +7,7 @@ from lichen.features.recovery.api import PrivateRequest
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.requests import Json, Result
@@ -27,6 +28,10 @@ class MoveEntry(Record, Hidden, frozen=True):
     at_ms: Number
     content: dict[str, Json]
     """The content of the message, without the members that name its author."""
+
+    def ids(self) -> list[str]:
+        """Return the ids of people and messages in the subject. That of a move has two."""
+        return [each for each in self.subject.split() if is_feed_id(each) or is_msg_id(each)]
 
     def content_for(self, author: FeedId) -> dict[str, JsonValue]:
         """Return what an author publishes to take this over."""

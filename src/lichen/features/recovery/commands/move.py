@@ -144,7 +144,7 @@ async def _format_preview(
     has_claim: bool,
 ) -> str:
     entries = preview.entries
-    await names.learn(filter(is_feed_id, (each.subject for each in entries)))
+    await names.learn(filter(is_feed_id, (ref for each in entries for ref in each.ids())))
     lines = []
     for heading, is_private in (texts.PUBLIC, False), (texts.PRIVATE, True):
         if not is_private or any(each.is_private for each in entries):
@@ -172,6 +172,9 @@ async def _format_preview(
 
 def _format_entry(entry: api.MoveEntry, names: Names) -> str:
     parts = [f"[{entry.id}] {WORDS.moment(entry.at_ms / 1000)}"]
+    if title := texts.title_of_fact(entry):
+        parts += WORDS.translate(title), " → ".join(map(names.name, entry.ids()))
+        return " · ".join(filter(None, parts))
     if is_feed_id(entry.subject):
         parts.append(names.name(entry.subject))
     elif entry.subject != entry.id:

@@ -89,7 +89,7 @@ async def show_preview(visit: OwnVisit, fault: ApiError | None) -> Answer:
     has_image = image and visit.peer.blobs.size(BlobId(image)) is not None
     if image and not has_image:
         visit.peer.blobs.want(BlobId(image))
-    people = {each.subject for each in preview.entries if is_feed_id(each.subject)}
+    people = {ref for each in preview.entries for ref in each.ids() if is_feed_id(ref)}
     people |= _people_of(preview)
     data = {
         "preview": preview,
