@@ -218,6 +218,25 @@ def test_dismissed_blocked_and_withdrawn_claims(visit: Visit, writer: Any) -> No
     in_town(visit, writer, scene)
 
 
+def test_a_claim_in_a_feed_that_was_not_fetched(visit: Visit, writer: Any) -> None:
+    async def scene(town: Town, site: Any) -> None:
+        far = writer(5)
+        far.write(encode_move(town.old.identity, far.id))
+        for hint, step in (
+            (f"lichen follow {far.id}", "social.block"),
+            ("Unblock it first", "social.follow"),
+            ("Connect to somebody", "social.follow"),
+        ):
+            with pytest.raises(ApiError, match="No message of the new identity") as refusal:
+                await town.answer("accept", new=far)
+            assert (refusal.value.slug, hint in refusal.value.hint) == ("not-found", True)
+            await site.call(step, far.id)
+        await site.receive(far)
+        assert (await town.answer("accept", new=far))["contents"]
+
+    in_town(visit, writer, scene)
+
+
 def test_a_thief_cannot_vouch_and_a_rival_is_shown(visit: Visit, writer: Any) -> None:
     async def scene(town: Town, site: Any) -> None:
         old, thief = town.old, town.thief

@@ -106,7 +106,7 @@ def _contents(peer: Peer, old: FeedId, new: FeedId, answer: str) -> list[Content
         return []
     found = successions(peer, network, [old], with_new=new)
     if not any(claim.new == new for each in found for claim in each.claims):
-        raise ApiError("not-found", N_("There is no such claim here. It may have been withdrawn."))
+        raise _no_claim(peer, network, new)
     if answer == "dismiss" and accepted != new:
         return [facts.encode(MOVE_FACT, name, {"state": "dismissed"})]
     if accepted or network.latest(new) == old:
@@ -116,6 +116,22 @@ def _contents(peer: Peer, old: FeedId, new: FeedId, answer: str) -> list[Content
     changes = _accepting(peer, network, old, new)
     value: JsonValue = {"state": "accepted", "changed": [*changes]}
     return [*changes.values(), facts.encode(MOVE_FACT, name, value)]
+
+
+def _no_claim(peer: Peer, network: SocialNetwork, new: FeedId) -> ApiError:
+    """Return why a claim is not here. It is a message of the new identity."""
+    if peer.log.received(new):
+        return ApiError("not-found", N_("There is no such claim here. It may have been withdrawn."))
+    if new in network.blocks:
+        hint = N_("You block the new identity. Unblock it first.")
+    elif new in network.follows:
+        hint = N_("Connect to somebody who has its messages, or ask for a friend link.")
+    else:
+        hint = N_(
+            "Follow it, which is public, and try again once its messages have arrived: {command}",
+            command=f"lichen follow {new}",
+        )
+    return ApiError("not-found", N_("No message of the new identity is here yet."), hint)
 
 
 def _accepting(peer: Peer, network: SocialNetwork, old: FeedId, new: FeedId) -> dict[str, Content]:
