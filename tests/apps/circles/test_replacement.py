@@ -69,6 +69,17 @@ def test_one_entry_moves_place_seat_and_office_after_closing_what_is_overdue(
     assert [each.delegates for each in ana.call(api.GetCircle(key)).seats] == [[new.id]]
 
 
+def test_an_admission_in_place_of_an_old_identity_is_one_item_in_activity(trio: Peers) -> None:
+    ana, ben, new = trio
+    key = found_circle(ana, ben)
+    assert "Ana admitted you" in text_of(ben.get("/activity?kind=update"))
+    new.call(api.Join(key))
+    ana.call(api.Replace(key, new.id, ben.id))
+    news = text_of(new.get("/activity?kind=update"))
+    assert "Ana admitted you in place of your old identity" in news
+    assert news.count("admitted you") == 1
+
+
 def test_the_page_merges_a_double_member_and_shuts_out_a_stolen_key(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

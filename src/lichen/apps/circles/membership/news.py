@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from lichen.apps.circles.departures import removal_of
 from lichen.apps.circles.events import NAME, News, since
 from lichen.apps.circles.membership import access, notices, results, stewardship
-from lichen.feed.circles import excluded_by
+from lichen.feed.circles import excluded_by, replaced_by
 from lichen.sdk import Circle, Peer, Statement
 from lichen.words import N_
 
@@ -23,7 +23,8 @@ def circle_news(peer: Peer, circle: Circle) -> Iterator[News]:
             words = N_("{name} made you the steward of a circle", name=NAME)
             yield since("steward", entry.statement, words)
         elif peer.id in entry.state.members and peer.id not in before.state.members:
-            yield since("admitted", entry.statement, N_("{name} admitted you", name=NAME))
+            if peer.id not in replaced_by(entry).values():  # ``replacement_news`` has that one
+                yield since("admitted", entry.statement, N_("{name} admitted you", name=NAME))
         elif entry.state.deputy == peer.id != before.state.deputy:
             words = N_("{name} made you the deputy of a circle", name=NAME)
             yield since("deputy", entry.statement, words)
