@@ -252,10 +252,13 @@ def test_two_peers_follow_each_other_and_hear_what_is_written(
     anna, bert = start("anna"), start("bert")
     a, b = ("--home", str(anna.home)), ("--home", str(bert.home))
     (address,) = anna.started["addresses"]
-    assert lichen(*b, "connect", address).out.strip() == anna.started["id"]
+    connected = lichen(*b, "connect", address)
+    assert connected.out.strip() == anna.started["id"]
+    assert f"lichen follow {anna.started['id']}" in connected.err
     for home, other in ((a, bert), (b, anna)):
         assert lichen(*home, "follow", other.started["id"][:12]).code in {0, Exit.NOT_FOUND}
         assert lichen(*home, "follow", other.started["id"]).code == Exit.DONE
+    assert lichen(*b, "connect", address).err.strip() == "Connected."
     key = lichen(*a, "post", "hello bert").out.strip()
     heard = bert.wait_for("message", type="post")
     assert (heard["key"], heard["text"]) == (key, "hello bert")

@@ -4,6 +4,7 @@ import click
 import msgspec
 
 from lichen.api.requests import connections as api
+from lichen.api.requests.messages import Whoami
 from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names
@@ -76,9 +77,12 @@ async def connect_command(session: Session, address: str) -> None:
     The address is the one that the other peer prints: host, port and id. You exchange the messages
     of people whom you, or people you follow, follow.
     """
-    answer = await session.ask(api.Connect(address))
+    async with session.client() as client:
+        answer = await api.Connect(address).call(client)
+        own = await Whoami().call(client)
+        follows = await client.call("friends.isFollowing", {"source": own.id, "dest": answer.peer})
     session.out.value(answer, answer.peer)
-    words = _("Connected. If you do not follow them yet: lichen follow {peer}")
+    words = _("Connected.") if follows else _("Connected. To follow them: lichen follow {peer}")
     session.out.info(words.format(peer=answer.peer))
 
 
