@@ -6,6 +6,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
+import pytest
+
 from lichen.appkit import notify_levels
 from lichen.features.invites.posters import rooms
 from lichen.node.runtime import public_network
@@ -104,3 +106,27 @@ def test_the_preview_has_words_for_lichens_own_facts(
 
     visit(scene)
     check(lichen("identity", "move", "--dry-run", "--home", str(tmp_path / "site")).out)
+
+
+@pytest.mark.unix("git")
+def test_each_repository_is_handed_over_or_stays_by_a_named_choice(visit: Any) -> None:
+    def chosen(page: str) -> dict[str, str]:
+        found = re.findall(r'type="radio" value="(\w+)" name="(repository-[^"]+)" checked', page)
+        return {name: value for value, name in found}
+
+    async def scene(site: Any) -> None:
+        ids = [(await site.call("git.create", {"name": name}))["id"] for name in ("new", "old")]
+        moving, staying = (f"repository-{each}" for each in ids)
+        page = (await site.get(PATH)).text
+        assert chosen(page) == {moving: "on", staying: "on"}
+        assert page.count("Leave it with my old identity") == 2
+        choices = {moving: "on", staying: "stay"}
+        form = hidden_fields(page) | choices
+        assert chosen((await site.post(PATH, form | {"once": "unclaimed"})).text) == choices
+        await site.post(PATH, form | {"claim": "on"})
+        await site.reopen()
+        moved = await site.call("lichen.lastMove", {"private": True})
+        handed = {each["name"]: each["is_handed_over"] for each in moved["repositories"]}
+        assert handed == {"new": True, "old": False}
+
+    visit(scene)

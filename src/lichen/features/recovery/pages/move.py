@@ -58,7 +58,9 @@ def _read_move(visit: OwnVisit) -> api.Move:
             if name.startswith(_HEIR) and is_feed_id(feed)
         },
         repositories=tuple(
-            name.removeprefix(_REPOSITORY) for name in visit.form if name.startswith(_REPOSITORY)
+            name.removeprefix(_REPOSITORY)
+            for name, choice in visit.form.items()
+            if name.startswith(_REPOSITORY) and choice != "stay"
         ),
     )
 
