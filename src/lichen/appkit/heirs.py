@@ -1,6 +1,6 @@
 """Whether the keys of a private circle let a member become its steward. Thread-safe.
 
-The hand-over and the preview of a move both ask here, so a preview promises nothing that is refused.
+The hand-over and the preview of a move both ask here, so that they agree.
 """
 
 from collections.abc import Iterable

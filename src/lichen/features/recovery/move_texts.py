@@ -75,7 +75,7 @@ START_ANEW = N_(
 
 
 def title_of_fact(entry: MoveEntry) -> Phrase | None:
-    """Return what an entry under "Other choices" is. None for others, and for an installed app's."""
+    """Return the title of a fact. None for other entries, and for facts of installed apps."""
     if entry.kind != "fact":
         return None
     if entry.text != "social-move":

@@ -126,7 +126,7 @@ def test_each_repository_is_handed_over_or_stays_by_a_named_choice(visit: Any) -
         await site.post(PATH, form | {"claim": "on"})
         await site.reopen()
         moved = await site.call("lichen.lastMove", {"private": True})
-        handed = {each["name"]: each["is_handed_over"] for each in moved["repositories"]}
+        handed = {each["name"]: each["isHandedOver"] for each in moved["repositories"]}
         assert handed == {"new": True, "old": False}
 
     visit(scene)
