@@ -1,6 +1,9 @@
 """The texts about a move that the page and the command share."""
 
-from lichen.features.recovery.api.move import MoveCircle, MoveHosting, MoveRepository
+from lichen.appkit.heirs import LACKS_KEY, MUST_UPDATE, refusal_for
+from lichen.features.recovery.api.move import MoveCircle, MoveEntry, MoveHosting, MoveRepository
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError
 from lichen.words import N_, Phrase
 
 SECTIONS = {
@@ -14,6 +17,16 @@ SECTIONS = {
     "fact": N_("Other choices"),
 }
 """The title for the entries of each kind, in the order of a preview."""
+_FACTS = {
+    "activity-thread": N_("Followed thread"),
+    "chat-notify": N_("Notifications of a chat"),
+    "moderation-list": N_("Block list"),
+    "moderation-setting": N_("Setting for hiding people"),
+    "moderation-shown": N_("Shown although others block them"),
+    "poster-link": N_("Link of a poster"),
+    "public-network": N_("Public network"),
+}
+"""The title for each kind of fact that Lichen writes, unless it has a section or is a move."""
 PUBLIC = N_("This becomes public")
 PRIVATE = N_("This stays private")
 TASKS = N_("This does not move with you")
@@ -38,9 +51,18 @@ LOOK_AGAIN = N_("Look at it again.")
 CIRCLES = N_("Who keeps your circles")
 NOT_OFFERED = N_("The preview does not offer this hand-over.")
 OLD_HEIR = N_("The new steward may have to update Lichen to see who asks by poster.")
+_OBSTACLES = {
+    LACKS_KEY: N_(
+        "You cannot hand over to these members until they have synced with you, or written under "
+        "the circle's new key:"
+    ),
+    MUST_UPDATE: N_("You cannot hand over to these members until they have updated Lichen:"),
+}
 WAY_BACK = N_(
     "To get a circle back, join it with a link from its new steward. Once they accept your "
-    "move, your new identity takes the place of the old one, and they can hand over."
+    "move, your new identity takes the place of the old one, and they can hand over. A link "
+    "makes you follow the founder in public, even your old identity. To avoid that in a private "
+    "circle that you founded, have the steward accept your move first, and then invite you."
 )
 REPOSITORIES = N_("Who owns your repositories")
 NEEDS_CLAIM = N_("A hand-over names both identities, so you must also name the old one in public.")
@@ -50,6 +72,17 @@ START_ANEW = N_(
     "create a repository and push to it with git push --mirror from a clone made with --bare. Its "
     "issues stay behind."
 )
+
+
+def title_of_fact(entry: MoveEntry) -> Phrase | None:
+    """Return the title of a fact. None for other entries, and for facts of installed apps."""
+    if entry.kind != "fact":
+        return None
+    if entry.text != "social-move":
+        return _FACTS.get(entry.text)
+    answer = entry.content.get("value")
+    is_accepted = isinstance(answer, dict) and answer.get("state") == "accepted"
+    return N_("Accepted move") if is_accepted else N_("Dismissed move")
 
 
 def fate_of_repository(repository: MoveRepository, *, is_chosen: bool = False) -> list[Phrase]:
@@ -98,3 +131,25 @@ def fate_of(circle: MoveCircle, name: str, *, is_chosen: bool = False) -> list[P
     if circle.needs_new_group:
         return [fate, N_("You can return only if it is continued elsewhere, with a new chat.")]
     return [fate]
+
+
+def waiting_heirs(circle: MoveCircle) -> list[tuple[Phrase, list[FeedId]]]:
+    """Return each reason why members cannot become the steward yet, with these members."""
+    return [
+        (text, people)
+        for obstacle, text in _OBSTACLES.items()
+        if (people := [feed for feed, its in circle.obstacles.items() if its == obstacle])
+    ]
+
+
+def check_heir(circle: MoveCircle, heir: FeedId) -> None:
+    """Raise ApiError if a hand-over to one of a circle's candidates would be refused."""
+    if obstacle := circle.obstacles.get(heir):
+        raise not_moved(circle.name or circle.id, refusal_for(obstacle))
+
+
+def not_moved(name: str, error: ApiError) -> ApiError:
+    """Return the error of a move that the hand-over of a circle or repository has stopped."""
+    outcome = N_("You have not moved, since {name} cannot be handed over.", name=name)
+    words = Phrase("{outcome} {reason}", {"outcome": outcome, "reason": error.message})
+    return ApiError(error.slug, words, error.hint)

@@ -58,7 +58,9 @@ def _read_move(visit: OwnVisit) -> api.Move:
             if name.startswith(_HEIR) and is_feed_id(feed)
         },
         repositories=tuple(
-            name.removeprefix(_REPOSITORY) for name in visit.form if name.startswith(_REPOSITORY)
+            name.removeprefix(_REPOSITORY)
+            for name, choice in visit.form.items()
+            if name.startswith(_REPOSITORY) and choice != "stay"
         ),
     )
 
@@ -89,7 +91,7 @@ async def show_preview(visit: OwnVisit, fault: ApiError | None) -> Answer:
     has_image = image and visit.peer.blobs.size(BlobId(image)) is not None
     if image and not has_image:
         visit.peer.blobs.want(BlobId(image))
-    people = {each.subject for each in preview.entries if is_feed_id(each.subject)}
+    people = {ref for each in preview.entries for ref in each.ids() if is_feed_id(ref)}
     people |= _people_of(preview)
     data = {
         "preview": preview,
