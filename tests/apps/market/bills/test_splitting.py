@@ -325,3 +325,24 @@ def test_thirty_shares_take_as_many_queries_as_three(
     assert [each.amount for each in split.shares] == [Decimal("2.86")] * 29
     assert split.rest == Decimal("3.06")
     assert "29 have not confirmed" in text_of(bea.get(account_path(account)))
+
+
+def test_any_share_of_a_bill_stands_for_ones_own(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    split = ana.call(SplitBill("9 EUR", "Figs", lane, people=[bea.id, cy.id]))
+    (key,) = (each.key for each in cy.call(ListActivity()).items if each.text == "Figs")
+    assert key == share_of(bea, split)
+
+    def states() -> dict[str, str]:
+        return {each.payer: each.state for each in statement(ana, split.account).entries}
+
+    cy.call(accounts.DisputeEntry(key))
+    assert states() == {bea.id: "claimed", cy.id: "disputed"}
+    assert cy.call(accounts.ConfirmEntry(key, limit="1000")).balance.value == "-3"
+    assert states() == {bea.id: "claimed", cy.id: "confirmed"}
+    with refused("no share in this bill"):
+        cy.call(
+            accounts.ConfirmEntry(
+                share_of(bea, ana.call(SplitBill("2", "Nuts", lane, people=[bea.id])))
+            )
+        )

@@ -211,9 +211,11 @@ def locked(peer: Peer) -> AbstractAsyncContextManager[None]:
 
 
 async def _own_entry(peer: Peer, key: MsgId) -> tuple[Entry, Account]:
-    entry = await queries.open_entry(peer, key)
+    entry, account = await queries.open_own_entry(peer, key)
+    if entry.bill and not entry.change_for(peer.id):
+        raise ApiError("refused", N_("You have no share in this bill."))
     _refuse_others(peer, entry.payer, entry.payee)
-    return entry, await queries.open_account(peer, entry.account)
+    return entry, account
 
 
 def _refuse_others(peer: Peer, payer: FeedId, payee: FeedId) -> None:

@@ -153,7 +153,8 @@ class Repay(Change[Booked]):
 class ConfirmEntry(Change[Booked]):
     """Confirm the other person's entry, and withdraw the owner's conflicting ones.
 
-    Refused if the payer would pass the limit, or if a conflicting entry takes precedence.
+    Refused if the payer would pass the limit, or if a conflicting entry takes precedence. Here and
+    for disputes and corrections, another person's share of a bill stands for the owner's.
     """
 
     METHOD = "market.accounts.confirm"

@@ -53,6 +53,12 @@ FROM market_entries e INDEXED BY market_entries_open CROSS JOIN market_shares s 
 WHERE e.book = ? AND state < 2 GROUP BY e.author, bill, s.total, shares
 ORDER BY newest_ms DESC LIMIT ?
 """
+_OWN_SHARE = """
+SELECT e.rowid FROM market_shares one CROSS JOIN market_shares s
+    USING (author, bill, book, total, shares)
+CROSS JOIN market_entries e ON e.key = s.entry
+WHERE one.entry = ? AND s.payer IN (SELECT value FROM json_each(?))
+"""
 _SIGNED = """
 SELECT sequence, total,
     (SELECT sequence FROM market_answers
@@ -126,6 +132,20 @@ async def open_entry(peer: Peer, key: object) -> Entry:
     for entry in await asyncio.to_thread(select_entries, peer, sql, str(key)):
         return entry
     raise ApiError("not-found", N_("This entry is not here."))
+
+
+async def open_own_entry(peer: Peer, key: object) -> tuple[Entry, Account]:
+    """Return an entry with its account. Another person's share stands for the owner's.
+
+    The chat and Activity name a bill by its first share. Raises ApiError.
+    """
+    entry = await open_entry(peer, key)
+    account = await open_account(peer, entry.account)
+    if entry.bill and not entry.change_for(peer.id):
+        keys = as_list([peer.id])
+        own = await asyncio.to_thread(select_entries, peer, _OWN_SHARE, entry.id, keys)
+        entry = own[0] if own else entry
+    return entry, account
 
 
 def accounts_of(peer: Peer, *, with_requests: bool = False) -> list[Account]:

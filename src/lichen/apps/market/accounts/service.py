@@ -90,8 +90,7 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
 
 
 async def _confirm(peer: Peer, request: api.ConfirmEntry) -> api.Booked:
-    entry = await queries.open_entry(peer, request.id)
-    account = await queries.open_account(peer, entry.account)
+    entry, account = await queries.open_own_entry(peer, request.id)
     limit = (
         _read_value("limit", request.limit, request.language, account) if request.limit else None
     )
@@ -109,8 +108,7 @@ async def _dispute(peer: Peer, request: api.DisputeEntry) -> api.Published:
 
 
 async def _correct(peer: Peer, request: api.CorrectEntry) -> api.Correction:
-    entry = await queries.open_entry(peer, request.id)
-    account = await queries.open_account(peer, entry.account)
+    entry, account = await queries.open_own_entry(peer, request.id)
     amount = _read_value("amount", request.amount, request.language, account)
     key = await actions.correct(peer, entry.id, amount, request.note)
     return api.Correction(key, (await queries.open_entry(peer, key)).state)
