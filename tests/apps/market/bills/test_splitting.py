@@ -346,3 +346,24 @@ def test_any_share_of_a_bill_stands_for_ones_own(street: Street, lane: str) -> N
                 share_of(bea, ana.call(SplitBill("2", "Nuts", lane, people=[bea.id])))
             )
         )
+
+
+def test_a_new_form_asks_before_it_sends_an_equal_bill(street: Street, lane: str) -> None:
+    ana, bea, _cy = street
+
+    def send() -> Response:
+        form = ana.post("/market/split", {"circle": lane})
+        return submit(ana, form, "Send", amount="86€", note="Dinner")
+
+    first = send()
+    before = written(ana)
+    asked = send()
+    assert "You split the same bill at" in asked.text
+    assert first.path in asked.text
+    assert written(ana) == before
+    for once in ("first", "second"):
+        assert submit(ana, asked, "Send a second bill", once=once).status == 200
+    assert len(statement(ana, accounts_in(ana, lane)[0].id).entries) == 4
+    cards = re.findall('class="bill-card.*?</a>', bea.get(chat_of(bea, lane)).text, re.DOTALL)
+    assert ["<time" in each for each in cards] == [True, True]
+    assert "You split the same bill at" in send().text

@@ -8,6 +8,7 @@ interrupted one, and does nothing twice.
 import asyncio
 from collections.abc import Collection, Mapping
 from contextlib import suppress
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -19,22 +20,42 @@ from lichen.apps.market.bills import queries, wording
 from lichen.apps.market.bills.api import Split, SplitBill
 from lichen.apps.market.bills.places import open_place
 from lichen.apps.market.bills.plans import Plan, plan_for
+from lichen.apps.market.bills.rules import Bill
 from lichen.apps.market.checks import language_or_english
 from lichen.sdk import ApiError, FeedId, MsgId, Peer
 from lichen.words import N_, words_for
 
 
+class Accepted(NamedTuple):
+    """What the sender of a form was asked about, and has accepted."""
+
+    left_out: Collection[FeedId]
+    twin: str
+    """The id of the equal bill that was sent before."""
+
+
+class TwinError(ApiError):
+    """An equal bill was sent shortly before, and the sender has not been told."""
+
+    def __init__(self, twin: Bill) -> None:
+        super().__init__("refused", N_("Nothing was sent yet."))
+        self.twin = twin
+
+
 async def split(
-    peer: Peer, request: SplitBill, now_ms: float, may_leave_out: Collection[FeedId] | None = None
+    peer: Peer, request: SplitBill, now_ms: float, accepted: Accepted | None = None
 ) -> Split:
     """Enter the missing shares of a bill. Raises ApiError.
 
-    It is only a dry run if somebody would be left out who is not in ``may_leave_out``.
+    With ``accepted``, any other twin raises TwinError, and it is only a dry run if anybody else
+    would be left out.
     """
     async with actions.locked(peer):
         place = await open_place(peer, request.circle, request.account)
         plan = await asyncio.to_thread(plan_for, peer, place, request, now_ms)
-        is_accepted = may_leave_out is None or plan.left_out.keys() <= {*may_leave_out}
+        if accepted and plan.twin and plan.twin.terms.id != accepted.twin:
+            raise TwinError(plan.twin)
+        is_accepted = accepted is None or plan.left_out.keys() <= {*accepted.left_out}
         if request.dry_run or not is_accepted:
             return plan.result({})
         if plan.asked and not plan.account.id:

@@ -21,8 +21,13 @@ async def compose(visit: Visit) -> Answer:
     return Moved(f"{circle_offers_path(circle.id)}/split")
 
 
-async def show(visit: Visit, error: ApiError | None = None, tried: Split | None = None) -> Answer:
-    """Show the form. ``tried`` is a bill that was not sent because it leaves somebody out."""
+async def show(
+    visit: Visit,
+    error: ApiError | None = None,
+    tried: Split | None = None,
+    twin: rules.Bill | None = None,
+) -> Answer:
+    """Show the form, and why it was not sent: ``tried`` leaves somebody out, or has a ``twin``."""
     peer = visit.peer
     circle, account = _ids(visit)
     place = await open_place(peer, circle, account)
@@ -46,6 +51,8 @@ async def show(visit: Visit, error: ApiError | None = None, tried: Split | None 
     is_taken = isinstance(error, plans.IdTakenError)
     only = {
         "bill_id": plans.new_id() if is_taken else typed.get("bill") or plans.new_id(),
+        "twin": twin,
+        "twin_id": twin.terms.id if twin else visit.form.get("twin", ""),
         "draft": draft,
         "typed": typed,
         "line_max": LINE_CHARACTERS_MAX,
@@ -54,12 +61,12 @@ async def show(visit: Visit, error: ApiError | None = None, tried: Split | None 
         "format_amount": partial(amounts.format_amount, words=visit.words),
         "format_unit": partial(amounts.format_unit, words=visit.words),
     }
-    status = 400 if error or tried else 200
+    status = 400 if error or tried or twin else 200
     return Shown("market/bills/form.html", data, status, template_only=only)
 
 
 async def send(visit: Visit) -> Answer:
-    """Enter the shares. If somebody would be left out, ask first."""
+    """Enter the shares. Ask first if they were just entered, or if somebody would be left out."""
     form = visit.form
     circle, account = _ids(visit)
     request = SplitBill(
@@ -75,9 +82,13 @@ async def send(visit: Visit) -> Answer:
     )
     if not request.people:  # to a method, that means everybody
         return await show(visit, ApiError("usage", N_("Choose at least one other person.")))
-    without = [*map(FeedId, form.get("without", "").split())]
+    accepted = actions.Accepted(
+        [*map(FeedId, form.get("without", "").split())], form.get("twin", "")
+    )
     try:
-        split = await actions.split(visit.peer, request, visit.now * 1000, without)
+        split = await actions.split(visit.peer, request, visit.now * 1000, accepted)
+    except actions.TwinError as error:
+        return await show(visit, twin=error.twin)
     except ApiError as error:
         if isinstance(error, plans.IdTakenError):
             error.hint = N_("If this is another bill, send it again.")

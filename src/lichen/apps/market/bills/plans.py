@@ -36,6 +36,8 @@ class Plan(Hidden, frozen=True):
     share: Decimal
     earlier: Bill | None
     """What an earlier attempt has entered."""
+    twin: Bill | None
+    """The newest equal bill of the last hour, if the request has a new id."""
     asked: list[FeedId]
     """Whose shares are to be entered now."""
     left_out: dict[FeedId, str]
@@ -77,20 +79,18 @@ def plan_for(peer: Peer, place: Place, request: SplitBill, now_ms: float) -> Pla
     if not share:
         raise ApiError("usage", N_("This amount is too small to split among these people."))
     terms = BillTerms(request.id or new_id(), total.value, len(people))
-    if request.id:
-        found = [*filter(None, [queries.own_bill(peer, request.id)])]
-    else:
-        found = queries.recent_bills(peer, place.accounts, note, now_ms)
-    earlier = next((each for each in found if _is_same(each, place, total, note, people)), None)
+    recent = queries.recent_bills(peer, place.accounts, note, now_ms)
+    equal = next((each for each in recent if _is_same(each, place, total, note, people)), None)
+    earlier = queries.own_bill(peer, request.id) if request.id else equal
+    if earlier and not _is_same(earlier, place, total, note, people):
+        raise IdTakenError("refused", N_("You have sent this bill already, with other details."))
     if earlier:
         account = earlier.account
         terms = earlier.terms
-    elif request.id and found:
-        raise IdTakenError("refused", N_("You have sent this bill already, with other details."))
     missing = [f for f in people if f != peer.id and not (earlier and earlier.share_of(f))]
     left_out = _left_out(peer, account, missing, share) if missing else {}
     asked = [feed for feed in missing if feed not in left_out]
-    return Plan(account, terms, note, share, earlier, asked, left_out)
+    return Plan(account, terms, note, share, earlier, None if earlier else equal, asked, left_out)
 
 
 def _unopened(peer: Peer, place: Place, total: Amount, request: SplitBill) -> Account:

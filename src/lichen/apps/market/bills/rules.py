@@ -31,6 +31,11 @@ class Bill(Hidden, frozen=True):
         return self.shares[0].author
 
     @property
+    def at_ms(self) -> int:
+        """Return when its author claims to have split it."""
+        return self.shares[0].at_ms
+
+    @property
     def open_shares(self) -> list[Entry]:
         """Return the shares that can still be confirmed."""
         return [each for each in self.shares if each.is_open]
