@@ -380,7 +380,7 @@ def test_only_members_of_a_circle_set_the_limit_and_trade(play: Play) -> None:
         await meet(ada, bo, cy)
         assert await state_of(ada, account) == ("8", [])
         assert await state_of(ada, plain) == ("0", [])
-        await ada.cannot("Only members", "confirm", claimed)
+        await ada.cannot("not in the circle", "confirm", claimed)
         await ada.cannot("Only members", "pay", account, amount="1", person=cy.id)
         await ada.do("pay", account, amount="8")
         await lane.change(add=[cy.id])

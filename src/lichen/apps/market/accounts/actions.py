@@ -21,6 +21,7 @@ from lichen.apps.market.accounts.wording import (
     NO_MINUTES,
     ONLY_MEMBERS,
     PAID,
+    describe_hindrance,
 )
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
@@ -212,10 +213,18 @@ def locked(peer: Peer) -> AbstractAsyncContextManager[None]:
 
 async def _own_entry(peer: Peer, key: MsgId) -> tuple[Entry, Account]:
     entry, account = await queries.open_own_entry(peer, key)
+    people = (entry.payer, entry.payee)
+    if peer.id not in people and peer.id in map(account.replaced.get, people):
+        _refuse_hindered(peer, account, entry)
     if entry.bill and not entry.change_for(peer.id):
         raise ApiError("refused", N_("You have no share in this bill."))
     _refuse_others(peer, entry.payer, entry.payee)
     return entry, account
+
+
+def _refuse_hindered(peer: Peer, account: Account, entry: Entry) -> None:
+    if hindrance := account.hindrance(entry, peer.id):
+        raise ApiError("refused", describe_hindrance(hindrance))
 
 
 def _refuse_others(peer: Peer, payer: FeedId, payee: FeedId) -> None:
@@ -236,6 +245,7 @@ async def _confirm(
     """Confirm an entry, and withdraw the owner's conflicting ones."""
     if entry.author == peer.id:
         raise ApiError("refused", N_("Only the other person can confirm your entry."))
+    _refuse_hindered(peer, account, entry)
     advice = (await asyncio.to_thread(queries.advice_for, peer, [entry])).get(entry.id)
     if advice and advice.forbids:
         other = N_("The other entry: {id}", id=advice.other)

@@ -141,7 +141,7 @@ async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
     data["stays_behind"] = await asyncio.to_thread(_has_stranded_balance, visit.peer, account)
     data["unpaid"] = await asyncio.to_thread(debts.unpaid, visit.peer, account)
-    people = [account.author, *account.balances]
+    people = statement.named
     draft = draft_of(visit, "entry", account.id)
     if "repay" in visit.query and not visit.form:
         data["typed"] = await _repayment(visit, account)
@@ -193,7 +193,7 @@ async def show_entry(visit: Visit, error: ApiError | None = None) -> Answer:
     advice = await asyncio.to_thread(queries.advice_for, visit.peer, judged)
     total = rules.corrected_amount(history[0], history[1:])
     data = {"account": account, "entry": entry, "history": history, "total": total}
-    people = account.balances
+    people = [*account.balances, entry.payer, entry.payee]
     draft = draft_of(visit, "answer", entry.id)
     return await render(
         visit, "accounts/entry", people, error, draft, (), account, advice=advice, **data

@@ -142,8 +142,8 @@ async def open_own_entry(peer: Peer, key: object) -> tuple[Entry, Account]:
     entry = await open_entry(peer, key)
     account = await open_account(peer, entry.account)
     if entry.bill and not entry.change_for(peer.id):
-        keys = as_list([peer.id])
-        own = await asyncio.to_thread(select_entries, peer, _OWN_SHARE, entry.id, keys)
+        keys = [peer.id, *(old for old, new in account.replaced.items() if new == peer.id)]
+        own = await asyncio.to_thread(select_entries, peer, _OWN_SHARE, entry.id, as_list(keys))
         entry = own[0] if own else entry
     return entry, account
 
@@ -333,6 +333,12 @@ def own_disputed(peer: Peer, account: Account) -> list[Entry]:
     return select_entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
 
 
+def own_hindered(peer: Peer, account: Account) -> list[Entry]:
+    """Return the owner's open entries that a change in the circle keeps from being confirmed."""
+    own = select_entries(peer, _OWN_OPEN, account.book, peer.id, PAGE_ENTRIES)
+    return [each for each in own if account.hindrance(each, peer.id)]
+
+
 def _equal(peer: Peer, entry: Entry) -> list[Entry]:
     """Return equal payments that the other person entered at about the same time."""
     return select_entries(peer, _EQUAL, entry.id, TWIN_MS_MAX, NEAR_ENTRIES_MAX, EQUAL_ENTRIES_MAX)
@@ -415,7 +421,9 @@ def read_account(peer: Peer, key: str) -> Account | None:
     limit = rules.agreed_limit(limits.values())
     fields = (book, author, name, unit, group, tuple(people), limits, limit, balances, typed)
     is_request = peer.id not in limits and _is_request(peer, author, readers)
-    return Account(MsgId(key), *fields, named, lacks_minutes, is_request, carried, to_carry)
+    replaced = {old: circle.newest_key(old) for old in circle.replaced} if circle else {}
+    keys = (carried, to_carry, replaced)
+    return Account(MsgId(key), *fields, named, lacks_minutes, is_request, *keys)
 
 
 def _page(peer: Peer, account: Account, after: Entry | None, count: int) -> list[Entry]:

@@ -51,6 +51,8 @@ class Account(Struct, frozen=True, rename="camel"):
     """
     to_carry: dict[FeedId, FeedId] = {}
     """The same for those whose balance is carried once the newer key agrees to the account."""
+    replaced: dict[FeedId, FeedId] = {}
+    """All keys that were replaced in ``circle``, each with the person's newest key."""
 
     def keys_of(self, feed: FeedId) -> list[FeedId]:
         """Return the keys whose entries make up somebody's balance."""
@@ -60,6 +62,19 @@ class Account(Struct, frozen=True, rename="camel"):
     def change_by(self, entry: "Entry", feed: FeedId) -> Decimal:
         """Return what an entry adds to somebody's balance, also through their earlier keys."""
         return sum(map(entry.change_for, self.keys_of(feed)), ZERO)
+
+    def hindrance(self, entry: "Entry", viewer: FeedId) -> "Hindrance | None":
+        """Return why a change in the circle keeps an open entry from being confirmed."""
+        if not (entry.is_open and self.circle) or self.lacks_minutes:
+            return None
+        for feed in (each for each in (entry.payer, entry.payee) if each not in self.people):
+            may_settle = settles(self.balances.get(feed, ZERO), entry.change_for(feed))
+            # A replaced key may still settle, but only its holder knows whether it can sign.
+            if feed in self.replaced and not (may_settle and feed in (entry.author, viewer)):
+                return Hindrance("author replaced" if feed == entry.author else "replaced", feed)
+            if not may_settle:
+                return Hindrance("left", feed)
+        return None
 
     def has(self, feed: FeedId) -> bool:
         """Return whether a person takes part."""
@@ -148,6 +163,13 @@ class Advice(Struct, frozen=True):
         return self.kind != "double"
 
 
+class Hindrance(Struct, frozen=True):
+    """Why an entry cannot be confirmed: ``left``, ``replaced`` or ``author replaced``."""
+
+    kind: str
+    person: FeedId
+
+
 class Gap(Struct, frozen=True):
     """Why members' balances may differ: ``block``, ``missing``, ``unanswered`` or ``left``.
 
@@ -187,6 +209,14 @@ class Statement(Struct, frozen=True):
     gaps: list[Gap] = []
     bills: list[OpenBill] = []
     """The newest bills that somebody has not confirmed."""
+
+    @property
+    def named(self) -> list[FeedId]:
+        """Return everybody whom it names. Somebody who has left may have only open entries."""
+        entries = (*self.entries, *self.waiting)
+        people = (feed for each in entries for feed in (each.payer, each.payee))
+        authors = (each.author for each in self.bills)
+        return [*dict.fromkeys([self.account.author, *self.account.balances, *people, *authors])]
 
 
 def is_opened_for(circle: Circle, group: str | None, author: FeedId) -> bool:

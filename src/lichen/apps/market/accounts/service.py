@@ -73,7 +73,7 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
         account = await queries.open_account(peer, request.id)
         owed = await asyncio.to_thread(debts.debts_of, peer, account)
         if not owed:
-            raise ApiError("refused", N_("You owe nothing here that you have not entered as paid."))
+            raise await asyncio.to_thread(_nothing_to_repay, peer, account)
         if not request.person and len(owed) > 1:
             raise ApiError("usage", N_("In a common account, name the other person."))
         person = FeedId(request.person) or next(iter(owed))
@@ -87,6 +87,19 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
         note = request.note or words.translate(debts.NOTE)
         key = await actions.record(peer, account.id, person, peer.id, amount, note)
     return _booked(peer, key, account, amount)
+
+
+def _nothing_to_repay(peer: Peer, account: Account) -> ApiError:
+    """Return the refusal of a repayment, with the way out if an earlier one is stuck."""
+    reason = N_("You owe nothing here that you have not entered as paid.")
+    stuck = (each for each in queries.own_hindered(peer, account) if each.payee == peer.id)
+    if entry := next((each for each in stuck if not each.bill), None):
+        hint = N_(
+            "One of your entries can no longer be confirmed. Withdraw it, and try again: {command}",
+            command=f"lichen market account dispute {entry.id}",
+        )
+        return ApiError("refused", reason, hint)
+    return ApiError("refused", reason)
 
 
 async def _confirm(peer: Peer, request: api.ConfirmEntry) -> api.Booked:

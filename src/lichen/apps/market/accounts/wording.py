@@ -1,7 +1,7 @@
 """The texts about accounts that pages, commands and errors share."""
 
 from lichen.apps.market.accounts.conflicts import DONE, DOUBLE, RIVAL, VOID
-from lichen.apps.market.accounts.rules import Gap
+from lichen.apps.market.accounts.rules import Gap, Hindrance
 from lichen.apps.market.amounts import Amount, format_amount
 from lichen.words import N_, N_many, Phrase, Words
 
@@ -50,6 +50,30 @@ def describe_balance(balance: Amount, words: Words, *, is_confirmed: bool) -> st
 def unconfirmed(count: int) -> Phrase:
     """Return how many people have not confirmed their shares of a bill."""
     return N_many("{n} has not confirmed", "{n} have not confirmed", count)
+
+
+def describe_hindrance(hindrance: Hindrance, name: str = "") -> Phrase:
+    """Return why an entry cannot be confirmed and what to do, with the person's name if known."""
+    if hindrance.kind == "replaced":
+        return N_(
+            "This entry is for an identity that was replaced, so nobody can confirm it. "
+            "Its author can withdraw it, and enter it again for the new identity."
+        )
+    if hindrance.kind == "author replaced":
+        return N_(
+            "This entry is from an identity that was replaced, so it cannot be confirmed. "
+            "It can be disputed, and entered again with the new identity."
+        )
+    if not name:
+        return N_(
+            "One of the two people is not in the circle, so this entry cannot be confirmed. "
+            "Dispute or withdraw it, and settle it in another way."
+        )
+    return N_(
+        "{name} is no longer in the circle, so this entry cannot be confirmed. "
+        "Dispute or withdraw it, and settle it in another way.",
+        name=name,
+    )
 
 
 def describe_gap(gap: Gap, name: str, other: str) -> Phrase:

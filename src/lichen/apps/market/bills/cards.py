@@ -3,13 +3,19 @@
 from decimal import Decimal
 
 from lichen.apps.market.accounts import queries as accounts
-from lichen.apps.market.accounts.rules import ZERO, Account, Entry
-from lichen.apps.market.accounts.wording import ADVICE, describe_balance, unconfirmed
+from lichen.apps.market.accounts.rules import ZERO, Account, Entry, Hindrance
+from lichen.apps.market.accounts.wording import (
+    ADVICE,
+    describe_balance,
+    describe_hindrance,
+    unconfirmed,
+)
 from lichen.apps.market.amounts import format_amount, in_hours, typed
 from lichen.apps.market.bills import queries
 from lichen.apps.market.bills.rules import Bill
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import MsgId, Peer, Words, network_of
+from lichen.words import Phrase
 
 WAITING_MAX = 5
 """The cards on Home and on the page of a circle. Answering one makes room for the next."""
@@ -27,6 +33,13 @@ class Card(Hidden, frozen=True):
     """``agree``; ``join`` if that agrees to the account too; ``account`` if that comes first."""
     doubt: str
     """A warning that the owner's share may duplicate an entry of theirs."""
+    hindrance: Hindrance | None
+    """Why the owner cannot agree."""
+
+    def why_not(self, name: str) -> Phrase:
+        """Return the text of the hindrance, given the name of its person."""
+        assert self.hindrance is not None, "only a hindrance has a text"
+        return describe_hindrance(self.hindrance, name)
 
     def amount(self, value: Decimal, words: Words) -> str:
         """Return a value in the unit of the account, for display."""
@@ -70,6 +83,7 @@ def read_card(peer: Peer, key: MsgId, account: Account | None = None) -> Card | 
         note="" if is_blocked else (own or bill.shares[0]).note,
         act=_act(peer, bill.account) if is_open else "",
         doubt=ADVICE[advice.kind] if advice else "",
+        hindrance=bill.account.hindrance(own, peer.id) if own else None,
     )
 
 

@@ -29,7 +29,7 @@ async def show_home_part(visit: Visit) -> Shown | None:
         key = card.bill.account.circle
         circle = await asyncio.to_thread(peer.circles.get, key) if key else None
         faces |= await peer.faces([card.bill.author], circle=circle)
-    data = {"cards": found, "faces": faces, "version": digest_of([each.own for each in found])}
+    data = {"cards": found, "faces": faces, "version": digest_of(found)}
     return Shown("market/bills/home.html", data)
 
 

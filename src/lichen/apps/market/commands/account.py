@@ -11,7 +11,13 @@ from lichen.appkit.commands.groups import resolve_group
 from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
-from lichen.apps.market.accounts.wording import ADVICE, describe_balance, describe_gap, unconfirmed
+from lichen.apps.market.accounts.wording import (
+    ADVICE,
+    describe_balance,
+    describe_gap,
+    describe_hindrance,
+    unconfirmed,
+)
 from lichen.apps.market.amounts import Amount, format_amount, in_hours, typed
 from lichen.apps.market.commands.bills import split_command
 from lichen.feed.message import FeedId, MsgId
@@ -105,7 +111,8 @@ async def show_command(
         account = statement.account
         names = Names(client)
         out = session.out
-        await names.learn(account.balances)
+        await names.learn(statement.named)
+        identity: Any = await client.call("whoami")
         await warn_if_incomplete(out, client)
     if out.is_json:
         out.line_of_json(statement)
@@ -124,7 +131,7 @@ async def show_command(
     for bill in statement.bills:
         progress = WORDS.translate(unconfirmed(bill.unconfirmed))
         out.info(f"{bill.note} ({_amount(account, bill.total)}): {progress}")
-    for line in _warnings(statement, names):
+    for line in _warnings(statement, names, identity["id"]):
         out.warning(line)
     if statement.older:
         out.info(f"{_('Older entries')}: --after {statement.older}")
@@ -275,8 +282,12 @@ async def _publish(session: Session, request: api.Change[Any]) -> None:
         session.out.info(describe_balance(balance, WORDS, is_confirmed=is_confirmed))
 
 
-def _warnings(statement: Statement, names: Names) -> Iterator[str]:
+def _warnings(statement: Statement, names: Names, own: FeedId) -> Iterator[str]:
     yield from (_gap(gap, names) for gap in statement.gaps)
+    for entry in dict.fromkeys([*statement.entries, *statement.waiting]):
+        if entry.state == "claimed" and (hindrance := statement.account.hindrance(entry, own)):
+            text = describe_hindrance(hindrance, names.name(hindrance.person))
+            yield f"{short_id(entry.id)}  {WORDS.translate(text)}"
     for key, advice in statement.advice.items():
         other = _("The other entry: {id}").format(id=short_id(advice.other))
         yield f"{short_id(key)}  {WORDS.translate(ADVICE[advice.kind])} {other}"
