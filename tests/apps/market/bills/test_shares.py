@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.apps.market.accounts import content
+from lichen.apps.market.accounts.debts import divide_debt
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.amounts import VALUE_MAX, Amount
 from lichen.apps.market.bills.rules import divide, proposed_limit
@@ -82,3 +83,13 @@ def test_only_the_first_share_of_a_person_belongs_to_the_bill() -> None:
     rows = [row(1), row(2), row(3, amount="43", bill=BILL | {"shares": 2})]
     for order in permutations([*rows, rows[0]]):
         assert folded(*order) == (3, [rows[0].key])
+
+
+@given(st.lists(st.tuples(st.integers(-50, 50), st.integers(-50, 50)), max_size=5))
+def test_a_debt_is_divided_fully_and_overpays_nobody(others: list[tuple[int, int]]) -> None:
+    claims: Any = {n: Decimal(claim) for n, (claim, _) in enumerate(others)}
+    between: Any = {n: Decimal(owed) for n, (_, owed) in enumerate(others)}
+    debt = max(sum(claims.values()), Decimal(0))
+    parts = divide_debt(debt, claims, between)
+    assert sum(parts.values()) == debt
+    assert all(0 < part <= claims[feed] for feed, part in parts.items())

@@ -367,3 +367,16 @@ def test_a_new_form_asks_before_it_sends_an_equal_bill(street: Street, lane: str
     cards = re.findall('class="bill-card.*?</a>', bea.get(chat_of(bea, lane)).text, re.DOTALL)
     assert ["<time" in each for each in cards] == [True, True]
     assert "You split the same bill at" in send().text
+
+
+def test_a_repayment_goes_to_somebody_who_is_owed(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    for payer, other, amount in ((ana, bea, "17.34 EUR"), (bea, cy, "4.16 EUR")):
+        split = payer.call(SplitBill(amount, "Tea", lane, people=[other.id], without_owner=True))
+        other.call(accounts.ConfirmEntry(share_of(other, split), limit="1000"))
+    for debtor, amount in ((bea, "13.18"), (cy, "4.16")):
+        debtor.call(accounts.Repay(split.account))
+        (entry,) = statement(debtor, split.account).waiting
+        assert (entry.payer, entry.amount) == (ana.id, Decimal(amount))
+        ana.call(accounts.ConfirmEntry(entry.id))
+    assert set(accounts_in(cy, lane)[0].balances.values()) == {0}

@@ -1,14 +1,16 @@
 """What the owner could pay back, and to whom. Call these functions in a thread.
 
-An account has one balance for each person, and anybody can be paid. But people pay back whoever
-paid for them, so the suggestions follow the entries between each two.
+An account has one balance for each person, and anybody can be paid. Only those who are owed
+something are suggested, so that no money has to be passed on. Among them, whoever paid for the
+owner comes first.
 """
 
 from collections import Counter
+from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any
 
-from lichen.apps.market.accounts.rules import ZERO, Account
+from lichen.apps.market.accounts.rules import ZERO, Account, added_up
 from lichen.apps.market.amounts import amount_of
 from lichen.sdk import FeedId, Peer, as_list
 from lichen.words import N_
@@ -37,23 +39,46 @@ def unpaid(peer: Peer, account: Account) -> Decimal:
 
 
 def debts_of(peer: Peer, account: Account) -> dict[FeedId, Decimal]:
-    """Return what the owner owes to whom, the likeliest first. None exceeds the whole debt."""
-    most = unpaid(peer, account)
-    if not most:
+    """Return how the owner's unpaid debt is best divided, the likeliest person first."""
+    debt = unpaid(peer, account)
+    if not debt:
         return {}
-    owed: Counter[FeedId] = Counter()
-    owed.subtract(_entered(peer, account))
+    paid: Counter[FeedId] = Counter(_entered(peer, account))
+    between: Counter[FeedId] = Counter()
     own = account.keys_of(peer.id)
     rows: list[Any] = peer.private.views.read(_CONFIRMED, (account.book, as_list(own)))
     for payer, payee, total in rows:
         other, change = (payee, total) if payer in own else (payer, -total)
-        owed[account.carried.get(other, other)] += change
-    others = [feed for feed in account.traders if feed != peer.id]
-    debts = {feed: amount_of(owed[feed], account.unit).value for feed in others if owed[feed] > 0}
-    # Whoever paid for the owner may have been paid by somebody else, and have left.
-    debts = debts or {feed: account.balances[feed] for feed in others if account.balances[feed] > 0}
-    order = sorted(debts, key=lambda feed: (account.balances[feed] <= 0, -debts[feed]))
-    return {feed: min(debts[feed], most) for feed in order}
+        between[other] += change
+
+    def by_person(thousandths: Counter[FeedId]) -> dict[FeedId, Decimal]:
+        values = {f: amount_of(each, account.unit).value for f, each in thousandths.items()}
+        return added_up(values, account.replaced)
+
+    between.subtract(paid)
+    entered = by_person(paid)
+    balances = added_up(account.balances, account.replaced)
+    claims = {f: each - entered.get(f, ZERO) for f, each in balances.items() if f != peer.id}
+    return divide_debt(debt, claims, by_person(between))
+
+
+def divide_debt(
+    debt: Decimal, claims: Mapping[FeedId, Decimal], between: Mapping[FeedId, Decimal]
+) -> dict[FeedId, Decimal]:
+    """Divide a debt among people who are owed something, so that nobody gets more than they are owed.
+
+    Each first gets what the entries ``between`` them and the debtor add up to.
+    """
+    owed = [feed for feed in claims if claims[feed] > 0]
+    owed.sort(key=lambda feed: (-max(between.get(feed, ZERO), ZERO), -claims[feed]))
+    parts = dict.fromkeys(owed, ZERO)
+    for most in (between, claims):
+        for feed in owed:
+            room = min(most.get(feed, ZERO), claims[feed]) - parts[feed]
+            more = max(min(room, debt), ZERO)
+            parts[feed] += more
+            debt -= more
+    return {feed: part for feed, part in parts.items() if part}
 
 
 def _entered(peer: Peer, account: Account) -> dict[FeedId, int]:
