@@ -176,7 +176,9 @@ def format_amount(amount: Amount, words: Words) -> str:
 def phrase_of(amount: Amount) -> Phrase:
     """Return the absolute amount as a phrase, to be formatted in the reader's language later."""
     parts = _parts(amount)
-    template = " ".join(f"{{n{place}}} {unit}" for place, (_value, unit) in enumerate(parts))
+    template = " ".join(
+        f"{{n{place}}}{_padding(value, unit)} {unit}" for place, (value, unit) in enumerate(parts)
+    )
     values = {f"n{place}": _number(value) for place, (value, _unit) in enumerate(parts)}
     return Phrase(template.removesuffix(" one"), values)
 
@@ -222,11 +224,15 @@ def _number(value: Decimal) -> float:
     return int(value) if value == int(value) else float(value)
 
 
+def _padding(value: Decimal, unit: str) -> str:
+    """Return the zero that turns 21.5 into 21.50, if the unit is a currency."""
+    return "0" if unit not in UNITS and len(encode_value(value).partition(".")[2]) == 1 else ""
+
+
 def _format_part(value: Decimal, unit: str, words: Words) -> str:
     mark, group = _marks(words.language)
     whole, _, places = encode_value(value).partition(".")
-    if places and unit not in UNITS:
-        places = places.ljust(2, "0")
+    places += _padding(value, unit)
     number = f"{int(whole):,}".replace(",", group) + (places and mark + places)
     return f"{number} {format_unit(unit, words)}".rstrip()
 

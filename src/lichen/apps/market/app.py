@@ -60,16 +60,18 @@ async def _count_use(visit: Visit) -> int:
 
 
 async def _home_part(visit: Visit) -> Shown | None:
-    """Return the bills that wait. Without any, Home imports nothing of them."""
+    """Return the bills and repayments that wait. Without any, Home imports nothing of them."""
     private = visit.peer.private
     await private.folded(AccountsView.name)
-    has_any = cached(visit.peer, _has_shares, private.views.changes(AccountsView.name))
+    has_any = cached(visit.peer, _may_have_cards, private.views.changes(AccountsView.name))
     return await _show_bills(visit) if has_any else None
 
 
-def _has_shares(peer: Peer) -> bool:
+def _may_have_cards(peer: Peer) -> bool:
     any_share = "SELECT 1 FROM market_shares WHERE author > '' LIMIT 1"
-    return bool(peer.private.views.read(any_share, ()))
+    repaid = "SELECT 1 FROM market_entries WHERE payer = ? AND is_repayment AND state = 0 LIMIT 1"
+    read = peer.private.views.read
+    return bool(read(any_share, ()) or read(repaid, (peer.id,)))
 
 
 def offer_path(key: str) -> str:

@@ -1,5 +1,6 @@
 """Splitting a bill in a private circle, agreeing to a share, and paying it back."""
 
+import csv
 import html
 import json
 import re
@@ -101,7 +102,7 @@ def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -
         assert shown.count("Your share: 28.83 EUR") == 1, path
         assert "anybody may owe up to 1,000 EUR" in shown, path
     card = bea.get("/activity")
-    assert "You owe 28.83 EUR" in text_of(submit(bea, card, "Agree"))
+    assert "You owe 28.83 EUR in all" in text_of(submit(bea, card, "Agree"))
     before = written(bea)
     assert "You owe 28.83 EUR" in text_of(submit(bea, card, "Agree"))
     assert written(bea) == before
@@ -380,3 +381,45 @@ def test_a_repayment_goes_to_somebody_who_is_owed(street: Street, lane: str) -> 
         assert (entry.payer, entry.amount) == (ana.id, Decimal(amount))
         ana.call(accounts.ConfirmEntry(entry.id))
     assert set(accounts_in(cy, lane)[0].balances.values()) == {0}
+
+
+def test_a_repayment_is_shown_as_one(new_street: Street) -> None:
+    ana, bea, _cy = new_street
+    lane = found_circle(*new_street, is_private=True)
+    split: Any = ana.call(SplitBill("63 EUR", "Dinner", lane, people=[bea.id]))
+    bill = bill_path(share_of(bea, split))
+    submit(bea, bea.get(bill), "Agree")
+    bea.call(accounts.Repay(split.account, "10"))
+    form = bea.get(re.findall(r'href="([^"]*\?repay=[\w-]+)', bea.get(bill).text)[0])
+    assert "I paid it back Paid to" in text_of(form)
+    assert "I paid it back</h2>" in submit(bea, form, "Send", amount="much").text
+    shown = text_of(submit(bea, form, "Send", amount="21.50"))
+    assert shown.count("Once all your entries are confirmed, your balance is zero.") == 2
+    assert "Bea paid this back to Ana" in shown
+    assert "You have entered 31.50 EUR as paid back" in text_of(bea.get(bill))
+
+    assert "confirm that they paid you back 21.50 EUR" in text_of(ana.get("/activity"))
+    for path in (f"/circles/{segment_of(lane)}", "/"):
+        assert "Bea paid you back 21.50 EUR" in text_of(ana.get(path)), path
+    submit(ana, ana.get("/"), "Confirm")
+    assert accounts_in(ana, lane)[0].balances[bea.id] == Decimal("-21.5")
+    (entry,) = statement(bea, split.account).waiting
+    bea.call(accounts.DisputeEntry(entry.id))
+    assert "paid you back" not in text_of(ana.get("/"))
+
+    bea.call(accounts.Repay(split.account, "10"))
+    rest = bea.run("market", "account", "repay", split.account)
+    assert "Once all your entries are confirmed, your balance is zero." in rest.stderr
+    rows = csv.DictReader("".join(ana.call(ExportMarket("entries"))).splitlines())
+    bills = {each["note"]: each["bill"].removeprefix("'") for each in rows}
+    assert bills == {"Dinner": split.id, "Paid back": ""}
+
+
+def test_a_repayment_reaches_home_without_any_bill() -> None:
+    with peers(2) as (ana, bea):
+        lane = found_circle(ana, bea, is_private=True)
+        account = ana.call(accounts.ProposeAccount("10 EUR", circle=lane)).id
+        bea.call(accounts.AgreeToAccount(account, "10"))
+        ana.call(accounts.ConfirmEntry(bea.call(accounts.Pay(account, "3")).id))
+        bea.call(accounts.Repay(account))
+        assert "paid you back 3 EUR" in text_of(ana.get("/"))

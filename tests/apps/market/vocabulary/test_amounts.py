@@ -205,3 +205,11 @@ def test_whatever_is_accepted_fits_into_a_message(text: str) -> None:
         assert amounts.question_of(found, "de")
     elif isinstance(found, Amount):
         assert amounts.read_amount(amounts.encode_amount(found)) == found
+
+
+@pytest.mark.parametrize("language", ["en", "de"])
+@pytest.mark.parametrize("text", ["21.5 EUR", "1021.55 EUR", "21 EUR", "1.5 kg", "0.125 KWD"])
+def test_a_phrase_shows_an_amount_as_pages_do(text: str, language: str) -> None:
+    words = words_for(language)
+    shown = words.translate(amounts.phrase_of(amount(text)))
+    assert shown == amounts.format_amount(amount(text), words)

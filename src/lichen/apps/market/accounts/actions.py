@@ -27,7 +27,7 @@ from lichen.apps.market.checks import check_line, lock_when_folded, require_amou
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
-from lichen.sdk import BLOCKS, ApiError, Circle, Peer
+from lichen.sdk import BLOCKS, ApiError, Circle, JsonValue, Peer
 from lichen.words import N_
 
 
@@ -132,6 +132,14 @@ async def record(
                 raise ApiError("refused", PAID)
         more = {"note": _line(note), "deal": deal}
         return await _claim(peer, account, (payer, payee), amount, earlier, more)
+
+
+async def repay(peer: Peer, key: MsgId, person: FeedId, amount: Decimal, note: str) -> MsgId:
+    """Enter that the owner has paid a debt back to somebody."""
+    async with locked(peer):
+        account = await queries.open_account(peer, key)
+        more: content.Content = {"note": _line(note), "repayment": True}
+        return await _claim(peer, account, (person, peer.id), amount, (), more)
 
 
 async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> MsgId:
@@ -285,7 +293,7 @@ async def _claim(
     people: tuple[FeedId, FeedId],
     amount: Decimal,
     earlier: Sequence[Entry],
-    more: Mapping[str, str | None],
+    more: Mapping[str, JsonValue],
 ) -> MsgId:
     """Publish an entry that replaces the unconfirmed ones among ``earlier``."""
     payer, payee = people

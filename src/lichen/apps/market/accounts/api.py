@@ -38,7 +38,7 @@ class Published(Struct, frozen=True):
     id: MsgId
 
 
-class Booked(Published, frozen=True):
+class Booked(Published, frozen=True, rename="camel"):
     """An entry or a confirmation, and what it makes of the owner's balance."""
 
     balance: ExactAmount | None = None
@@ -46,6 +46,8 @@ class Booked(Published, frozen=True):
 
     It has a default because a command may talk to an older peer, which has published by then.
     """
+    final_balance: ExactAmount | None = None
+    """After an entry: the balance once the owner's other unanswered entries are confirmed too."""
 
 
 class Correction(Published, frozen=True):
@@ -137,7 +139,7 @@ class Charge(EntryRequest):
 class Repay(Change[Booked]):
     """Enter that the owner has paid a debt back, which counts once it is confirmed.
 
-    It is a ``charge`` whose amount and person are filled in. ``id`` is the account. Refused if the
+    It counts like a ``charge``, but is shown as a repayment. ``id`` is the account. Refused if the
     owner owes nothing beyond what they have entered already.
     """
 

@@ -23,6 +23,10 @@ SELECT payer, sum(amount) FROM market_entries
 WHERE book = ?1 AND author = ?2 AND state < 2 AND state = 0 AND payee = ?2
 AND NOT EXISTS (SELECT 1 FROM market_shares WHERE entry = key) GROUP BY payer
 """
+_WAITING = """
+SELECT ifnull(sum(amount), 0) FROM market_entries
+WHERE book = ? AND author = ? AND state < 2 AND state = 0 AND is_repayment
+"""
 _CONFIRMED = """
 SELECT payer, payee, sum(amount) FROM market_entries WHERE book = ?1 AND state = 3
 AND (payer IN (SELECT value FROM json_each(?2)) OR payee IN (SELECT value FROM json_each(?2)))
@@ -36,6 +40,12 @@ def unpaid(peer: Peer, account: Account) -> Decimal:
     if debt > 0:
         debt -= amount_of(sum(_entered(peer, account).values()), account.unit).value
     return max(debt, ZERO)
+
+
+def repaying(peer: Peer, account: Account) -> Decimal:
+    """Return the total of the owner's repayments that wait for a confirmation."""
+    rows: list[Any] = peer.private.views.read(_WAITING, (account.book, peer.id))
+    return amount_of(rows[0][0], account.unit).value
 
 
 def debts_of(peer: Peer, account: Account) -> dict[FeedId, Decimal]:

@@ -65,6 +65,12 @@ def _causes(peer: Peer, account: Account) -> Iterator[tuple[Stored | None, Phras
 
 
 def _request(account: Account, entry: Entry) -> Phrase:
+    if entry.is_repayment:
+        return N_(
+            "{name} asks you to confirm that they paid you back {amount}",
+            name="{name}",
+            amount=phrase_of(account.amount(entry.amount)),
+        )
     if entry.old_total is None or entry.new_total is None:
         return _CLAIMS
     return N_(

@@ -141,10 +141,13 @@ async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
     data["stays_behind"] = await asyncio.to_thread(_has_stranded_balance, visit.peer, account)
     data["unpaid"] = await asyncio.to_thread(debts.unpaid, visit.peer, account)
+    data["repaying"] = await asyncio.to_thread(debts.repaying, visit.peer, account)
+    data["pending"] = await asyncio.to_thread(queries.unanswered_change, visit.peer, account)
     people = statement.named
-    draft = draft_of(visit, "entry", account.id)
-    if "repay" in visit.query and not visit.form:
-        data["typed"] = await _repayment(visit, account)
+    suggested = await _repayment(visit, account) if "repay" in visit.query else {}
+    data["is_repaying"] = is_repaying = bool(suggested) or visit.form.get("act") == "repay"
+    draft = draft_of(visit, "repayment" if is_repaying else "entry", account.id)
+    data["typed"] = {**suggested, **draft.fields, **visit.form}
     unknown = {*people} - visit.peer.known() if account.is_request else ()
     return await render(visit, "accounts/statement", people, error, draft, unknown, account, **data)
 
@@ -156,7 +159,6 @@ async def _repayment(visit: Visit, account: rules.Account) -> dict[str, str]:
         return {}
     person = min(owed, key=lambda feed: segment_of(feed) != visit.query["repay"])
     return {
-        "act": "charge",
         "person": person,
         "amount": _as_typed(visit, account.amount(owed[person])),
         "note": visit.words.translate(debts.NOTE),
@@ -171,8 +173,11 @@ async def change_account(visit: Visit) -> Answer:
     account = await queries.open_account(peer, parse_key(visit.path["account"]))
     read = partial(actions.read_value, language=visit.words.language, account=account)
     try:
-        if act in {"pay", "charge"}:
-            other = FeedId(form.get("person", ""))
+        other = FeedId(form.get("person", ""))
+        if act == "repay":
+            amount = read(form.get("amount", ""))
+            await actions.repay(peer, account.id, other, amount, form.get("note", ""))
+        elif act in {"pay", "charge"}:
             amount = read(form.get("amount", ""))
             payer, payee = (peer.id, other) if act == "pay" else (other, peer.id)
             await actions.record(peer, account.id, payer, payee, amount, form.get("note", ""))

@@ -37,7 +37,7 @@ SELECT e.key, a.key, a.unit, e.author, e.payer, payee, amount, note, at_ms, stat
     iif(e.total IS NULL, NULL, (SELECT e.total - iif(f.payee = e.payee, e.amount, -e.amount)
         FROM market_entries f WHERE f.key = e.corrects AND f.book = e.book AND f.corrects IS NULL
         AND f.payer IN (e.payer, e.payee) AND f.payee IN (e.payer, e.payee))), e.total,
-    s.bill, s.total, s.shares
+    s.bill, s.total, s.shares, e.is_repayment
 FROM json_each(?) j CROSS JOIN market_entries e ON e.rowid = j.value
 CROSS JOIN market_accounts a ON a.book = e.book LEFT JOIN market_shares s ON s.entry = e.key
 ORDER BY at_ms DESC, e.key DESC
@@ -182,6 +182,13 @@ def has_any_account(peer: Peer) -> bool:
 def has_account(peer: Peer, circle: MsgId) -> bool:
     """Return whether anybody has opened an account for a circle."""
     return bool(_read(peer, "SELECT 1 FROM market_accounts WHERE circle = ? LIMIT 1", circle))
+
+
+def has_bills(peer: Peer, account: Account) -> bool:
+    """Return whether any entry of an account is a share of a bill."""
+    sql = """SELECT 1 FROM market_entries e CROSS JOIN market_shares s ON s.entry = e.key
+        WHERE e.book = ? LIMIT 1"""
+    return bool(_read(peer, sql, account.book))
 
 
 def group_name(peer: Peer, group: str) -> str:
@@ -438,8 +445,8 @@ def select_entries(peer: Peer, sql: str, *bindings: str | int) -> list[Entry]:
     for row in rows:
         row[6], row[9] = _number(row[6]), rules.STATES[row[9]]
         row[13:15] = (None, None) if row[13] is None else map(_number, row[13:15])
-        bill, total, shares = row[15:]
-        row[15:] = [BillTerms(bill, _number(total), shares) if bill else None]
+        bill, total, shares, is_repayment = row[15:]
+        row[15:] = [BillTerms(bill, _number(total), shares) if bill else None, bool(is_repayment)]
     return [Entry(*row) for row in rows]
 
 

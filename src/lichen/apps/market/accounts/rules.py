@@ -137,6 +137,8 @@ class Entry(Struct, frozen=True, rename="camel"):
     new_total: Decimal | None
     """The amount after it. The corrections of older versions have neither."""
     bill: BillTerms | None = None
+    is_repayment: bool = False
+    """Its author and payee says that they have paid a debt back to its payer."""
 
     def change_for(self, feed: FeedId) -> Decimal:
         """Return what it adds to a person's balance once it is confirmed."""

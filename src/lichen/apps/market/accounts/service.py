@@ -64,8 +64,9 @@ async def _record(peer: Peer, request: api.EntryRequest) -> api.Booked:
         raise ApiError("usage", N_("In a common account, name the other person."))
     amount = _read_value("amount", request.amount, request.language, account)
     payer, payee = (peer.id, others[0]) if isinstance(request, api.Pay) else (others[0], peer.id)
+    others_open = await asyncio.to_thread(queries.unanswered_change, peer, account)
     key = await actions.record(peer, account.id, payer, payee, amount, request.note)
-    return _booked(peer, key, account, amount if payee == peer.id else -amount)
+    return _booked(peer, key, account, amount if payee == peer.id else -amount, others_open)
 
 
 async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
@@ -85,8 +86,9 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
             raise ApiError("usage", N_("You owe this person nothing. Say how much you paid."))
         words = words_for(language_or_english(request.language))
         note = request.note or words.translate(debts.NOTE)
-        key = await actions.record(peer, account.id, person, peer.id, amount, note)
-    return _booked(peer, key, account, amount)
+        others_open = await asyncio.to_thread(queries.unanswered_change, peer, account)
+        key = await actions.repay(peer, account.id, person, amount, note)
+    return _booked(peer, key, account, amount, others_open)
 
 
 def _nothing_to_repay(peer: Peer, account: Account) -> ApiError:
@@ -111,9 +113,15 @@ async def _confirm(peer: Peer, request: api.ConfirmEntry) -> api.Booked:
     return _booked(peer, key, account, entry.change_for(peer.id))
 
 
-def _booked(peer: Peer, key: MsgId, before: Account, change: Decimal) -> api.Booked:
-    balance = amounts.encode_value(before.balances.get(peer.id, 0) + change)
-    return api.Booked(key, api.ExactAmount(balance, before.unit))
+def _booked(
+    peer: Peer, key: MsgId, before: Account, change: Decimal, others_open: Decimal | None = None
+) -> api.Booked:
+    def after(more: Decimal) -> api.ExactAmount:
+        balance = before.balances.get(peer.id, 0) + more
+        return api.ExactAmount(amounts.encode_value(balance), before.unit)
+
+    final = None if others_open is None else after(change + others_open)
+    return api.Booked(key, after(change), final)
 
 
 async def _dispute(peer: Peer, request: api.DisputeEntry) -> api.Published:

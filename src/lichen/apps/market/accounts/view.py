@@ -4,7 +4,8 @@ A message is filed in a *book*, a ledger keyed by its account, unit and readers.
 unit or from an outsider ends up in a book that belongs to no account, so the fold never waits for
 the account. An entry is inserted once and its state only rises. A trigger adds it to the totals
 when it is confirmed, which happens at most once. Sequences show what an author knew when signing;
-they and ``total`` affect advice, never a balance. Nor does ``bill``, which only groups entries.
+they and ``total`` affect advice, never a balance. Nor do ``bill`` and ``repayment``, which
+only decide how an entry is shown.
 """
 
 from collections.abc import Sequence
@@ -60,7 +61,8 @@ CREATE INDEX market_limits_by_member ON market_limits(member);
 CREATE TABLE market_entries(
     key TEXT NOT NULL UNIQUE, book TEXT NOT NULL, author TEXT NOT NULL, payer TEXT NOT NULL,
     payee TEXT NOT NULL, amount INTEGER NOT NULL, note TEXT NOT NULL, at_ms INTEGER NOT NULL,
-    corrects TEXT, deal TEXT, sequence INTEGER NOT NULL, total INTEGER, state INTEGER NOT NULL,
+    corrects TEXT, deal TEXT, sequence INTEGER NOT NULL, total INTEGER,
+    is_repayment INTEGER NOT NULL, state INTEGER NOT NULL,
     asked TEXT AS (iif(author = payer, payee, payer))) STRICT;
 CREATE INDEX market_entries_by_time ON market_entries(book, at_ms, key);
 CREATE INDEX market_entries_by_amount ON market_entries(amount, book, at_ms);
@@ -68,6 +70,7 @@ CREATE INDEX market_entries_asked ON market_entries(book, asked) WHERE state = 0
 CREATE INDEX market_entries_open ON market_entries(book, author) WHERE state < 2;
 CREATE INDEX market_entries_corrects ON market_entries(corrects, book) WHERE corrects NOT NULL;
 CREATE INDEX market_entries_deal ON market_entries(deal) WHERE deal NOT NULL;
+CREATE INDEX market_entries_repaid ON market_entries(payer) WHERE is_repayment AND state = 0;
 CREATE TABLE market_shares(
     author TEXT NOT NULL, bill TEXT NOT NULL, book TEXT NOT NULL, payer TEXT NOT NULL,
     entry TEXT NOT NULL UNIQUE, sequence INTEGER NOT NULL, total INTEGER NOT NULL,
@@ -141,7 +144,7 @@ class AccountsView:
 
     name = "market_accounts"
     title = N_("Accounts")
-    version = 6
+    version = 7
     types = TYPES | {"about"}
     visibilities = frozenset({Visibility.SHOWN, Visibility.SILENCED})
     """Removing somebody from a group must not change a balance."""
@@ -249,7 +252,9 @@ def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values |
     note = parse_line(content, "note")
     total = parse_thousandths(content, "total")
     fields = (payer, payee, amount, note, _time_of(row), corrects, deal)
-    return row.key, book, row.author, *fields, row.sequence, total
+    is_plain = corrects is None and deal is None and content.get("bill") is None
+    is_repayment = content.get("repayment") is True and is_plain and payee == row.author
+    return row.key, book, row.author, *fields, row.sequence, total, is_repayment
 
 
 def _share(row: FoldRow, content: Content, book: str) -> _Values | None:

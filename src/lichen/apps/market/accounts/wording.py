@@ -47,6 +47,18 @@ def describe_balance(balance: Amount, words: Words, *, is_confirmed: bool) -> st
     return words.translate(now if is_confirmed else later)
 
 
+def describe_final_balance(balance: Amount, words: Words) -> str:
+    """Return the owner's balance after all the entries that they have written."""
+    amount = format_amount(Amount(abs(balance.value), balance.unit), words)
+    if balance.value < 0:
+        text = N_("Once all your entries are confirmed, you owe {amount}.", amount=amount)
+    elif balance.value > 0:
+        text = N_("Once all your entries are confirmed, you are owed {amount}.", amount=amount)
+    else:
+        text = N_("Once all your entries are confirmed, your balance is zero.")
+    return words.translate(text)
+
+
 def unconfirmed(count: int) -> Phrase:
     """Return how many people have not confirmed their shares of a bill."""
     return N_many("{n} has not confirmed", "{n} have not confirmed", count)

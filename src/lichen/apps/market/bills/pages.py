@@ -1,4 +1,4 @@
-"""The page of a bill, and the cards of the shares that wait on Home."""
+"""The page of a bill, and the cards of the shares and repayments that wait on Home."""
 
 import asyncio
 
@@ -16,7 +16,7 @@ from lichen.words import N_
 
 
 async def show_home_part(visit: Visit) -> Shown | None:
-    """Show the bills that wait for the owner, if there are any."""
+    """Show the bills and repayments that wait for the owner, if there are any."""
     peer = visit.peer
     await folded(peer)
     if peer.circles.is_catching_up():
@@ -26,9 +26,9 @@ async def show_home_part(visit: Visit) -> Shown | None:
         return None
     faces: dict[FeedId, Face] = {}
     for card in found:
-        key = card.bill.account.circle
+        key = card.account.circle
         circle = await asyncio.to_thread(peer.circles.get, key) if key else None
-        faces |= await peer.faces([card.bill.author], circle=circle)
+        faces |= await peer.faces([card.author], circle=circle)
     data = {"cards": found, "faces": faces, "version": digest_of(found)}
     return Shown("market/bills/home.html", data)
 
@@ -84,6 +84,7 @@ async def _read(peer: Peer, key: MsgId | None) -> tuple[cards.Card, dict[str, ob
         "card": card,
         "corrected": await asyncio.to_thread(queries.corrected_shares, peer, card.bill),
         "unpaid": await asyncio.to_thread(debts.unpaid, peer, card.bill.account),
+        "repaying": await asyncio.to_thread(debts.repaying, peer, card.bill.account),
     }
 
 

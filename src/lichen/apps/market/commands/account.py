@@ -14,6 +14,7 @@ from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.wording import (
     ADVICE,
     describe_balance,
+    describe_final_balance,
     describe_gap,
     describe_hindrance,
     unconfirmed,
@@ -125,7 +126,7 @@ async def show_command(
     out.table((_("Name"), _("Balance"), _("Limit")), members)
     if entries := dict.fromkeys([*statement.entries, *statement.waiting]):
         out.raw(b"\n")
-        header = ("ID", _("When"), _("Payer"), _("Payee"), _("Amount"), _("State"))
+        header = ("ID", _("When"), _("Received by"), _("Given by"), _("Amount"), _("State"))
         rows = [_row(statement, entry, names) for entry in entries]
         out.table((*header, _("Your balance"), _("What for")), rows)
     for bill in statement.bills:
@@ -277,9 +278,13 @@ async def _publish(session: Session, request: api.Change[Any]) -> None:
     elif isinstance(request, api.EntryRequest | api.Repay | api.CorrectEntry):
         session.out.info(_("An entry counts once the other person confirms it."))
     if isinstance(published, api.Booked) and published.balance:
-        balance = Amount(Decimal(published.balance.value), published.balance.unit)
-        is_confirmed = isinstance(request, api.ConfirmEntry)
-        session.out.info(describe_balance(balance, WORDS, is_confirmed=is_confirmed))
+        exact = published.final_balance or published.balance
+        balance = Amount(Decimal(exact.value), exact.unit)
+        if exact != published.balance:
+            session.out.info(describe_final_balance(balance, WORDS))
+        else:
+            is_confirmed = isinstance(request, api.ConfirmEntry)
+            session.out.info(describe_balance(balance, WORDS, is_confirmed=is_confirmed))
 
 
 def _warnings(statement: Statement, names: Names, own: FeedId) -> Iterator[str]:

@@ -87,7 +87,10 @@ def encode_entries(records: Records) -> Iterator[str]:
     """Yield the entries of each account, newest first."""
     peer = records.peer
     words = records.words
-    yield _head(f"{_ENTRIES} id account_id payer_id payee_id corrects deal", words)
+    # A file without bills stays exactly as scripts know it from earlier versions.
+    has_bills = any(accounts.has_bills(peer, each) for each in records.accounts)
+    names = f"{_ENTRIES} id account_id payer_id payee_id corrects deal"
+    yield _head(f"{names} bill" if has_bills else names, words)
     for account in records.accounts:
         for each in all_entries(peer, account):
             people = (each.payer, each.payee)
@@ -95,6 +98,8 @@ def encode_entries(records: Records) -> Iterator[str]:
             cells: list[Cell] = [_day(each.at_ms), account.name, *map(records.name, people)]
             cells += [each.amount, each.unit, each.state, change, each.note, each.reason]
             cells += _uris(each.id, account.id, *people, each.corrects, each.deal)
+            if has_bills:
+                cells.append(each.bill.id if each.bill else None)
             yield encode_row(cells, words)
 
 

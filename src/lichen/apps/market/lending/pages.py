@@ -68,7 +68,7 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
         "bills": bills,
         "version": digest_of([cases, items, count, bills]),
     }
-    named = [*faces_in([books]), *(each.bill.author for each in bills)] if books else []
+    named = [*faces_in([books]), *(each.author for each in bills)] if books else []
     return await _render(
         visit, "circle", data, [*_people(peer, cases, items), *named], scope.circle
     )
