@@ -114,7 +114,8 @@ def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -
     page = cy.get(re.findall(r'href="(/market/bills/[\w-]+)', cy.get(home).text)[0])
     submit(cy, page, "Dispute", note="I was away")
     assert "I was away" in text_of(ana.get(page.path))
-    assert "No share is open" in text_of(submit(ana, ana.get(page.path), "Withdraw"))
+    withdrawn = text_of(submit(ana, ana.get(page.path), "Withdraw"))
+    assert "1 has confirmed · 1 share is withdrawn" in withdrawn
     assert "already confirmed or withdrawn" in submit(cy, page, "Agree").text
     assert not accounts_in(ana, lane)[0].has(cy.id)
 
@@ -186,7 +187,9 @@ def test_whoever_would_exceed_the_limit_is_named_and_left_out(street: Street, la
     asked = submit(ana, form, "Send", amount="45", note="Wine")
     assert "Bea would owe more than the limit of 30 EUR." in asked.text
     assert written(ana) == before
-    assert "bears the rest 30 EUR" in text_of(submit(ana, asked, "Send the other shares"))
+    sent = text_of(submit(ana, asked, "Send the other shares"))
+    assert "1 has not confirmed · Not every share was sent" in sent
+    assert "bears the rest 30 EUR" in sent
     with refused("No share can be entered"):
         ana.call(SplitBill("93", "Feast", lane))
 
@@ -282,7 +285,10 @@ def test_commands_split_confirm_and_repay(street: Street, lane: str) -> None:
 
     fixed = ana.call(accounts.CorrectEntry(share, "30")).id
     bea.call(accounts.ConfirmEntry(fixed))
-    assert "With confirmed corrections: 30 EUR" in text_of(cy.get(bill_path(share)))
+    shown = text_of(cy.get(bill_path(share)))
+    assert "30 EUR instead of 33.33 EUR" in shown
+    assert "bears the rest 36.67 EUR" in shown
+    assert "Your share: 30 EUR corrected later" in text_of(bea.get(chat_of(bea, lane)))
     nodes = json.loads("".join(cy.call(ExportMarket("all"))))["@graph"]
     (paint,) = (each for each in nodes if each.get("name") == "Paint")
     assert {each["@id"] for each in paint["realizes"]} == {to_uri(share), to_uri(fixed)}
@@ -423,3 +429,27 @@ def test_a_repayment_reaches_home_without_any_bill() -> None:
         ana.call(accounts.ConfirmEntry(bea.call(accounts.Pay(account, "3")).id))
         bea.call(accounts.Repay(account))
         assert "paid you back 3 EUR" in text_of(ana.get("/"))
+
+
+def test_a_disputed_share_is_named_with_its_reason_and_a_way_on(street: Street, lane: str) -> None:
+    ana, _bea, cy = street
+    split: Any = ana.call(SplitBill("30 EUR", "Pizza", lane))
+    share = share_of(cy, split)
+    disputed = cy.run("market", "account", "dispute", share, "I had a salad")
+    assert "The entry is disputed." in disputed.stderr
+    assert "Pizza: I had a salad" in text_of(ana.get("/activity"))
+    progress = "1 has not confirmed · 1 disputes their share"
+    assert progress in text_of(ana.get(chat_of(ana, lane)))
+    page = ana.get(bill_path(share))
+    account = text_of(ana.get(account_path(split.account)))
+    printed = ana.run("market", "account", "show", split.account)
+    for shown in (text_of(page), account, " ".join(printed.stderr.split())):
+        assert progress in shown
+        assert "split a new bill with that person alone" in shown
+    assert "can only be asked for a share of a bill" in account
+    assert re.search("Received by +Given by", printed.stdout + printed.stderr)
+
+    submit(ana, page, "Withdraw this share")
+    less = ana.call(SplitBill("4", "Salad", lane, people=[cy.id], without_owner=True))
+    assert cy.call(accounts.ConfirmEntry(share_of(cy, less), limit="1000")).balance.value == "-4"
+    assert "1 has not confirmed · 1 share is withdrawn" in text_of(ana.get(page.path))

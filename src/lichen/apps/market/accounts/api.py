@@ -57,6 +57,13 @@ class Correction(Published, frozen=True):
     """``claimed``, or ``confirmed`` if the other person had entered the same correction."""
 
 
+class Rejection(Published, frozen=True):
+    """The answer that disputes or withdraws an entry."""
+
+    state: str = ""
+    """``disputed``, or ``withdrawn`` if it is the owner's entry. Older peers omit it."""
+
+
 class _Private(Request[Result]):
     IS_PRIVATE = True
 
@@ -165,7 +172,7 @@ class ConfirmEntry(Change[Booked]):
     language: str = "en"
 
 
-class DisputeEntry(Change[Published]):
+class DisputeEntry(Change[Rejection]):
     """Dispute the other person's entry, or withdraw the owner's. Refused once it is confirmed."""
 
     METHOD = "market.accounts.dispute"

@@ -61,7 +61,8 @@ def _causes(peer: Peer, account: Account) -> Iterator[tuple[Stored | None, Phras
     for each in queries.signed(peer, queries.own_disputed(peer, account)):
         entry = each.entry
         other = entry.payee if entry.payer == peer.id else entry.payer
-        yield peer.log.at(other, int(each.disputed)), _DISPUTES, entry.note
+        text = ": ".join(filter(None, (entry.note, "" if other in blocks else entry.reason)))
+        yield peer.log.at(other, int(each.disputed)), _DISPUTES, text
 
 
 def _request(account: Account, entry: Entry) -> Phrase:

@@ -48,7 +48,7 @@ SELECT rowid FROM market_entries WHERE book = ? AND author = ? AND state < 2
 ORDER BY state = 0 AND EXISTS (SELECT 1 FROM market_shares WHERE entry = key) LIMIT ?
 """
 _OPEN_BILLS = """
-SELECT key, e.author, note, s.total, count(*), max(at_ms) AS newest_ms
+SELECT key, e.author, note, s.total, count(*), sum(state), max(at_ms) AS newest_ms
 FROM market_entries e INDEXED BY market_entries_open CROSS JOIN market_shares s ON s.entry = e.key
 WHERE e.book = ? AND state < 2 GROUP BY e.author, bill, s.total, shares
 ORDER BY newest_ms DESC LIMIT ?
@@ -218,8 +218,8 @@ def statement_of(
     older = entries[-1].id if len(found) > count else None
     advice = advice_for(peer, [*entries, *waiting])
     bills = [
-        OpenBill(key, author, note, _number(total), open_count)
-        for key, author, note, total, open_count, _ in _read(
+        OpenBill(key, author, note, _number(total), open_count, disputed)
+        for key, author, note, total, open_count, disputed, _ in _read(
             peer, _OPEN_BILLS, account.book, PAGE_ENTRIES
         )
     ]

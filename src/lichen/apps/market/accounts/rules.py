@@ -193,6 +193,8 @@ class OpenBill(Struct, frozen=True):
     note: str
     total: Decimal
     unconfirmed: int
+    disputed: int = 0
+    """How many of the unconfirmed shares are disputed."""
 
 
 class Statement(Struct, frozen=True):

@@ -124,8 +124,10 @@ def _booked(
     return api.Booked(key, after(change), final)
 
 
-async def _dispute(peer: Peer, request: api.DisputeEntry) -> api.Published:
-    return api.Published(await actions.answer(peer, request.id, confirms=False, note=request.note))
+async def _dispute(peer: Peer, request: api.DisputeEntry) -> api.Rejection:
+    entry, _account = await queries.open_own_entry(peer, request.id)
+    key = await actions.answer(peer, entry.id, confirms=False, note=request.note)
+    return api.Rejection(key, "withdrawn" if entry.author == peer.id else "disputed")
 
 
 async def _correct(peer: Peer, request: api.CorrectEntry) -> api.Correction:

@@ -20,6 +20,10 @@ NO_KEY = N_(
     "Your open entries may already be confirmed. Ask a member for your balance."
 )
 JOIN_FIRST = N_("Agree to the account first. Your balance then includes that of your old identity.")
+ASK_AGAIN = N_(
+    "To ask for another amount, withdraw the disputed share. "
+    "Then split a new bill with that person alone, and without a share of your own."
+)
 ADVICE = {
     RIVAL: N_(
         "You each entered an amount, so compare them. Only the other entry can be confirmed."
@@ -59,9 +63,13 @@ def describe_final_balance(balance: Amount, words: Words) -> str:
     return words.translate(text)
 
 
-def unconfirmed(count: int) -> Phrase:
-    """Return how many people have not confirmed their shares of a bill."""
-    return N_many("{n} has not confirmed", "{n} have not confirmed", count)
+def describe_open_shares(unconfirmed: int, disputed: int, words: Words) -> str:
+    """Return how many people have not answered a bill, and how many dispute their share."""
+    counts = (
+        N_many("{n} has not confirmed", "{n} have not confirmed", unconfirmed - disputed),
+        N_many("{n} disputes their share", "{n} dispute their share", disputed),
+    )
+    return " · ".join(words.translate(each) for each in counts if each.n)
 
 
 def describe_hindrance(hindrance: Hindrance, name: str = "") -> Phrase:

@@ -1,5 +1,6 @@
 """The cards of bills and repayments, for Home and other pages. Call these in a thread."""
 
+from collections import Counter
 from decimal import Decimal
 
 from lichen.apps.market.accounts import queries as accounts
@@ -8,14 +9,14 @@ from lichen.apps.market.accounts.wording import (
     ADVICE,
     describe_balance,
     describe_hindrance,
-    unconfirmed,
+    describe_open_shares,
 )
 from lichen.apps.market.amounts import format_amount, in_hours, typed
 from lichen.apps.market.bills import queries
 from lichen.apps.market.bills.rules import Bill
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import FeedId, MsgId, Peer, Words, network_of
-from lichen.words import Phrase
+from lichen.words import N_many, Phrase
 
 WAITING_MAX = 5
 """The cards on Home and on the page of a circle. Answering one makes room for the next."""
@@ -35,6 +36,8 @@ class Card(Hidden, frozen=True):
     """A warning that the owner's share may duplicate an entry of theirs."""
     hindrance: Hindrance | None
     """Why the owner cannot agree."""
+    corrected: dict[MsgId, Decimal]
+    """The present amounts of the shares that were corrected."""
 
     @property
     def account(self) -> Account:
@@ -45,6 +48,16 @@ class Card(Hidden, frozen=True):
     def author(self) -> FeedId:
         """Return who has paid."""
         return self.bill.author
+
+    @property
+    def rest(self) -> Decimal:
+        """Return the part of the total that the author asks of nobody."""
+        asked = (self.now(each) for each in self.bill.shares if each.state != "withdrawn")
+        return self.bill.terms.total - sum(asked, ZERO)
+
+    def now(self, share: Entry) -> Decimal:
+        """Return the amount of a share after its confirmed corrections."""
+        return self.corrected.get(share.id, share.amount)
 
     def why_not(self, name: str) -> Phrase:
         """Return the text of the hindrance, given the name of its person."""
@@ -66,14 +79,25 @@ class Card(Hidden, frozen=True):
         return _outcome(self.account, self.own, words)
 
     def progress(self, words: Words) -> str:
-        """Return how far the bill is answered."""
-        if self.bill.is_withdrawn:
+        """Return how far the bill is answered, and what is no longer or was never asked for."""
+        bill = self.bill
+        if bill.is_withdrawn:
             return words.gettext("withdrawn")
-        if count := len(self.bill.open_shares):
-            return words.translate(unconfirmed(count))
-        if any(each.state == "withdrawn" for each in self.bill.shares):
-            return words.gettext("No share is open")
-        return words.gettext("All shares are confirmed")
+        count = Counter(each.state for each in bill.shares)
+        if bill.open_shares:
+            parts = [describe_open_shares(len(bill.open_shares), count["disputed"], words)]
+        elif count["withdrawn"] or bill.lacks_shares:
+            confirmed = N_many("{n} has confirmed", "{n} have confirmed", count["confirmed"])
+            parts = [words.translate(confirmed)]
+        else:
+            parts = [words.gettext("All shares are confirmed")]
+        if n := count["withdrawn"]:
+            parts.append(
+                words.translate(N_many("{n} share is withdrawn", "{n} shares are withdrawn", n))
+            )
+        if bill.lacks_shares:
+            parts.append(words.gettext("Not every share was sent"))
+        return " · ".join(parts)
 
 
 class Repayment(Hidden, frozen=True):
@@ -113,6 +137,7 @@ def read_card(peer: Peer, key: MsgId, account: Account | None = None) -> Card | 
         act=_act(peer, bill.account) if is_open else "",
         doubt=_doubt(peer, own) if own and is_open else "",
         hindrance=bill.account.hindrance(own, peer.id) if own else None,
+        corrected=queries.corrected_shares(peer, bill),
     )
 
 

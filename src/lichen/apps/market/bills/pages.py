@@ -8,7 +8,7 @@ from lichen.apps.market.accounts import debts
 from lichen.apps.market.accounts import pages as accounts
 from lichen.apps.market.accounts.queries import folded, open_account, open_entry
 from lichen.apps.market.app import bill_path, parse_key
-from lichen.apps.market.bills import actions, cards, form, queries
+from lichen.apps.market.bills import actions, cards, form
 from lichen.apps.market.drafts import draft_of, keeping_draft
 from lichen.sdk import ApiError, Face, FeedId, JsonValue, MsgId, Peer
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, everyday, message_at
@@ -82,7 +82,6 @@ async def _read(peer: Peer, key: MsgId | None) -> tuple[cards.Card, dict[str, ob
         raise ApiError("not-found", N_("This entry is not here."))
     return card, {
         "card": card,
-        "corrected": await asyncio.to_thread(queries.corrected_shares, peer, card.bill),
         "unpaid": await asyncio.to_thread(debts.unpaid, peer, card.bill.account),
         "repaying": await asyncio.to_thread(debts.repaying, peer, card.bill.account),
     }

@@ -89,7 +89,8 @@ def corrected_shares(peer: Peer, bill: Bill) -> dict[MsgId, Decimal]:
         CROSS JOIN market_entries e ON e.corrects = j.value AND state = 3"""
     corrections = accounts.select_entries(peer, sql, as_list([e.id for e in bill.shares]))
     named = {each.corrects for each in corrections}
-    return {each.id: accounts.amount_now(peer, each) for each in bill.shares if each.id in named}
+    counted = (each for each in bill.shares if each.id in named and each.state == "confirmed")
+    return {each.id: accounts.amount_now(peer, each) for each in counted}
 
 
 def accounts_of_circle(peer: Peer, circle: MsgId) -> list[Account]:

@@ -46,10 +46,9 @@ class Bill(Hidden, frozen=True):
         return all(each.state == "withdrawn" for each in self.shares)
 
     @property
-    def rest(self) -> Decimal:
-        """Return the part of the total that the author asks of nobody."""
-        asked = (each.amount for each in self.shares if each.state != "withdrawn")
-        return self.terms.total - sum(asked, ZERO)
+    def lacks_shares(self) -> bool:
+        """Return whether it is split among more people than its author and those who are asked."""
+        return self.terms.shares > len(self.shares) + 1
 
     def share_of(self, feed: FeedId) -> Entry | None:
         """Return what somebody is asked to pay."""

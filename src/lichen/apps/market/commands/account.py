@@ -13,11 +13,12 @@ from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.wording import (
     ADVICE,
+    ASK_AGAIN,
     describe_balance,
     describe_final_balance,
     describe_gap,
     describe_hindrance,
-    unconfirmed,
+    describe_open_shares,
 )
 from lichen.apps.market.amounts import Amount, format_amount, in_hours, typed
 from lichen.apps.market.commands.bills import split_command
@@ -49,6 +50,10 @@ _STATES = {
     "confirmed": _("confirmed"),
     "disputed": _("disputed"),
     "withdrawn": _("withdrawn"),
+}
+_REJECTIONS = {
+    "disputed": _("The entry is disputed. It does not count unless you confirm it later."),
+    "withdrawn": _("Your entry is withdrawn."),
 }
 _account = click.argument("key", metavar="ACCOUNT")
 _entry = click.argument("key", metavar="ENTRY")
@@ -130,8 +135,10 @@ async def show_command(
         rows = [_row(statement, entry, names) for entry in entries]
         out.table((*header, _("Your balance"), _("What for")), rows)
     for bill in statement.bills:
-        progress = WORDS.translate(unconfirmed(bill.unconfirmed))
+        progress = describe_open_shares(bill.unconfirmed, bill.disputed, WORDS)
         out.info(f"{bill.note} ({_amount(account, bill.total)}): {progress}")
+    if any(each.disputed and each.author == identity["id"] for each in statement.bills):
+        out.info(WORDS.translate(ASK_AGAIN))
     for line in _warnings(statement, names, identity["id"]):
         out.warning(line)
     if statement.older:
@@ -277,6 +284,8 @@ async def _publish(session: Session, request: api.Change[Any]) -> None:
         session.out.info(_("The other person had written the same correction. It is confirmed."))
     elif isinstance(request, api.EntryRequest | api.Repay | api.CorrectEntry):
         session.out.info(_("An entry counts once the other person confirms it."))
+    elif isinstance(published, api.Rejection) and published.state:
+        session.out.info(_REJECTIONS[published.state])
     if isinstance(published, api.Booked) and published.balance:
         exact = published.final_balance or published.balance
         balance = Amount(Decimal(exact.value), exact.unit)
