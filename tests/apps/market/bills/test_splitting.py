@@ -185,7 +185,7 @@ def test_whoever_would_exceed_the_limit_is_named_and_left_out(street: Street, la
     before = written(ana)
     form = ana.get(f"{account_path(taxi.account)}/split")
     asked = submit(ana, form, "Send", amount="45", note="Wine")
-    assert "Bea would owe more than the limit of 30 EUR." in asked.text
+    assert "Bea would owe more than the limit of 30 EUR, counting 20 EUR in your" in asked.text
     assert written(ana) == before
     sent = text_of(submit(ana, asked, "Send the other shares"))
     assert "1 has not confirmed · Not every share was sent" in sent

@@ -37,6 +37,8 @@ class Split(Struct, frozen=True, rename="camel"):
     """Whose share is not entered: ``limit`` if they would exceed it, or ``declined``."""
     is_repeated: bool
     """Some or all of the shares had been entered before."""
+    reserved: dict[FeedId, Decimal] = {}
+    """What the owner's unconfirmed entries ask of those left out. It counts towards the limit."""
 
 
 class SplitBill(Request[Split]):

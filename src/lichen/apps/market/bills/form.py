@@ -57,7 +57,7 @@ async def show(
         "typed": typed,
         "line_max": LINE_CHARACTERS_MAX,
         "limit_min": rules.LIMIT_MIN,
-        "left_out": partial(_left_out, tried) if tried else None,
+        "left_out": partial(wording.describe_left_out, tried) if tried else None,
         "format_amount": partial(amounts.format_amount, words=visit.words),
         "format_unit": partial(amounts.format_unit, words=visit.words),
     }
@@ -106,8 +106,3 @@ def _ids(visit: Visit) -> tuple[str, str]:
     if "circle" in visit.path:
         return message_at(visit, "circle"), ""
     return "", message_at(visit, "account")
-
-
-def _left_out(tried: Split, feed: FeedId, name: str) -> str:
-    limit = amounts.Amount(tried.limit, tried.unit)
-    return wording.describe_left_out(tried.left_out[feed], name, limit)

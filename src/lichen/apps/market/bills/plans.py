@@ -41,6 +41,8 @@ class Plan(Hidden, frozen=True):
     asked: list[FeedId]
     """Whose shares are to be entered now."""
     left_out: dict[FeedId, str]
+    reserved: dict[FeedId, Decimal]
+    """What the owner's open entries already ask of each person."""
 
     def result(self, made: Mapping[FeedId, MsgId]) -> Split:
         """Return the bill, given the entries that were published for ``asked``."""
@@ -57,6 +59,7 @@ class Plan(Hidden, frozen=True):
             rest=self.terms.total - sum(each.amount for each in shares),
             left_out=self.left_out,
             is_repeated=self.earlier is not None,
+            reserved={f: each for f, each in self.reserved.items() if f in self.left_out},
         )
 
 
@@ -88,9 +91,12 @@ def plan_for(peer: Peer, place: Place, request: SplitBill, now_ms: float) -> Pla
         account = earlier.account
         terms = earlier.terms
     missing = [f for f in people if f != peer.id and not (earlier and earlier.share_of(f))]
-    left_out = _left_out(peer, account, missing, share) if missing else {}
+    reserved = accounts.reserved_in(peer, account)
+    left_out = _left_out(peer, account, missing, share, reserved) if missing else {}
     asked = [feed for feed in missing if feed not in left_out]
-    return Plan(account, terms, note, share, earlier, None if earlier else equal, asked, left_out)
+    return Plan(
+        account, terms, note, share, earlier, None if earlier else equal, asked, left_out, reserved
+    )
 
 
 def _unopened(peer: Peer, place: Place, total: Amount, request: SplitBill) -> Account:
@@ -126,11 +132,14 @@ def _is_same(bill: Bill, place: Place, total: Amount, note: str, people: list[Fe
 
 
 def _left_out(
-    peer: Peer, account: Account, people: list[FeedId], share: Decimal
+    peer: Peer,
+    account: Account,
+    people: list[FeedId],
+    share: Decimal,
+    reserved: Mapping[FeedId, Decimal],
 ) -> dict[FeedId, str]:
     if accounts.lacks_key(peer, account):
         raise ApiError("refused", NO_KEY)
     actions.joined(peer, account, account.lowest_limit)  # so that a dry run is refused alike
-    reserved = accounts.reserved_in(peer, account)
     found = {f: rules.obstacle(account, f, reserved.get(f, ZERO), share) for f in people}
     return {feed: why for feed, why in found.items() if why}

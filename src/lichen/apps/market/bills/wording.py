@@ -4,8 +4,10 @@ from collections.abc import Mapping
 
 from lichen.apps.market.accounts import content
 from lichen.apps.market.amounts import Amount, amount_of, phrase_of
+from lichen.apps.market.bills.api import Split
 from lichen.apps.market.bills.rules import DECLINED
 from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
 from lichen.words import N_, Phrase
 
 
@@ -23,8 +25,17 @@ def caption(entry: Mapping[str, JsonValue], _post: Mapping[str, JsonValue]) -> s
     return announcement(amount_of(bill[1], str(share["unit"])), content.parse_line(share, "note"))
 
 
-def describe_left_out(why: str, name: str, limit: Amount) -> Phrase:
+def describe_left_out(split: Split, feed: FeedId, name: str) -> Phrase:
     """Return why somebody's share is not entered."""
-    if why == DECLINED:
+    if split.left_out[feed] == DECLINED:
         return N_("{name} does not take part in the account.", name=name)
-    return N_("{name} would owe more than the limit of {limit}.", name=name, limit=phrase_of(limit))
+    limit = phrase_of(Amount(split.limit, split.unit))
+    if reserved := split.reserved.get(feed):
+        return N_(
+            "{name} would owe more than the limit of {limit}, "
+            "counting {amount} in your entries that are not confirmed yet.",
+            name=name,
+            limit=limit,
+            amount=phrase_of(Amount(reserved, split.unit)),
+        )
+    return N_("{name} would owe more than the limit of {limit}.", name=name, limit=limit)

@@ -90,8 +90,8 @@ def _report(session: Session, split: Split, names: Names, is_dry_run: bool) -> N
                 for key, name, v in rows
             ],
         )
-    for feed, why in split.left_out.items():
-        reason = WORDS.translate(wording.describe_left_out(why, names.name(feed), limit))
+    for feed in split.left_out:
+        reason = WORDS.translate(wording.describe_left_out(split, feed, names.name(feed)))
         out.warning(f"{reason} {_('This share is left out.')}")
     if split.left_out and not is_dry_run:
         out.info(_("To enter it later, repeat the command with --id {id}").format(id=split.id))
