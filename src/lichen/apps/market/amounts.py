@@ -41,6 +41,7 @@ _WITH_CENTS = re.compile(
 )
 _PER = r"per|pro|je|par|por|an?(?!\$)|die|each|apiece|لكل"
 _RATE = re.compile(rf"(?i)(.*?) ?(?:/|\b(?:{_PER})\b) ?(.*)")
+_ARITHMETIC = re.compile(r"[+*\xd7]\D{0,2}\d")
 _METRES = {"ar": "متر", "de": "Meter", "es": "metros", "fr": "mètres", "pt": "metros"}
 _SIGNS = str.maketrans("\u2212\u2013\u2044\u2019\u066c", "--/''")
 
@@ -303,6 +304,8 @@ def _measure(name: str, unit: str | None) -> Measure | None:
 
 def _doubt(value: Fraction, name: str, unit: str | None, language: str) -> Ambiguous | Unreadable:
     """Return the question or error for a unit name without one exact meaning."""
+    if _ARITHMETIC.search(name):
+        return Unreadable(N_("Lichen does not calculate. Write the total as one amount."))
     if _RATE.fullmatch(name):
         return Unreadable(N_("This is a rate. How much is it in all? Write the total."))
     first = name.partition(" ")[0]

@@ -14,7 +14,7 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
         Tie(
             "account",
             N_("Account"),
-            account.name,
+            account.title,
             account_path(account.id),
             tuple(each for each in account.balances if each != peer.id),
             is_exempt=peer.id in account.limits,

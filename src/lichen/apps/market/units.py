@@ -112,6 +112,11 @@ def is_unit(unit: object) -> bool:
     return isinstance(unit, str) and (unit in UNITS or is_currency(unit))
 
 
+def is_money(unit: str) -> bool:
+    """Return whether a unit is a currency or credit."""
+    return unit == "credit" or is_currency(unit)
+
+
 def is_currency(unit: str) -> bool:
     """Return whether the unit of a message is money."""
     return _CURRENCY.fullmatch(unit) is not None

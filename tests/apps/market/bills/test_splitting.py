@@ -301,6 +301,7 @@ def test_hours_are_split_in_an_account_of_two(street: Street) -> None:
         ana.call(SplitBill("5 EUR", "Hedge", account=account))
     split = ana.call(SplitBill("2 horas y media", "Hedge", account=account, language="es"))
     page = bea.get(bill_path(share_of(bea, split)))
+    assert "Ana gave 2 h 30 min" in text_of(page)
     assert "You owe 1 h 15 min" in text_of(submit(bea, page, "Agree"))
     assert statement(ana, account).account.limit == 600
 
@@ -453,3 +454,17 @@ def test_a_disputed_share_is_named_with_its_reason_and_a_way_on(street: Street, 
     less = ana.call(SplitBill("4", "Salad", lane, people=[cy.id], without_owner=True))
     assert cy.call(accounts.ConfirmEntry(share_of(cy, less), limit="1000")).balance.value == "-4"
     assert "1 has not confirmed · 1 share is withdrawn" in text_of(ana.get(page.path))
+
+
+def test_the_accounts_of_a_circle_are_told_apart(new_street: Street) -> None:
+    ana, bea, cy = new_street
+    lane = found_circle(*new_street, is_private=True)
+    ana.call(accounts.ProposeAccount("10 h", circle=lane))
+    ana.call(SplitBill("4 EUR", "Tea", lane, people=[bea.id]))
+    for path in ("/market/accounts", f"/circles/{segment_of(lane)}"):
+        assert "Mill Lane (EUR) Your turn" in text_of(bea.get(path))
+        assert "Mill Lane (h) You can join" in text_of(bea.get(path))
+        assert "Your turn" not in text_of(cy.get(path))
+    move: Any = ana.call("lichen.previewMove", {"private": True})
+    names = {each["name"] for each in move["tasks"] if each["kind"] == "account"}
+    assert names == {"Mill Lane (EUR)", "Mill Lane (h)"}

@@ -213,3 +213,10 @@ def test_a_phrase_shows_an_amount_as_pages_do(text: str, language: str) -> None:
     words = words_for(language)
     shown = words.translate(amounts.phrase_of(amount(text)))
     assert shown == amounts.format_amount(amount(text), words)
+
+
+@pytest.mark.parametrize("text", ["40+46", "40 + 46 EUR", "40€+46€", "€40 + €46", "2*43"])
+def test_a_sum_is_not_taken_for_a_unit(text: str) -> None:
+    for found in (parse_amount(text, "en", "EUR"), amounts.parse_price(text, "en")):
+        assert isinstance(found, Unreadable)
+        assert "Write the total" in found.reason

@@ -103,7 +103,7 @@ def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
         if account.group != group:
             continue
         balance = account.balances[peer.id]
-        name = account.name or N_("Account")
+        name = account.title or N_("Account")
         amount = amounts.phrase_of(account.amount(abs(balance)))
         if balance < 0:
             found.append(N_("You owe {amount} in the account “{name}”.", amount=amount, name=name))
@@ -123,7 +123,7 @@ async def open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]
 
 def _open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
     return [
-        N_("This person has not settled the account “{name}”.", name=each.name or N_("Account"))
+        N_("This person has not settled the account “{name}”.", name=each.title or N_("Account"))
         for each in queries.accounts_of(peer)
         if each.group == group
         and (each.balances.get(feed) or peer.private.views.read(_OPEN, (each.book, feed)))

@@ -36,7 +36,7 @@ def _items(peer: Peer) -> list[ActivityItem]:
             message=cause.key,
             author=cause.author,
             sentence=sentence,
-            text=text or account.name,
+            text=text or account.title,
             path=account_path(account.id),
             at_ms=cause.received_ms,
             is_private=True,

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Container, Iterable
 from functools import partial
+from typing import NamedTuple
 
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts import actions, content, debts, gaps, queries, rules, wording
@@ -34,8 +35,15 @@ from lichen.words import N_
 NAMED_MAX = 3
 """How many members' names stand in for the name of an unnamed account or group."""
 
-_Listed = tuple[list[rules.Account], dict[MsgId, int], list[MsgId]]
-"""Accounts, the number of waiting items in each, and the ids of those with gaps."""
+
+class _Listed(NamedTuple):
+    accounts: list[rules.Account]
+    waiting: dict[MsgId, int]
+    """The number of items that wait for the owner in each."""
+    warned: list[MsgId]
+    """Those with gaps."""
+    joinable: list[MsgId]
+    """Those of circles that the owner has not answered, and that ask for no payment."""
 
 
 def path_of_message(_peer: Peer, opened: Opened) -> str | None:
@@ -56,7 +64,7 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
         return None
     listed = await _listed(visit.peer, circle.id)
     stays_behind = await asyncio.to_thread(_leaves_balances_behind, visit.peer, circle)
-    if not (listed[0] or stays_behind):
+    if not (listed.accounts or stays_behind):
         return None
     data = {"circle_id": circle.id, "stays_behind": stays_behind}
     return await _render_list(visit, "circle", listed, **data)
@@ -249,7 +257,14 @@ async def _listed(peer: Peer, circle: MsgId | None = None) -> _Listed:
         if circle:
             accounts = [a for a in accounts if a.circle == circle and not a.lacks_minutes]
         waiting = {each.id: queries.waiting_in(peer, each) for each in accounts}
-        return accounts, waiting, [each.id for each in accounts if gaps.gaps_of(peer, each)]
+        warned = [each.id for each in accounts if gaps.gaps_of(peer, each)]
+        joinable = [
+            each.id
+            for each in accounts
+            if each.circle and waiting[each.id] and peer.id not in each.traders
+            if not queries.to_confirm(peer, each)
+        ]
+        return _Listed(accounts, waiting, warned, joinable)
 
     await gaps.folded(peer)
     return await asyncio.to_thread(read)
@@ -276,9 +291,8 @@ def _version(visit: Visit, shown: object) -> str:
 
 
 async def _render_list(visit: Visit, template: str, listed: _Listed, **more: object) -> Shown:
-    accounts, waiting, warned = listed
-    people = [feed for each in accounts for feed in each.people[: NAMED_MAX + 1]]
-    data = {"accounts": accounts, "waiting": waiting, "warned": warned, **more}
+    people = [feed for each in listed.accounts for feed in each.people[: NAMED_MAX + 1]]
+    data = {**listed._asdict(), **more}
     return await render(
         visit, f"accounts/{template}", people, None, None, version=_version(visit, listed), **data
     )

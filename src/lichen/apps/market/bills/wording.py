@@ -6,6 +6,7 @@ from lichen.apps.market.accounts import content
 from lichen.apps.market.amounts import Amount, amount_of, phrase_of
 from lichen.apps.market.bills.api import Split
 from lichen.apps.market.bills.rules import DECLINED
+from lichen.apps.market.units import is_money
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.words import N_, Phrase
@@ -13,6 +14,8 @@ from lichen.words import N_, Phrase
 
 def announcement(total: Amount, note: str) -> Phrase:
     """Return the text of the post that brings a bill into the chat."""
+    if not is_money(total.unit):
+        return N_("I gave {total}, to be split: {note}", total=phrase_of(total), note=note)
     return N_("I paid {total}, to be split: {note}", total=phrase_of(total), note=note)
 
 
