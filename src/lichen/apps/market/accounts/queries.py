@@ -429,8 +429,9 @@ def read_account(peer: Peer, key: str) -> Account | None:
     fields = (book, author, name, unit, group, tuple(people), limits, limit, balances, typed)
     is_request = peer.id not in limits and _is_request(peer, author, readers)
     replaced = {old: circle.newest_key(old) for old in circle.replaced} if circle else {}
+    title = f"{name} ({typed})" if circle and name == circle.name else name
     keys = (carried, to_carry, replaced)
-    return Account(MsgId(key), *fields, named, lacks_minutes, is_request, *keys)
+    return Account(MsgId(key), *fields, named, lacks_minutes, is_request, *keys, title)
 
 
 def _page(peer: Peer, account: Account, after: Entry | None, count: int) -> list[Entry]:

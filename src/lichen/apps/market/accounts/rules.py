@@ -54,17 +54,13 @@ class Account(Struct, frozen=True, rename="camel"):
     """The same for those whose balance is carried once the newer key agrees to the account."""
     replaced: dict[FeedId, FeedId] = {}
     """All keys that were replaced in ``circle``, each with the person's newest key."""
+    title: str = ""
+    """``name`` for people. If that is the name of ``circle``, the unit tells its accounts apart."""
 
     @property
     def counts_money(self) -> bool:
         """Return whether its unit is paid, unlike hours or goods, which are given."""
         return is_money(self.unit)
-
-    @property
-    def title(self) -> str:
-        """Return its name. Those of a circle share the circle's, so they get their unit too."""
-        unit = self.typed_unit or self.unit
-        return f"{self.name} ({unit})" if self.circle and self.name else self.name
 
     def keys_of(self, feed: FeedId) -> list[FeedId]:
         """Return the keys whose entries make up somebody's balance."""
