@@ -75,7 +75,7 @@ def debts_of(peer: Peer, account: Account) -> dict[FeedId, Decimal]:
 def divide_debt(
     debt: Decimal, claims: Mapping[FeedId, Decimal], between: Mapping[FeedId, Decimal]
 ) -> dict[FeedId, Decimal]:
-    """Divide a debt among people who are owed something, so that nobody gets more than they are owed.
+    """Divide a debt so that nobody gets more than their claim, which is their balance.
 
     Each first gets what the entries ``between`` them and the debtor add up to.
     """

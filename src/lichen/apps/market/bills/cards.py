@@ -150,13 +150,13 @@ def waiting_cards(peer: Peer, circle: MsgId | None = None) -> list[Card | Repaym
         for entry in (*queries.waiting_shares(peer, account), *_repayments(peer, account))
     ]
     found.sort(key=lambda each: each[0].at_ms)
-    cards = (
-        read_card(peer, entry.id, account)
-        if entry.bill
-        else Repayment(account, entry, _doubt(peer, entry))
-        for entry, account in found[:WAITING_MAX]
-    )
-    return [*filter(None, cards)]
+    cards: list[Card | Repayment] = []
+    for entry, account in found[:WAITING_MAX]:
+        if entry.is_repayment:
+            cards.append(Repayment(account, entry, _doubt(peer, entry)))
+        elif card := read_card(peer, entry.id, account):
+            cards.append(card)
+    return cards
 
 
 def _repayments(peer: Peer, account: Account) -> list[Entry]:
