@@ -78,3 +78,11 @@ def test_split_agree_and_pay_back(open_window: OpenWindow, make_web_peer: MakeWe
     audit_page(page)
     page.get_by_role("button", name="Send", exact=True).click()
     expect(page.get_by_text("Once it is confirmed, your balance is zero.")).to_be_visible()
+
+    deliver(bea, ana)
+    creditor = open_window(ana, viewport=NARROW)
+    creditor.go(home)
+    audit_page(creditor.page)
+    payer.go(home)
+    payer.page.get_by_role("button", name="paid you back 43 EUR").click()
+    expect(payer.page.get_by_role("heading", name="Your balance: 0 EUR")).to_be_visible()
