@@ -41,6 +41,7 @@ _WITH_CENTS = re.compile(
 )
 _PER = r"per|pro|je|par|por|an?(?!\$)|die|each|apiece|لكل"
 _RATE = re.compile(rf"(?i)(.*?) ?(?:/|\b(?:{_PER})\b) ?(.*)")
+_ARITHMETIC = re.compile(r"[+*\xd7]\D{0,2}\d")
 _METRES = {"ar": "متر", "de": "Meter", "es": "metros", "fr": "mètres", "pt": "metros"}
 _SIGNS = str.maketrans("\u2212\u2013\u2044\u2019\u066c", "--/''")
 
@@ -176,7 +177,9 @@ def format_amount(amount: Amount, words: Words) -> str:
 def phrase_of(amount: Amount) -> Phrase:
     """Return the absolute amount as a phrase, to be formatted in the reader's language later."""
     parts = _parts(amount)
-    template = " ".join(f"{{n{place}}} {unit}" for place, (_value, unit) in enumerate(parts))
+    template = " ".join(
+        f"{{n{place}}}{_padding(value, unit)} {unit}" for place, (value, unit) in enumerate(parts)
+    )
     values = {f"n{place}": _number(value) for place, (value, _unit) in enumerate(parts)}
     return Phrase(template.removesuffix(" one"), values)
 
@@ -222,11 +225,15 @@ def _number(value: Decimal) -> float:
     return int(value) if value == int(value) else float(value)
 
 
+def _padding(value: Decimal, unit: str) -> str:
+    """Return the zero that turns 21.5 into 21.50, if the unit is a currency."""
+    return "0" if unit not in UNITS and len(encode_value(value).partition(".")[2]) == 1 else ""
+
+
 def _format_part(value: Decimal, unit: str, words: Words) -> str:
     mark, group = _marks(words.language)
     whole, _, places = encode_value(value).partition(".")
-    if places and unit not in UNITS:
-        places = places.ljust(2, "0")
+    places += _padding(value, unit)
     number = f"{int(whole):,}".replace(",", group) + (places and mark + places)
     return f"{number} {format_unit(unit, words)}".rstrip()
 
@@ -297,6 +304,8 @@ def _measure(name: str, unit: str | None) -> Measure | None:
 
 def _doubt(value: Fraction, name: str, unit: str | None, language: str) -> Ambiguous | Unreadable:
     """Return the question or error for a unit name without one exact meaning."""
+    if _ARITHMETIC.search(name):
+        return Unreadable(N_("Lichen does not calculate. Write the total as one amount."))
     if _RATE.fullmatch(name):
         return Unreadable(N_("This is a rate. How much is it in all? Write the total."))
     first = name.partition(" ")[0]

@@ -1,5 +1,6 @@
 """Splitting a bill in a private circle, agreeing to a share, and paying it back."""
 
+import csv
 import html
 import json
 import re
@@ -101,7 +102,7 @@ def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -
         assert shown.count("Your share: 28.83 EUR") == 1, path
         assert "anybody may owe up to 1,000 EUR" in shown, path
     card = bea.get("/activity")
-    assert "You owe 28.83 EUR" in text_of(submit(bea, card, "Agree"))
+    assert "You owe 28.83 EUR in all" in text_of(submit(bea, card, "Agree"))
     before = written(bea)
     assert "You owe 28.83 EUR" in text_of(submit(bea, card, "Agree"))
     assert written(bea) == before
@@ -113,7 +114,8 @@ def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -
     page = cy.get(re.findall(r'href="(/market/bills/[\w-]+)', cy.get(home).text)[0])
     submit(cy, page, "Dispute", note="I was away")
     assert "I was away" in text_of(ana.get(page.path))
-    assert "No share is open" in text_of(submit(ana, ana.get(page.path), "Withdraw"))
+    withdrawn = text_of(submit(ana, ana.get(page.path), "Withdraw"))
+    assert "1 has confirmed · 1 share is withdrawn" in withdrawn
     assert "already confirmed or withdrawn" in submit(cy, page, "Agree").text
     assert not accounts_in(ana, lane)[0].has(cy.id)
 
@@ -183,9 +185,11 @@ def test_whoever_would_exceed_the_limit_is_named_and_left_out(street: Street, la
     before = written(ana)
     form = ana.get(f"{account_path(taxi.account)}/split")
     asked = submit(ana, form, "Send", amount="45", note="Wine")
-    assert "Bea would owe more than the limit of 30 EUR." in asked.text
+    assert "Bea would owe more than the limit of 30 EUR, counting 20 EUR in your" in asked.text
     assert written(ana) == before
-    assert "bears the rest 30 EUR" in text_of(submit(ana, asked, "Send the other shares"))
+    sent = text_of(submit(ana, asked, "Send the other shares"))
+    assert "1 has not confirmed · Not every share was sent" in sent
+    assert "bears the rest 30 EUR" in sent
     with refused("No share can be entered"):
         ana.call(SplitBill("93", "Feast", lane))
 
@@ -281,7 +285,10 @@ def test_commands_split_confirm_and_repay(street: Street, lane: str) -> None:
 
     fixed = ana.call(accounts.CorrectEntry(share, "30")).id
     bea.call(accounts.ConfirmEntry(fixed))
-    assert "With confirmed corrections: 30 EUR" in text_of(cy.get(bill_path(share)))
+    shown = text_of(cy.get(bill_path(share)))
+    assert "30 EUR instead of 33.33 EUR" in shown
+    assert "bears the rest 36.67 EUR" in shown
+    assert "Your share: 30 EUR corrected later" in text_of(bea.get(chat_of(bea, lane)))
     nodes = json.loads("".join(cy.call(ExportMarket("all"))))["@graph"]
     (paint,) = (each for each in nodes if each.get("name") == "Paint")
     assert {each["@id"] for each in paint["realizes"]} == {to_uri(share), to_uri(fixed)}
@@ -294,6 +301,7 @@ def test_hours_are_split_in_an_account_of_two(street: Street) -> None:
         ana.call(SplitBill("5 EUR", "Hedge", account=account))
     split = ana.call(SplitBill("2 horas y media", "Hedge", account=account, language="es"))
     page = bea.get(bill_path(share_of(bea, split)))
+    assert "Ana gave 2 h 30 min" in text_of(page)
     assert "You owe 1 h 15 min" in text_of(submit(bea, page, "Agree"))
     assert statement(ana, account).account.limit == 600
 
@@ -325,3 +333,138 @@ def test_thirty_shares_take_as_many_queries_as_three(
     assert [each.amount for each in split.shares] == [Decimal("2.86")] * 29
     assert split.rest == Decimal("3.06")
     assert "29 have not confirmed" in text_of(bea.get(account_path(account)))
+
+
+def test_any_share_of_a_bill_stands_for_ones_own(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    split = ana.call(SplitBill("9 EUR", "Figs", lane, people=[bea.id, cy.id]))
+    (key,) = (each.key for each in cy.call(ListActivity()).items if each.text == "Figs")
+    assert key == share_of(bea, split)
+
+    def states() -> dict[str, str]:
+        return {each.payer: each.state for each in statement(ana, split.account).entries}
+
+    cy.call(accounts.DisputeEntry(key))
+    assert states() == {bea.id: "claimed", cy.id: "disputed"}
+    assert cy.call(accounts.ConfirmEntry(key, limit="1000")).balance.value == "-3"
+    assert states() == {bea.id: "claimed", cy.id: "confirmed"}
+    with refused("no share in this bill"):
+        cy.call(
+            accounts.ConfirmEntry(
+                share_of(bea, ana.call(SplitBill("2", "Nuts", lane, people=[bea.id])))
+            )
+        )
+
+
+def test_a_new_form_asks_before_it_sends_an_equal_bill(street: Street, lane: str) -> None:
+    ana, bea, _cy = street
+
+    def send() -> Response:
+        form = ana.post("/market/split", {"circle": lane})
+        return submit(ana, form, "Send", amount="86€", note="Dinner")
+
+    first = send()
+    before = written(ana)
+    asked = send()
+    assert "You split the same bill at" in asked.text
+    assert first.path in asked.text
+    assert written(ana) == before
+    for once in ("first", "second"):
+        assert submit(ana, asked, "Send a second bill", once=once).status == 200
+    assert len(statement(ana, accounts_in(ana, lane)[0].id).entries) == 4
+    cards = re.findall('class="bill-card.*?</a>', bea.get(chat_of(bea, lane)).text, re.DOTALL)
+    assert ["<time" in each for each in cards] == [True, True]
+    assert "You split the same bill at" in send().text
+
+
+def test_a_repayment_goes_to_somebody_who_is_owed(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    for payer, other, amount in ((ana, bea, "17.34 EUR"), (bea, cy, "4.16 EUR")):
+        split = payer.call(SplitBill(amount, "Tea", lane, people=[other.id], without_owner=True))
+        other.call(accounts.ConfirmEntry(share_of(other, split), limit="1000"))
+    for debtor, amount in ((bea, "13.18"), (cy, "4.16")):
+        debtor.call(accounts.Repay(split.account))
+        (entry,) = statement(debtor, split.account).waiting
+        assert (entry.payer, entry.amount) == (ana.id, Decimal(amount))
+        ana.call(accounts.ConfirmEntry(entry.id))
+    assert set(accounts_in(cy, lane)[0].balances.values()) == {0}
+
+
+def test_a_repayment_is_shown_as_one(new_street: Street) -> None:
+    ana, bea, _cy = new_street
+    lane = found_circle(*new_street, is_private=True)
+    split: Any = ana.call(SplitBill("63 EUR", "Dinner", lane, people=[bea.id]))
+    bill = bill_path(share_of(bea, split))
+    submit(bea, bea.get(bill), "Agree")
+    bea.call(accounts.Repay(split.account, "10"))
+    form = bea.get(re.findall(r'href="([^"]*\?repay=[\w-]+)', bea.get(bill).text)[0])
+    assert "I paid it back Paid to" in text_of(form)
+    assert "I paid it back</h2>" in submit(bea, form, "Send", amount="much").text
+    shown = text_of(submit(bea, form, "Send", amount="21.50"))
+    assert shown.count("Once all your entries are confirmed, your balance is zero.") == 2
+    assert "Bea paid this back to Ana" in shown
+    assert "You have entered 31.50 EUR as paid back" in text_of(bea.get(bill))
+
+    assert "confirm that they paid you back 21.50 EUR" in text_of(ana.get("/activity"))
+    for path in (f"/circles/{segment_of(lane)}", "/"):
+        assert "Bea paid you back 21.50 EUR" in text_of(ana.get(path)), path
+    submit(ana, ana.get("/"), "Confirm")
+    assert accounts_in(ana, lane)[0].balances[bea.id] == Decimal("-21.5")
+    (entry,) = statement(bea, split.account).waiting
+    bea.call(accounts.DisputeEntry(entry.id))
+    assert "paid you back" not in text_of(ana.get("/"))
+
+    bea.call(accounts.Repay(split.account, "10"))
+    rest = bea.run("market", "account", "repay", split.account)
+    assert "Once all your entries are confirmed, your balance is zero." in rest.stderr
+    rows = csv.DictReader("".join(ana.call(ExportMarket("entries"))).splitlines())
+    bills = {each["note"]: each["bill"].removeprefix("'") for each in rows}
+    assert bills == {"Dinner": split.id, "Paid back": ""}
+
+
+def test_a_repayment_reaches_home_without_any_bill() -> None:
+    with peers(2) as (ana, bea):
+        lane = found_circle(ana, bea, is_private=True)
+        account = ana.call(accounts.ProposeAccount("10 EUR", circle=lane)).id
+        bea.call(accounts.AgreeToAccount(account, "10"))
+        ana.call(accounts.ConfirmEntry(bea.call(accounts.Pay(account, "3")).id))
+        bea.call(accounts.Repay(account))
+        assert "paid you back 3 EUR" in text_of(ana.get("/"))
+
+
+def test_a_disputed_share_is_named_with_its_reason_and_a_way_on(street: Street, lane: str) -> None:
+    ana, _bea, cy = street
+    split: Any = ana.call(SplitBill("30 EUR", "Pizza", lane))
+    share = share_of(cy, split)
+    disputed = cy.run("market", "account", "dispute", share, "I had a salad")
+    assert "The entry is disputed." in disputed.stderr
+    assert "Pizza: I had a salad" in text_of(ana.get("/activity"))
+    progress = "1 has not confirmed · 1 disputes their share"
+    assert progress in text_of(ana.get(chat_of(ana, lane)))
+    page = ana.get(bill_path(share))
+    account = text_of(ana.get(account_path(split.account)))
+    printed = ana.run("market", "account", "show", split.account)
+    for shown in (text_of(page), account, " ".join(printed.stderr.split())):
+        assert progress in shown
+        assert "split a new bill with that person alone" in shown
+    assert "can only be asked for a share of a bill" in account
+    assert re.search("Received by +Given by", printed.stdout + printed.stderr)
+
+    submit(ana, page, "Withdraw this share")
+    less = ana.call(SplitBill("4", "Salad", lane, people=[cy.id], without_owner=True))
+    assert cy.call(accounts.ConfirmEntry(share_of(cy, less), limit="1000")).balance.value == "-4"
+    assert "1 has not confirmed · 1 share is withdrawn" in text_of(ana.get(page.path))
+
+
+def test_the_accounts_of_a_circle_are_told_apart(new_street: Street) -> None:
+    ana, bea, cy = new_street
+    lane = found_circle(*new_street, is_private=True)
+    ana.call(accounts.ProposeAccount("10 h", circle=lane))
+    ana.call(SplitBill("4 EUR", "Tea", lane, people=[bea.id]))
+    for path in ("/market/accounts", f"/circles/{segment_of(lane)}"):
+        assert "Mill Lane (EUR) Your turn" in text_of(bea.get(path))
+        assert "Mill Lane (h) You can join" in text_of(bea.get(path))
+        assert "Your turn" not in text_of(cy.get(path))
+    move: Any = ana.call("lichen.previewMove", {"private": True})
+    names = {each["name"] for each in move["tasks"] if each["kind"] == "account"}
+    assert names == {"Mill Lane (EUR)", "Mill Lane (h)"}

@@ -21,12 +21,13 @@ from lichen.apps.market.accounts.wording import (
     NO_MINUTES,
     ONLY_MEMBERS,
     PAID,
+    describe_hindrance,
 )
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
-from lichen.sdk import BLOCKS, ApiError, Circle, Peer
+from lichen.sdk import BLOCKS, ApiError, Circle, JsonValue, Peer
 from lichen.words import N_
 
 
@@ -133,6 +134,14 @@ async def record(
         return await _claim(peer, account, (payer, payee), amount, earlier, more)
 
 
+async def repay(peer: Peer, key: MsgId, person: FeedId, amount: Decimal, note: str) -> MsgId:
+    """Enter that the owner has paid a debt back to somebody."""
+    async with locked(peer):
+        account = await queries.open_account(peer, key)
+        more: content.Content = {"note": _line(note), "repayment": True}
+        return await _claim(peer, account, (person, peer.id), amount, (), more)
+
+
 async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> MsgId:
     """Enter the difference that brings a confirmed payment to ``amount``; return the entry.
 
@@ -211,9 +220,19 @@ def locked(peer: Peer) -> AbstractAsyncContextManager[None]:
 
 
 async def _own_entry(peer: Peer, key: MsgId) -> tuple[Entry, Account]:
-    entry = await queries.open_entry(peer, key)
+    entry, account = await queries.open_own_entry(peer, key)
+    people = (entry.payer, entry.payee)
+    if peer.id not in people and peer.id in map(account.replaced.get, people):
+        _refuse_hindered(peer, account, entry)
+    if entry.bill and not entry.change_for(peer.id):
+        raise ApiError("refused", N_("You have no share in this bill."))
     _refuse_others(peer, entry.payer, entry.payee)
-    return entry, await queries.open_account(peer, entry.account)
+    return entry, account
+
+
+def _refuse_hindered(peer: Peer, account: Account, entry: Entry) -> None:
+    if hindrance := account.hindrance(entry, peer.id):
+        raise ApiError("refused", describe_hindrance(hindrance))
 
 
 def _refuse_others(peer: Peer, payer: FeedId, payee: FeedId) -> None:
@@ -234,6 +253,7 @@ async def _confirm(
     """Confirm an entry, and withdraw the owner's conflicting ones."""
     if entry.author == peer.id:
         raise ApiError("refused", N_("Only the other person can confirm your entry."))
+    _refuse_hindered(peer, account, entry)
     advice = (await asyncio.to_thread(queries.advice_for, peer, [entry])).get(entry.id)
     if advice and advice.forbids:
         other = N_("The other entry: {id}", id=advice.other)
@@ -273,7 +293,7 @@ async def _claim(
     people: tuple[FeedId, FeedId],
     amount: Decimal,
     earlier: Sequence[Entry],
-    more: Mapping[str, str | None],
+    more: Mapping[str, JsonValue],
 ) -> MsgId:
     """Publish an entry that replaces the unconfirmed ones among ``earlier``."""
     payer, payee = people

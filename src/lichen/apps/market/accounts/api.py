@@ -38,7 +38,7 @@ class Published(Struct, frozen=True):
     id: MsgId
 
 
-class Booked(Published, frozen=True):
+class Booked(Published, frozen=True, rename="camel"):
     """An entry or a confirmation, and what it makes of the owner's balance."""
 
     balance: ExactAmount | None = None
@@ -46,6 +46,8 @@ class Booked(Published, frozen=True):
 
     It has a default because a command may talk to an older peer, which has published by then.
     """
+    final_balance: ExactAmount | None = None
+    """After an entry: the balance once the owner's other unanswered entries are confirmed too."""
 
 
 class Correction(Published, frozen=True):
@@ -53,6 +55,13 @@ class Correction(Published, frozen=True):
 
     state: str
     """``claimed``, or ``confirmed`` if the other person had entered the same correction."""
+
+
+class Rejection(Published, frozen=True):
+    """The answer that disputes or withdraws an entry."""
+
+    state: str = ""
+    """``disputed``, or ``withdrawn`` if it is the owner's entry. Older peers omit it."""
 
 
 class _Private(Request[Result]):
@@ -137,7 +146,7 @@ class Charge(EntryRequest):
 class Repay(Change[Booked]):
     """Enter that the owner has paid a debt back, which counts once it is confirmed.
 
-    It is a ``charge`` whose amount and person are filled in. ``id`` is the account. Refused if the
+    It counts like a ``charge``, but is shown as a repayment. ``id`` is the account. Refused if the
     owner owes nothing beyond what they have entered already.
     """
 
@@ -153,7 +162,8 @@ class Repay(Change[Booked]):
 class ConfirmEntry(Change[Booked]):
     """Confirm the other person's entry, and withdraw the owner's conflicting ones.
 
-    Refused if the payer would pass the limit, or if a conflicting entry takes precedence.
+    Refused if the payer would pass the limit, or if a conflicting entry takes precedence. Here and
+    for disputes and corrections, another person's share of a bill stands for the owner's.
     """
 
     METHOD = "market.accounts.confirm"
@@ -162,7 +172,7 @@ class ConfirmEntry(Change[Booked]):
     language: str = "en"
 
 
-class DisputeEntry(Change[Published]):
+class DisputeEntry(Change[Rejection]):
     """Dispute the other person's entry, or withdraw the owner's. Refused once it is confirmed."""
 
     METHOD = "market.accounts.dispute"

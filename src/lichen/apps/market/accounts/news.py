@@ -36,7 +36,7 @@ def _items(peer: Peer) -> list[ActivityItem]:
             message=cause.key,
             author=cause.author,
             sentence=sentence,
-            text=text or account.name,
+            text=text or account.title,
             path=account_path(account.id),
             at_ms=cause.received_ms,
             is_private=True,
@@ -61,10 +61,17 @@ def _causes(peer: Peer, account: Account) -> Iterator[tuple[Stored | None, Phras
     for each in queries.signed(peer, queries.own_disputed(peer, account)):
         entry = each.entry
         other = entry.payee if entry.payer == peer.id else entry.payer
-        yield peer.log.at(other, int(each.disputed)), _DISPUTES, entry.note
+        text = ": ".join(filter(None, (entry.note, "" if other in blocks else entry.reason)))
+        yield peer.log.at(other, int(each.disputed)), _DISPUTES, text
 
 
 def _request(account: Account, entry: Entry) -> Phrase:
+    if entry.is_repayment:
+        return N_(
+            "{name} asks you to confirm that they paid you back {amount}",
+            name="{name}",
+            amount=phrase_of(account.amount(entry.amount)),
+        )
     if entry.old_total is None or entry.new_total is None:
         return _CLAIMS
     return N_(

@@ -37,7 +37,7 @@ SELECT e.key, a.key, a.unit, e.author, e.payer, payee, amount, note, at_ms, stat
     iif(e.total IS NULL, NULL, (SELECT e.total - iif(f.payee = e.payee, e.amount, -e.amount)
         FROM market_entries f WHERE f.key = e.corrects AND f.book = e.book AND f.corrects IS NULL
         AND f.payer IN (e.payer, e.payee) AND f.payee IN (e.payer, e.payee))), e.total,
-    s.bill, s.total, s.shares
+    s.bill, s.total, s.shares, e.is_repayment
 FROM json_each(?) j CROSS JOIN market_entries e ON e.rowid = j.value
 CROSS JOIN market_accounts a ON a.book = e.book LEFT JOIN market_shares s ON s.entry = e.key
 ORDER BY at_ms DESC, e.key DESC
@@ -48,10 +48,16 @@ SELECT rowid FROM market_entries WHERE book = ? AND author = ? AND state < 2
 ORDER BY state = 0 AND EXISTS (SELECT 1 FROM market_shares WHERE entry = key) LIMIT ?
 """
 _OPEN_BILLS = """
-SELECT key, e.author, note, s.total, count(*), max(at_ms) AS newest_ms
+SELECT key, e.author, note, s.total, count(*), sum(state), max(at_ms) AS newest_ms
 FROM market_entries e INDEXED BY market_entries_open CROSS JOIN market_shares s ON s.entry = e.key
 WHERE e.book = ? AND state < 2 GROUP BY e.author, bill, s.total, shares
 ORDER BY newest_ms DESC LIMIT ?
+"""
+_OWN_SHARE = """
+SELECT e.rowid FROM market_shares one CROSS JOIN market_shares s
+    USING (author, bill, book, total, shares)
+CROSS JOIN market_entries e ON e.key = s.entry
+WHERE one.entry = ? AND s.payer IN (SELECT value FROM json_each(?))
 """
 _SIGNED = """
 SELECT sequence, total,
@@ -128,6 +134,20 @@ async def open_entry(peer: Peer, key: object) -> Entry:
     raise ApiError("not-found", N_("This entry is not here."))
 
 
+async def open_own_entry(peer: Peer, key: object) -> tuple[Entry, Account]:
+    """Return an entry with its account. Another person's share stands for the owner's.
+
+    The chat and Activity name a bill by its first share. Raises ApiError.
+    """
+    entry = await open_entry(peer, key)
+    account = await open_account(peer, entry.account)
+    if entry.bill and not entry.change_for(peer.id):
+        keys = [peer.id, *(old for old, new in account.replaced.items() if new == peer.id)]
+        own = await asyncio.to_thread(select_entries, peer, _OWN_SHARE, entry.id, as_list(keys))
+        entry = own[0] if own else entry
+    return entry, account
+
+
 def accounts_of(peer: Peer, *, with_requests: bool = False) -> list[Account]:
     """Return the accounts proposed to the owner, those in use, those left, and then requests."""
     sql = """SELECT key FROM market_limits CROSS JOIN market_accounts USING (book)
@@ -164,6 +184,13 @@ def has_account(peer: Peer, circle: MsgId) -> bool:
     return bool(_read(peer, "SELECT 1 FROM market_accounts WHERE circle = ? LIMIT 1", circle))
 
 
+def has_bills(peer: Peer, account: Account) -> bool:
+    """Return whether any entry of an account is a share of a bill."""
+    sql = """SELECT 1 FROM market_entries e CROSS JOIN market_shares s ON s.entry = e.key
+        WHERE e.book = ? LIMIT 1"""
+    return bool(_read(peer, sql, account.book))
+
+
 def group_name(peer: Peer, group: str) -> str:
     """Return the name of a private group, or an empty string."""
     rows = _read(peer, "SELECT name FROM market_group_names WHERE group_id = ?", group)
@@ -191,8 +218,8 @@ def statement_of(
     older = entries[-1].id if len(found) > count else None
     advice = advice_for(peer, [*entries, *waiting])
     bills = [
-        OpenBill(key, author, note, _number(total), open_count)
-        for key, author, note, total, open_count, _ in _read(
+        OpenBill(key, author, note, _number(total), open_count, disputed)
+        for key, author, note, total, open_count, disputed, _ in _read(
             peer, _OPEN_BILLS, account.book, PAGE_ENTRIES
         )
     ]
@@ -313,6 +340,12 @@ def own_disputed(peer: Peer, account: Account) -> list[Entry]:
     return select_entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
 
 
+def own_hindered(peer: Peer, account: Account) -> list[Entry]:
+    """Return the owner's open entries that a change in the circle keeps from being confirmed."""
+    own = select_entries(peer, _OWN_OPEN, account.book, peer.id, PAGE_ENTRIES)
+    return [each for each in own if account.hindrance(each, peer.id)]
+
+
 def _equal(peer: Peer, entry: Entry) -> list[Entry]:
     """Return equal payments that the other person entered at about the same time."""
     return select_entries(peer, _EQUAL, entry.id, TWIN_MS_MAX, NEAR_ENTRIES_MAX, EQUAL_ENTRIES_MAX)
@@ -395,7 +428,10 @@ def read_account(peer: Peer, key: str) -> Account | None:
     limit = rules.agreed_limit(limits.values())
     fields = (book, author, name, unit, group, tuple(people), limits, limit, balances, typed)
     is_request = peer.id not in limits and _is_request(peer, author, readers)
-    return Account(MsgId(key), *fields, named, lacks_minutes, is_request, carried, to_carry)
+    replaced = {old: circle.newest_key(old) for old in circle.replaced} if circle else {}
+    title = f"{name} ({typed})" if circle and name == circle.name else name
+    keys = (carried, to_carry, replaced)
+    return Account(MsgId(key), *fields, named, lacks_minutes, is_request, *keys, title)
 
 
 def _page(peer: Peer, account: Account, after: Entry | None, count: int) -> list[Entry]:
@@ -410,8 +446,8 @@ def select_entries(peer: Peer, sql: str, *bindings: str | int) -> list[Entry]:
     for row in rows:
         row[6], row[9] = _number(row[6]), rules.STATES[row[9]]
         row[13:15] = (None, None) if row[13] is None else map(_number, row[13:15])
-        bill, total, shares = row[15:]
-        row[15:] = [BillTerms(bill, _number(total), shares) if bill else None]
+        bill, total, shares, is_repayment = row[15:]
+        row[15:] = [BillTerms(bill, _number(total), shares) if bill else None, bool(is_repayment)]
     return [Entry(*row) for row in rows]
 
 

@@ -64,8 +64,9 @@ async def _record(peer: Peer, request: api.EntryRequest) -> api.Booked:
         raise ApiError("usage", N_("In a common account, name the other person."))
     amount = _read_value("amount", request.amount, request.language, account)
     payer, payee = (peer.id, others[0]) if isinstance(request, api.Pay) else (others[0], peer.id)
+    others_open = await asyncio.to_thread(queries.unanswered_change, peer, account)
     key = await actions.record(peer, account.id, payer, payee, amount, request.note)
-    return _booked(peer, key, account, amount if payee == peer.id else -amount)
+    return _booked(peer, key, account, amount if payee == peer.id else -amount, others_open)
 
 
 async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
@@ -73,7 +74,7 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
         account = await queries.open_account(peer, request.id)
         owed = await asyncio.to_thread(debts.debts_of, peer, account)
         if not owed:
-            raise ApiError("refused", N_("You owe nothing here that you have not entered as paid."))
+            raise await asyncio.to_thread(_nothing_to_repay, peer, account)
         if not request.person and len(owed) > 1:
             raise ApiError("usage", N_("In a common account, name the other person."))
         person = FeedId(request.person) or next(iter(owed))
@@ -85,13 +86,26 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
             raise ApiError("usage", N_("You owe this person nothing. Say how much you paid."))
         words = words_for(language_or_english(request.language))
         note = request.note or words.translate(debts.NOTE)
-        key = await actions.record(peer, account.id, person, peer.id, amount, note)
-    return _booked(peer, key, account, amount)
+        others_open = await asyncio.to_thread(queries.unanswered_change, peer, account)
+        key = await actions.repay(peer, account.id, person, amount, note)
+    return _booked(peer, key, account, amount, others_open)
+
+
+def _nothing_to_repay(peer: Peer, account: Account) -> ApiError:
+    """Return the refusal of a repayment, with the way out if an earlier one is stuck."""
+    reason = N_("You owe nothing here that you have not entered as paid.")
+    stuck = (each for each in queries.own_hindered(peer, account) if each.payee == peer.id)
+    if entry := next((each for each in stuck if not each.bill), None):
+        hint = N_(
+            "One of your entries can no longer be confirmed. Withdraw it, and try again: {command}",
+            command=f"lichen market account dispute {entry.id}",
+        )
+        return ApiError("refused", reason, hint)
+    return ApiError("refused", reason)
 
 
 async def _confirm(peer: Peer, request: api.ConfirmEntry) -> api.Booked:
-    entry = await queries.open_entry(peer, request.id)
-    account = await queries.open_account(peer, entry.account)
+    entry, account = await queries.open_own_entry(peer, request.id)
     limit = (
         _read_value("limit", request.limit, request.language, account) if request.limit else None
     )
@@ -99,18 +113,25 @@ async def _confirm(peer: Peer, request: api.ConfirmEntry) -> api.Booked:
     return _booked(peer, key, account, entry.change_for(peer.id))
 
 
-def _booked(peer: Peer, key: MsgId, before: Account, change: Decimal) -> api.Booked:
-    balance = amounts.encode_value(before.balances.get(peer.id, 0) + change)
-    return api.Booked(key, api.ExactAmount(balance, before.unit))
+def _booked(
+    peer: Peer, key: MsgId, before: Account, change: Decimal, others_open: Decimal | None = None
+) -> api.Booked:
+    def after(more: Decimal) -> api.ExactAmount:
+        balance = before.balances.get(peer.id, 0) + more
+        return api.ExactAmount(amounts.encode_value(balance), before.unit)
+
+    final = None if others_open is None else after(change + others_open)
+    return api.Booked(key, after(change), final)
 
 
-async def _dispute(peer: Peer, request: api.DisputeEntry) -> api.Published:
-    return api.Published(await actions.answer(peer, request.id, confirms=False, note=request.note))
+async def _dispute(peer: Peer, request: api.DisputeEntry) -> api.Rejection:
+    entry, _account = await queries.open_own_entry(peer, request.id)
+    key = await actions.answer(peer, entry.id, confirms=False, note=request.note)
+    return api.Rejection(key, "withdrawn" if entry.author == peer.id else "disputed")
 
 
 async def _correct(peer: Peer, request: api.CorrectEntry) -> api.Correction:
-    entry = await queries.open_entry(peer, request.id)
-    account = await queries.open_account(peer, entry.account)
+    entry, account = await queries.open_own_entry(peer, request.id)
     amount = _read_value("amount", request.amount, request.language, account)
     key = await actions.correct(peer, entry.id, amount, request.note)
     return api.Correction(key, (await queries.open_entry(peer, key)).state)

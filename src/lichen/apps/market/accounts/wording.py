@@ -1,7 +1,7 @@
 """The texts about accounts that pages, commands and errors share."""
 
 from lichen.apps.market.accounts.conflicts import DONE, DOUBLE, RIVAL, VOID
-from lichen.apps.market.accounts.rules import Gap
+from lichen.apps.market.accounts.rules import Gap, Hindrance
 from lichen.apps.market.amounts import Amount, format_amount
 from lichen.words import N_, N_many, Phrase, Words
 
@@ -20,6 +20,10 @@ NO_KEY = N_(
     "Your open entries may already be confirmed. Ask a member for your balance."
 )
 JOIN_FIRST = N_("Agree to the account first. Your balance then includes that of your old identity.")
+ASK_AGAIN = N_(
+    "To ask for another amount, withdraw the disputed share. "
+    "Then split a new bill with that person alone, and without a share of your own."
+)
 ADVICE = {
     RIVAL: N_(
         "You each entered an amount, so compare them. Only the other entry can be confirmed."
@@ -47,9 +51,49 @@ def describe_balance(balance: Amount, words: Words, *, is_confirmed: bool) -> st
     return words.translate(now if is_confirmed else later)
 
 
-def unconfirmed(count: int) -> Phrase:
-    """Return how many people have not confirmed their shares of a bill."""
-    return N_many("{n} has not confirmed", "{n} have not confirmed", count)
+def describe_final_balance(balance: Amount, words: Words) -> str:
+    """Return the owner's balance after all the entries that they have written."""
+    amount = format_amount(Amount(abs(balance.value), balance.unit), words)
+    if balance.value < 0:
+        text = N_("Once all your entries are confirmed, you owe {amount}.", amount=amount)
+    elif balance.value > 0:
+        text = N_("Once all your entries are confirmed, you are owed {amount}.", amount=amount)
+    else:
+        text = N_("Once all your entries are confirmed, your balance is zero.")
+    return words.translate(text)
+
+
+def describe_open_shares(unconfirmed: int, disputed: int, words: Words) -> str:
+    """Return how many people have not answered a bill, and how many dispute their share."""
+    counts = (
+        N_many("{n} has not confirmed", "{n} have not confirmed", unconfirmed - disputed),
+        N_many("{n} disputes their share", "{n} dispute their share", disputed),
+    )
+    return " · ".join(words.translate(each) for each in counts if each.n)
+
+
+def describe_hindrance(hindrance: Hindrance, name: str = "") -> Phrase:
+    """Return why an entry cannot be confirmed and what to do, with the person's name if known."""
+    if hindrance.kind == "replaced":
+        return N_(
+            "This entry is for an identity that was replaced, so nobody can confirm it. "
+            "Its author can withdraw it, and enter it again for the new identity."
+        )
+    if hindrance.kind == "author replaced":
+        return N_(
+            "This entry is from an identity that was replaced, so it cannot be confirmed. "
+            "It can be disputed, and entered again with the new identity."
+        )
+    if not name:
+        return N_(
+            "One of the two people is not in the circle, so this entry cannot be confirmed. "
+            "Dispute or withdraw it, and settle it in another way."
+        )
+    return N_(
+        "{name} is no longer in the circle, so this entry cannot be confirmed. "
+        "Dispute or withdraw it, and settle it in another way.",
+        name=name,
+    )
 
 
 def describe_gap(gap: Gap, name: str, other: str) -> Phrase:

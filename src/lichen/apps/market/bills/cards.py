@@ -1,15 +1,22 @@
-"""The card of a bill, for the chat, Home, Activity and its own page. Call these in a thread."""
+"""The cards of bills and repayments, for Home and other pages. Call these in a thread."""
 
+from collections import Counter
 from decimal import Decimal
 
 from lichen.apps.market.accounts import queries as accounts
-from lichen.apps.market.accounts.rules import ZERO, Account, Entry
-from lichen.apps.market.accounts.wording import ADVICE, describe_balance, unconfirmed
+from lichen.apps.market.accounts.rules import ZERO, Account, Entry, Hindrance
+from lichen.apps.market.accounts.wording import (
+    ADVICE,
+    describe_balance,
+    describe_hindrance,
+    describe_open_shares,
+)
 from lichen.apps.market.amounts import format_amount, in_hours, typed
 from lichen.apps.market.bills import queries
 from lichen.apps.market.bills.rules import Bill
 from lichen.feed.boxes.hidden import Hidden
-from lichen.sdk import MsgId, Peer, Words, network_of
+from lichen.sdk import FeedId, MsgId, Peer, Words, network_of
+from lichen.words import N_many, Phrase
 
 WAITING_MAX = 5
 """The cards on Home and on the page of a circle. Answering one makes room for the next."""
@@ -27,6 +34,35 @@ class Card(Hidden, frozen=True):
     """``agree``; ``join`` if that agrees to the account too; ``account`` if that comes first."""
     doubt: str
     """A warning that the owner's share may duplicate an entry of theirs."""
+    hindrance: Hindrance | None
+    """Why the owner cannot agree."""
+    corrected: dict[MsgId, Decimal]
+    """The present amounts of the shares that were corrected."""
+
+    @property
+    def account(self) -> Account:
+        """Return the account that has the bill."""
+        return self.bill.account
+
+    @property
+    def author(self) -> FeedId:
+        """Return who has paid."""
+        return self.bill.author
+
+    @property
+    def rest(self) -> Decimal:
+        """Return the part of the total that the author asks of nobody."""
+        asked = (self.now(each) for each in self.bill.shares if each.state != "withdrawn")
+        return self.bill.terms.total - sum(asked, ZERO)
+
+    def now(self, share: Entry) -> Decimal:
+        """Return the amount of a share after its confirmed corrections."""
+        return self.corrected.get(share.id, share.amount)
+
+    def why_not(self, name: str) -> Phrase:
+        """Return the text of the hindrance, given the name of its person."""
+        assert self.hindrance is not None, "only a hindrance has a text"
+        return describe_hindrance(self.hindrance, name)
 
     def amount(self, value: Decimal, words: Words) -> str:
         """Return a value in the unit of the account, for display."""
@@ -40,19 +76,50 @@ class Card(Hidden, frozen=True):
     def outcome(self, words: Words) -> str:
         """Return what the owner's balance is after agreeing."""
         assert self.own is not None, "only a share can be agreed to"
-        account = self.bill.account
-        after = account.balances.get(self.own.payer, ZERO) - self.own.amount
-        return describe_balance(account.amount(after), words, is_confirmed=False)
+        return _outcome(self.account, self.own, words)
 
     def progress(self, words: Words) -> str:
-        """Return how far the bill is answered."""
-        if self.bill.is_withdrawn:
+        """Return how far the bill is answered, and what is no longer or was never asked for."""
+        bill = self.bill
+        if bill.is_withdrawn:
             return words.gettext("withdrawn")
-        if count := len(self.bill.open_shares):
-            return words.translate(unconfirmed(count))
-        if any(each.state == "withdrawn" for each in self.bill.shares):
-            return words.gettext("No share is open")
-        return words.gettext("All shares are confirmed")
+        count = Counter(each.state for each in bill.shares)
+        if bill.open_shares:
+            parts = [describe_open_shares(len(bill.open_shares), count["disputed"], words)]
+        elif count["withdrawn"] or bill.lacks_shares:
+            confirmed = N_many("{n} has confirmed", "{n} have confirmed", count["confirmed"])
+            parts = [words.translate(confirmed)]
+        else:
+            parts = [words.gettext("All shares are confirmed")]
+        if n := count["withdrawn"]:
+            parts.append(
+                words.translate(N_many("{n} share is withdrawn", "{n} shares are withdrawn", n))
+            )
+        if bill.lacks_shares:
+            parts.append(words.gettext("Not every share was sent"))
+        return " · ".join(parts)
+
+
+class Repayment(Hidden, frozen=True):
+    """Somebody's word that they have paid the owner back."""
+
+    account: Account
+    entry: Entry
+    doubt: str
+    """A warning that the owner may have entered it too."""
+
+    @property
+    def author(self) -> FeedId:
+        """Return who has paid."""
+        return self.entry.author
+
+    def amount(self, value: Decimal, words: Words) -> str:
+        """Return a value in the unit of the account, for display."""
+        return format_amount(self.account.amount(value), words)
+
+    def outcome(self, words: Words) -> str:
+        """Return what the owner's balance is after confirming."""
+        return _outcome(self.account, self.entry, words)
 
 
 def read_card(peer: Peer, key: MsgId, account: Account | None = None) -> Card | None:
@@ -62,28 +129,50 @@ def read_card(peer: Peer, key: MsgId, account: Account | None = None) -> Card | 
         return None
     own = bill.share_of(peer.id)
     is_open = own is not None and own.is_open
-    advice = accounts.advice_for(peer, [own]).get(own.id) if own and is_open else None
     is_blocked = bill.author in network_of(peer, peer.id).blocks
     return Card(
         bill=bill,
         own=own,
         note="" if is_blocked else (own or bill.shares[0]).note,
         act=_act(peer, bill.account) if is_open else "",
-        doubt=ADVICE[advice.kind] if advice else "",
+        doubt=_doubt(peer, own) if own and is_open else "",
+        hindrance=bill.account.hindrance(own, peer.id) if own else None,
+        corrected=queries.corrected_shares(peer, bill),
     )
 
 
-def waiting_cards(peer: Peer, circle: MsgId | None = None) -> list[Card]:
-    """Return the oldest bills that wait for the owner, in all accounts or in a circle's."""
+def waiting_cards(peer: Peer, circle: MsgId | None = None) -> list[Card | Repayment]:
+    """Return the oldest bills and repayments that wait for the owner, or those of a circle."""
     found = [
-        (share, account)
+        (entry, account)
         for account in accounts.accounts_of(peer)
         if circle in (None, account.circle)
-        for share in queries.waiting_shares(peer, account)
+        for entry in (*queries.waiting_shares(peer, account), *_repayments(peer, account))
     ]
     found.sort(key=lambda each: each[0].at_ms)
-    cards = (read_card(peer, share.id, account) for share, account in found[:WAITING_MAX])
-    return [*filter(None, cards)]
+    cards: list[Card | Repayment] = []
+    for entry, account in found[:WAITING_MAX]:
+        if entry.is_repayment:
+            cards.append(Repayment(account, entry, _doubt(peer, entry)))
+        elif card := read_card(peer, entry.id, account):
+            cards.append(card)
+    return cards
+
+
+def _repayments(peer: Peer, account: Account) -> list[Entry]:
+    """Return the repayments that the owner can confirm. The account's page explains any other."""
+    asked = accounts.to_confirm(peer, account) if peer.id in account.traders else []
+    return [each for each in asked if each.is_repayment and not account.hindrance(each, peer.id)]
+
+
+def _outcome(account: Account, entry: Entry, words: Words) -> str:
+    after = account.balances.get(entry.payer, ZERO) - entry.amount
+    return describe_balance(account.amount(after), words, is_confirmed=False)
+
+
+def _doubt(peer: Peer, entry: Entry) -> str:
+    advice = accounts.advice_for(peer, [entry]).get(entry.id)
+    return ADVICE[advice.kind] if advice else ""
 
 
 def _act(peer: Peer, account: Account) -> str:

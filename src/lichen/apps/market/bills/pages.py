@@ -1,4 +1,4 @@
-"""The page of a bill, and the cards of the shares that wait on Home."""
+"""The page of a bill, and the cards of the shares and repayments that wait on Home."""
 
 import asyncio
 
@@ -8,7 +8,7 @@ from lichen.apps.market.accounts import debts
 from lichen.apps.market.accounts import pages as accounts
 from lichen.apps.market.accounts.queries import folded, open_account, open_entry
 from lichen.apps.market.app import bill_path, parse_key
-from lichen.apps.market.bills import actions, cards, form, queries
+from lichen.apps.market.bills import actions, cards, form
 from lichen.apps.market.drafts import draft_of, keeping_draft
 from lichen.sdk import ApiError, Face, FeedId, JsonValue, MsgId, Peer
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, everyday, message_at
@@ -16,7 +16,7 @@ from lichen.words import N_
 
 
 async def show_home_part(visit: Visit) -> Shown | None:
-    """Show the bills that wait for the owner, if there are any."""
+    """Show the bills and repayments that wait for the owner, if there are any."""
     peer = visit.peer
     await folded(peer)
     if peer.circles.is_catching_up():
@@ -26,10 +26,10 @@ async def show_home_part(visit: Visit) -> Shown | None:
         return None
     faces: dict[FeedId, Face] = {}
     for card in found:
-        key = card.bill.account.circle
+        key = card.account.circle
         circle = await asyncio.to_thread(peer.circles.get, key) if key else None
-        faces |= await peer.faces([card.bill.author], circle=circle)
-    data = {"cards": found, "faces": faces, "version": digest_of([each.own for each in found])}
+        faces |= await peer.faces([card.author], circle=circle)
+    data = {"cards": found, "faces": faces, "version": digest_of(found)}
     return Shown("market/bills/home.html", data)
 
 
@@ -82,8 +82,8 @@ async def _read(peer: Peer, key: MsgId | None) -> tuple[cards.Card, dict[str, ob
         raise ApiError("not-found", N_("This entry is not here."))
     return card, {
         "card": card,
-        "corrected": await asyncio.to_thread(queries.corrected_shares, peer, card.bill),
         "unpaid": await asyncio.to_thread(debts.unpaid, peer, card.bill.account),
+        "repaying": await asyncio.to_thread(debts.repaying, peer, card.bill.account),
     }
 
 

@@ -31,6 +31,11 @@ class Bill(Hidden, frozen=True):
         return self.shares[0].author
 
     @property
+    def at_ms(self) -> int:
+        """Return when its author claims to have split it."""
+        return self.shares[0].at_ms
+
+    @property
     def open_shares(self) -> list[Entry]:
         """Return the shares that can still be confirmed."""
         return [each for each in self.shares if each.is_open]
@@ -41,10 +46,9 @@ class Bill(Hidden, frozen=True):
         return all(each.state == "withdrawn" for each in self.shares)
 
     @property
-    def rest(self) -> Decimal:
-        """Return the part of the total that the author asks of nobody."""
-        asked = (each.amount for each in self.shares if each.state != "withdrawn")
-        return self.terms.total - sum(asked, ZERO)
+    def lacks_shares(self) -> bool:
+        """Return whether it is split among more people than its author and those who are asked."""
+        return self.terms.shares > len(self.shares) + 1
 
     def share_of(self, feed: FeedId) -> Entry | None:
         """Return what somebody is asked to pay."""

@@ -11,7 +11,15 @@ from lichen.appkit.commands.groups import resolve_group
 from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
-from lichen.apps.market.accounts.wording import ADVICE, describe_balance, describe_gap, unconfirmed
+from lichen.apps.market.accounts.wording import (
+    ADVICE,
+    ASK_AGAIN,
+    describe_balance,
+    describe_final_balance,
+    describe_gap,
+    describe_hindrance,
+    describe_open_shares,
+)
 from lichen.apps.market.amounts import Amount, format_amount, in_hours, typed
 from lichen.apps.market.commands.bills import split_command
 from lichen.feed.message import FeedId, MsgId
@@ -42,6 +50,10 @@ _STATES = {
     "confirmed": _("confirmed"),
     "disputed": _("disputed"),
     "withdrawn": _("withdrawn"),
+}
+_REJECTIONS = {
+    "disputed": _("The entry is disputed. It does not count unless you confirm it later."),
+    "withdrawn": _("Your entry is withdrawn."),
 }
 _account = click.argument("key", metavar="ACCOUNT")
 _entry = click.argument("key", metavar="ENTRY")
@@ -105,7 +117,8 @@ async def show_command(
         account = statement.account
         names = Names(client)
         out = session.out
-        await names.learn(account.balances)
+        await names.learn(statement.named)
+        identity: Any = await client.call("whoami")
         await warn_if_incomplete(out, client)
     if out.is_json:
         out.line_of_json(statement)
@@ -118,13 +131,15 @@ async def show_command(
     out.table((_("Name"), _("Balance"), _("Limit")), members)
     if entries := dict.fromkeys([*statement.entries, *statement.waiting]):
         out.raw(b"\n")
-        header = ("ID", _("When"), _("Payer"), _("Payee"), _("Amount"), _("State"))
+        header = ("ID", _("When"), _("Received by"), _("Given by"), _("Amount"), _("State"))
         rows = [_row(statement, entry, names) for entry in entries]
         out.table((*header, _("Your balance"), _("What for")), rows)
     for bill in statement.bills:
-        progress = WORDS.translate(unconfirmed(bill.unconfirmed))
+        progress = describe_open_shares(bill.unconfirmed, bill.disputed, WORDS)
         out.info(f"{bill.note} ({_amount(account, bill.total)}): {progress}")
-    for line in _warnings(statement, names):
+    if any(each.disputed and each.author == identity["id"] for each in statement.bills):
+        out.info(WORDS.translate(ASK_AGAIN))
+    for line in _warnings(statement, names, identity["id"]):
         out.warning(line)
     if statement.older:
         out.info(f"{_('Older entries')}: --after {statement.older}")
@@ -269,14 +284,24 @@ async def _publish(session: Session, request: api.Change[Any]) -> None:
         session.out.info(_("The other person had written the same correction. It is confirmed."))
     elif isinstance(request, api.EntryRequest | api.Repay | api.CorrectEntry):
         session.out.info(_("An entry counts once the other person confirms it."))
+    elif isinstance(published, api.Rejection) and published.state:
+        session.out.info(_REJECTIONS[published.state])
     if isinstance(published, api.Booked) and published.balance:
-        balance = Amount(Decimal(published.balance.value), published.balance.unit)
-        is_confirmed = isinstance(request, api.ConfirmEntry)
-        session.out.info(describe_balance(balance, WORDS, is_confirmed=is_confirmed))
+        exact = published.final_balance or published.balance
+        balance = Amount(Decimal(exact.value), exact.unit)
+        if exact != published.balance:
+            session.out.info(describe_final_balance(balance, WORDS))
+        else:
+            is_confirmed = isinstance(request, api.ConfirmEntry)
+            session.out.info(describe_balance(balance, WORDS, is_confirmed=is_confirmed))
 
 
-def _warnings(statement: Statement, names: Names) -> Iterator[str]:
+def _warnings(statement: Statement, names: Names, own: FeedId) -> Iterator[str]:
     yield from (_gap(gap, names) for gap in statement.gaps)
+    for entry in dict.fromkeys([*statement.entries, *statement.waiting]):
+        if entry.state == "claimed" and (hindrance := statement.account.hindrance(entry, own)):
+            text = describe_hindrance(hindrance, names.name(hindrance.person))
+            yield f"{short_id(entry.id)}  {WORDS.translate(text)}"
     for key, advice in statement.advice.items():
         other = _("The other entry: {id}").format(id=short_id(advice.other))
         yield f"{short_id(key)}  {WORDS.translate(ADVICE[advice.kind])} {other}"
