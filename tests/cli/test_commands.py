@@ -267,6 +267,8 @@ def test_no_peers_is_no_failure(lichen: Lichen, client: Any) -> None:
 
 def test_connect_tells_the_next_step(lichen: Lichen, client: Any) -> None:
     client.answers["conn.connect"] = {"peer": ANNA, "address": "net:x"}
+    client.answers["whoami"] = {"id": BERT}
+    client.answers["friends.isFollowing"] = False
     ended = lichen("connect", "net:x")
     assert ended.out == ANNA + "\n"
     assert f"lichen follow {ANNA}" in ended.err
