@@ -15,6 +15,7 @@ from lichen.feed import helper_proofs, posters
 from lichen.feed.circles import encode_entry
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
+from lichen.node.runtime import circle_feeds
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 from lichen.people.mentions import resolve
@@ -264,8 +265,9 @@ async def test_somebody_leaves_returns_and_leaves(
 
 
 async def test_a_member_from_outside_the_room_becomes_a_helper(
-    at: Any, street: Street, peer: Any, until: Any
+    at: Any, street: Street, peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(circle_feeds, "CHECK_S", 1)  # Ben offers before Ana's next check
     at.db.settings.change({"mode": "community"})
     async with peer("ben") as ben, peer("bea") as bea:
         async with peer("ana") as ana:

@@ -207,6 +207,7 @@ class Helper(Part):
 
     async def _reply(self, circle: Circle, request: SignedRequest, wants: object) -> HelperReply:
         """Answer a call. ``wants``: ``news`` waits for a decision, ``invite`` forwards nothing."""
+        circle = await self._catch_up(circle, request.feed)
         if wants == "invite":
             state = await asyncio.to_thread(self._verdict, circle, request) or "waiting"
         else:
@@ -221,6 +222,18 @@ class Helper(Part):
         steward, *former = await asyncio.to_thread(stewards_of, self._service, circle)
         invite = await self._invite(circle, request) if wants == "invite" else ""
         return HelperReply(state, steward, tuple(former), invite)
+
+    async def _catch_up(self, circle: Circle, caller: FeedId) -> Circle:
+        """Return the present minutes, and tell the core now if they have just admitted the caller.
+
+        Its own check may be seconds away, and a new member would be told to wait until then.
+        """
+        feeds = self._service.circle_feeds
+        present = await asyncio.to_thread(self._peer.circles.get, circle.id)
+        circle = present or circle
+        if caller not in feeds.needs.fellows and caller in circle.remaining():
+            await feeds.settle()
+        return circle
 
     async def take(self, key: MsgId, request: SignedRequest, *, is_hosted: bool = False) -> State:
         """Forward a request, unless it is refused, decided or already with the steward."""
