@@ -114,11 +114,13 @@ async def full_street(
         asked: Any = await OfflineClient(cem).call("lichen.join", made["short_link"], True)
         await street.call("invite.confirm", asked["code"])
         everybody = [street.service, bea.service, ben, cem]
+        feeds = {each.keyring.id for each in everybody}
 
         def has_joined(service: Service) -> bool:
             circles = service.peer_for("").circles
             circle = circles.get(street.circle)
-            is_full = circle and all(circle.has_joined(each.keyring.id) for each in everybody)
+            # With a link, the steward admits somebody only after they have asked to join.
+            is_full = circle and feeds <= {*circle.members} and all(map(circle.has_joined, feeds))
             return bool(is_full) and not circles.pending()
 
         await until(lambda: all(map(has_joined, everybody)))
