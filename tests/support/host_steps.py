@@ -23,7 +23,6 @@ from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.features.hosting import hold
-from lichen.features.hosting import member as members
 from lichen.features.hosting.api import RestoreMembers
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
@@ -37,14 +36,25 @@ from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
 from lichen.node.runtime.shell import Shell
+from lichen.node.signing.rules import Facts
 from lichen.store import origin
 
 KILLED = 9
 STEP_S_MAX = 50
 SETTINGS = Settings(port=0, host="127.0.0.1", hops=1, has_lan=False, has_pubs=False)
+ADD_FACTS = Member.add_facts
+
+
+def as_if_confirmed(member: Member, facts: Facts) -> Facts:
+    return msgspec.structs.replace(ADD_FACTS(member, facts), is_unconfirmed=False)
+
+
 WITHOUT_RULE: dict[str, list[tuple[object, str, object]]] = {
     "": [],
-    "confirmation": [(members, "UNCONFIRMED", None), (hold, "read_marks", lambda _: frozenset())],
+    "confirmation": [
+        (Member, "add_facts", as_if_confirmed),
+        (hold, "read_marks", lambda _: frozenset()),
+    ],
     "copies": [(origin.Origin, "is_other_file", lambda *_: False)],
     "stop": [(Member, "_end", lambda member, _last: member.change(state="active"))],
 }
@@ -200,9 +210,10 @@ def main() -> None:
             continue
         os.dup2(2, 1)
         signal.alarm(STEP_S_MAX)
-        for change in WITHOUT_RULE[step.without]:
-            setattr(*change)
         try:
+            for owner, name, replacement in WITHOUT_RULE[step.without]:
+                assert hasattr(owner, name), "the rule has moved"
+                setattr(owner, name, replacement)
             asyncio.new_event_loop().run_until_complete(run(step))
             os._exit(0)
         finally:
