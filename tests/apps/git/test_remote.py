@@ -176,9 +176,15 @@ def test_a_contributor_in_a_clone_with_its_own_home(start_peer: Any, tmp_path: P
         theirs.environment.pop(name, None)
     lichen(theirs, "clone", "--home", str(two.home), url, ".")
 
-    theirs.git("switch", "-c", "fix")
+    proposed = theirs.commit("Proposed")
+    assert b"--no-rebase" in theirs.run("git", "push").stderr
+    theirs.git("pull", "--no-rebase")
+    assert theirs.git("rev-parse", "HEAD") == proposed
+
+    theirs.git("switch", "-c", "fix", "origin/main")
     fix = theirs.commit("Fix")
-    theirs.git("push", "-u", "origin", "fix")
+    pushed = theirs.run("git", "push", "-u", "origin", "fix")
+    assert (pushed.returncode, b"--no-rebase" in pushed.stderr) == (0, False)
     theirs.git("pull", "--rebase")
     assert theirs.git("rev-parse", "HEAD") == fix
     key = lichen(theirs, "pr", "create", "-t", "Fix")

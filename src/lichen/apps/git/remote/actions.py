@@ -44,6 +44,10 @@ COMMITS_MAX = 20
 TITLE_CHARACTERS_MAX = 200
 KEEP_CANCELLED = "keep-cancelled"
 """The push option with which a maintainer accepts commits that the owner has cancelled."""
+_KEEP_PROPOSED = N_(
+    "Until it is accepted, pull with --no-rebase. A rebase would drop it from your branch."
+)
+"""Git notes the push in its tracking branch, and takes the next fetch for a rewrite by others."""
 
 
 def decides(mirror: Mirror, own: FeedId) -> bool:
@@ -147,6 +151,8 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None], curr
         if any(after.refs.get(name) != push.refs[name] for name in direct if name in push.refs):
             push.notes += why_not_moved(after, peer.id)
             push.notes += await _what_it_lacks(push, after, peer.id)
+            if push.refs.get(current) and after.refs.get(current) not in {None, push.refs[current]}:
+                push.notes.append(_KEEP_PROPOSED)
         if _conflicts_of(mirror) and not _conflicts_of(after):
             push.notes.append(N_("No conflict is left."))
         if peer.id not in mirror.trust.counted and not push.requests:
