@@ -5,17 +5,15 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+from local_sites import SLOW_MS, join, open_site
 from peers import wait_until
 from playwright.sync_api import Browser, Page, expect
-from ports import reserve_port
-from public_sites import own_address
 
 from lichen.sdk.web import segment_of
-from windows import NARROW, MakeWebPeer, WebPeer, new_context
+from windows import NARROW, MakeWebPeer, new_context
 
 pytestmark = pytest.mark.unix("Windows cannot host")
 
-SLOW_MS = 90_000
 STORED = """async () => {
   const result = (asked) => new Promise((done) => (asked.onsuccess = () => done(asked.result)));
   const tables = (await result(indexedDB.open("outbox"))).transaction(["items", "notes"]);
@@ -92,22 +90,6 @@ def test_each_member_sends_only_their_own(
     expect(page.get_by_role("heading", name="no longer hosts")).to_be_visible(timeout=SLOW_MS)
     expect(page.get_by_role("region", name="Outbox")).to_contain_text("Too late")
     expect(page.get_by_role("button", name="Send again")).to_be_hidden()
-
-
-def open_site(host: WebPeer, name: str, folder: Path, stack: ExitStack) -> str:
-    address = own_address(folder, f"{name}.localhost", stack.enter_context(reserve_port()))
-    fields = {"domain": address.domain, "certificate": address.certificate}
-    return str(host.call("lichen.startHosting", {"address": fields})["site"]["origin"])
-
-
-def join(page: Page, poster: str, host: WebPeer, circle: str, name: str) -> None:
-    page.goto(poster)
-    page.get_by_label("Your name").fill(name)
-    page.get_by_role("button", name="Ask to join").click()
-    code = page.locator(".number").inner_text()
-    wait_until(lambda: host.call("poster.requests", circle))
-    host.call("poster.admit", circle, [code], {"shareHistory": True})
-    page.get_by_role("link", name="Chats").first.wait_for(timeout=SLOW_MS)
 
 
 def write_in_vain(page: Page, chat: str, text: str) -> None:

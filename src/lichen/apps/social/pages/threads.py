@@ -17,6 +17,7 @@ from lichen.apps.social.queries.entries import Hidden, Item, causes_of, named_by
 from lichen.apps.social.queries.reactions import reactions
 from lichen.feed.canonical import JsonValue, encode_indented, parse_json
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posts import is_of_repository
 from lichen.feed.refs import is_msg_id
 from lichen.sdk import ApiError, Peer, SocialNetwork, network_of
 from lichen.sdk.web import (
@@ -34,6 +35,7 @@ from lichen.sdk.web import (
     read_entry,
 )
 from lichen.text.references import channel_meant
+from lichen.words import N_
 
 WELCOMED = "welcomed"
 REQUEST_PAGES_MAX = 30
@@ -206,6 +208,7 @@ async def show_thread(visit: Visit) -> Answer:
     key = message_at(visit)
     if private := await peer.private.path_of(key):
         return Moved(private)
+    _refuse_repository(peer, key)
     await visit.peer.folded()
     page = await asyncio.to_thread(
         threads.open_thread,
@@ -243,6 +246,16 @@ async def show_thread(visit: Visit) -> Answer:
     if not page.has_unread_later:
         peer.mark_read(page.thread, page.newest_no)
     return answer
+
+
+def _refuse_repository(peer: Peer, key: MsgId) -> None:
+    """Raise ApiError for a message of a circle's repository, which has no page without git.
+
+    As a thread it would be unreadable, and have a form for a public reply.
+    """
+    opened = peer.private.get(key)
+    if opened and opened.group and is_of_repository(opened.content):
+        raise ApiError("not-found", N_("This is part of a repository, which cannot be shown here."))
 
 
 async def show_missing(visit: Visit, key: MsgId) -> Answer:
