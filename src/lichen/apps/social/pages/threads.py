@@ -19,7 +19,7 @@ from lichen.feed.canonical import JsonValue, encode_indented, parse_json
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import is_of_repository
 from lichen.feed.refs import is_msg_id
-from lichen.sdk import ApiError, Peer, SocialNetwork, network_of
+from lichen.sdk import ApiError, Opened, Peer, SocialNetwork, network_of
 from lichen.sdk.web import (
     Answer,
     Entry,
@@ -206,9 +206,10 @@ async def show_thread(visit: Visit) -> Answer:
     peer = visit.peer
     own = visit.peer.id
     key = message_at(visit)
-    if private := await peer.private.path_of(key):
-        return Moved(private)
-    _refuse_repository(peer, key)
+    if opened := peer.private.get(key):
+        if private := await peer.private.path_of(key):
+            return Moved(private)
+        _refuse_repository(opened)
     await visit.peer.folded()
     page = await asyncio.to_thread(
         threads.open_thread,
@@ -248,13 +249,12 @@ async def show_thread(visit: Visit) -> Answer:
     return answer
 
 
-def _refuse_repository(peer: Peer, key: MsgId) -> None:
+def _refuse_repository(opened: Opened) -> None:
     """Raise ApiError for a message of a circle's repository, which has no page without git.
 
     As a thread it would be unreadable, and have a form for a public reply.
     """
-    opened = peer.private.get(key)
-    if opened and opened.group and is_of_repository(opened.content):
+    if opened.group and is_of_repository(opened.content):
         raise ApiError("not-found", N_("This is part of a repository, which cannot be shown here."))
 
 
