@@ -175,7 +175,11 @@ def _check_sizes(given: MaintainerList, change: Change, team_size: int) -> None:
         if len(people) > most:
             raise ApiError("limit", N_("You can add at most {most} people.", most=most))
     if change.threshold is not None and not 1 <= change.threshold <= team_size:
-        raise ApiError("usage", N_("The threshold must be between 1 and {most}.", most=team_size))
+        words = N_(
+            "The threshold must be at least 1 and at most the number of maintainers ({most}).",
+            most=team_size,
+        )
+        raise ApiError("usage", words)
 
 
 def _for_older_peers(effects: Effects) -> list[Phrase]:

@@ -102,7 +102,7 @@ async def publish_release(
     if peer.id not in mirror.trust.counted:
         raise ApiError("refused", N_("Only maintainers can publish a release."))
     if TAGS + tag not in mirror.refs:
-        words = N_("There is no tag {name}.", name=clean_line(tag, 100))
+        words = N_("This repository has no tag {name}.", name=clean_line(tag, 100))
         is_proposed = any(each.name == TAGS + tag for each in mirror.resolved.proposals.values())
         hint = N_("It is a proposal; see lichen git who.") if is_proposed else N_("Push it first.")
         raise ApiError("not-found", words, hint)
