@@ -94,6 +94,8 @@ class MemberRow(Record, Hidden, frozen=True):
     """Their house number, in the newest of the host's circles in which they have one."""
     is_replaced: bool = False
     """Another identity has their place in one of the host's circles."""
+    is_stolen: bool = False
+    """That circle has also removed this key for good, so its browsers were signed out."""
 
 
 class MemberLink(Record, Hidden, frozen=True):

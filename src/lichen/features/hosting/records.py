@@ -190,6 +190,8 @@ class MemberRecord(Hidden, frozen=True):
     """The ids of the sessions that such a link has ended."""
     added_browsers: tuple[AddedBrowser, ...] = ()
     delivery: Delivery | None = None
+    is_stolen: bool = False
+    """A circle has replaced the key and removed it for good, so only the host's link signs in."""
 
 
 def members_folder(directory: Path) -> Path:
