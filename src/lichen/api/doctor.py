@@ -59,15 +59,16 @@ async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding
 
 def titles_of(service: Service) -> dict[str, str]:
     """Return the title of each check."""
-    checks = (check for feature in service.features for check in feature.checks)
+    checks = (check for each in service.features for check in (*each.checks, *each.warnings))
     return TITLES | {check.name: check.title for check in checks}
 
 
 def _of_features(service: Service, topic: str) -> Iterator[Finding]:
-    for feature in used_features(service):
-        for check in feature.checks:
-            if check.topic == topic:
-                yield from check.run(service)
+    checks = [check for feature in used_features(service) for check in feature.checks]
+    checks += [check for feature in service.features for check in feature.warnings]
+    for check in checks:
+        if check.topic == topic:
+            yield from check.run(service)
 
 
 async def _proxy(service: Service) -> list[Finding]:

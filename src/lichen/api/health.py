@@ -53,6 +53,15 @@ def _problems_by_feature(service: Service) -> dict[str, Any]:
     }
 
 
+def _warnings(service: Service) -> tuple[Problem, ...]:
+    return tuple(
+        Problem.of(each.check, ApiError("failed", each.words, each.remedy), is_failure=False)
+        for feature in service.features
+        for check in feature.warnings
+        for each in check.run(service)
+    )
+
+
 async def get_health(service: Service, request: GetHealth) -> Health:
     """Return the state of the peer in one word."""
     status = health_of(service.store, needs_views=request.ready)
@@ -68,6 +77,7 @@ async def get_health(service: Service, request: GetHealth) -> Health:
         is_replaced=is_replaced() if request.version else UNSET,
         backlog=backlog_of(service) or UNSET,
         disk=_disk_problem(service.store) or UNSET,
+        warnings=_warnings(service) or UNSET,
         **problems,
     )
 

@@ -39,7 +39,9 @@ async def health_command(session: Session, ready: bool) -> int:
     if health.backlog:
         session.out.info(BACKLOG)
     problems = [health.disk] if isinstance(health.disk, Problem) else []
-    for each in (*problems, *(health.tasks or ()), *(health.hosting or ())):
+    for found in (health.tasks, health.hosting, health.warnings):
+        problems += found or ()
+    for each in problems:
         session.out.warning(" ".join(each.error.translate(WORDS)).strip())
     if isinstance(health.hosting, tuple | list) and not session.out.is_quiet:
         await _print_standbys(session)
