@@ -230,9 +230,13 @@ class Circle(CircleState, frozen=True, kw_only=True):
         return [host, *self.hosts] if host and is_unasked else [*self.hosts]
 
     def host_origins(self) -> list[str]:
-        """Return the sites of the members who offer to host, or still host somebody here."""
+        """Return the origins of ``sites``, once each."""
+        return [*dict.fromkeys(self.sites().values())]
+
+    def sites(self) -> dict[FeedId, str]:
+        """Return the origin of each member who offers to host, or still hosts somebody here."""
         used = {*self.hosts, *map(self.hosted.get, self.members)}
-        return [*dict.fromkeys(e.origin for feed, e in self._remaining_offers() if feed in used)]
+        return {feed: each.origin for feed, each in self._remaining_offers() if feed in used}
 
     def _remaining_offers(self) -> list[tuple[FeedId, HostOffer]]:
         """Return the offer of the steward or the steward's host first, and then the earliest."""

@@ -15,12 +15,13 @@ import msgspec
 
 from lichen.feed.addresses import AddressError, NetAddress, encode_address, parse_addresses
 from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.hosts import local_host
 from lichen.feed.links import drop_invisible, plain_link
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX, strip_punctuation
 from lichen.feed.refs import RefError, is_cloaked_id, is_feed_id, is_msg_id
 from lichen.feed.rooms import alias_claim, is_alias, is_challenge, is_signed, room_of
-from lichen.feed.short_links import ShortLink, find_short_link
+from lichen.feed.short_links import ShortLink, find_short_link, find_site_link
 from lichen.feed.texts import find_encoding
 from lichen.feed.uris import ActionUri, AddressUri, encode_uri, parse_uri
 
@@ -130,6 +131,8 @@ class LinkedPoster(Hidden, frozen=True):
     """Who took requests when it was made."""
     tag: str
     """The key that checks later helpers; see ``helper_proofs``. Empty for a public circle."""
+    id: FeedId | None = None
+    """Only from a host's site. In a room, it is the key of the link's seed."""
 
 
 class FriendLink(msgspec.Struct, frozen=True):
@@ -169,6 +172,9 @@ def parse_invite(text: str) -> Invite | Flaw:
     found = [*map(_parse, _candidates(words)), *([Flaw.NO_SECRET] if short else [])]
     best = min(found, key=_rank, default=Flaw.UNKNOWN)
     is_weak = _rank(best) > _rank(Flaw.FORGED)
+    # A site on a Wi-Fi has no certificate that could be checked.
+    if is_weak and (site := find_site_link(text)) and not local_host(site.website):
+        return site
     return Flaw.FOR_BROWSER if is_weak and any(map(_is_host_link, words)) else best
 
 

@@ -24,6 +24,8 @@ from lichen.feed.statements import Statement
 
 REQUESTS_MAX: Final = 100
 """Requests that one helper forwards to one steward for one poster."""
+SITE_REQUESTS_MAX: Final = 40
+"""Those of them from computers that were not admitted, so that a flood leaves room for phones."""
 NOTE_CHARACTERS_MAX: Final = 200
 GRACE_MS: Final = 30 * 86_400_000
 """How long a request outlasts its poster's expiry: as long as the room keeps the link."""
@@ -45,6 +47,11 @@ class SignedRequest(Hidden, frozen=True):
         """The six digits that newcomer and steward compare."""
         digest = sha256(self.signature.encode()).digest()
         return parse_code(f"{int.from_bytes(digest) % 10**6:06}")
+
+    def fields(self) -> dict[str, object]:
+        """Return what a call contains besides the feed, as ``parse_request`` reads it."""
+        signed = {"name": self.name, "note": self.note, "signature": self.signature}
+        return {**signed, "was_here": True} if self.was_here else {**signed}
 
 
 class Forwarded(Hidden, frozen=True):
@@ -141,6 +148,15 @@ def count_forwarded(
         each.author
         for each in statements
         if each.content.get("poster") == poster and circle.steward in each.readers
+    )
+
+
+def count_unadmitted(circle: Circle, statements: Iterable[Statement], host: FeedId) -> int:
+    """Return how many requests of strangers' computers a host has forwarded for the poster."""
+    return sum(
+        str(each.content.get("feed")) not in circle.ever_members and "hosted" not in each.content
+        for each in statements
+        if each.author == host and circle.poster and each.content.get("poster") == circle.poster.id
     )
 
 

@@ -32,6 +32,12 @@ _find_links = re.compile(
 _match_secret = re.compile(
     rf"/*(?:[?&][^#]*)?#([a-z0-8]{{{SECRET_CHARACTERS + CHECK_CHARACTERS}}})"
 ).match
+_find_site_link = re.compile(
+    r"(?<![\w.-])([a-z0-9][a-z0-9.-]{0,253}(?::[0-9]{1,5})?)/+join/+((?:[a-z0-8]-?){12})(?![a-z0-9])"
+).search
+_match_site_name = re.compile(
+    r"[\"'<]?((?:[a-z0-9-]{1,63}\.){1,9}[a-z][a-z0-9-]{1,62}(?::[0-9]{1,5})?)/?[\"'>.]?"
+).fullmatch
 _drop_breaks = re.compile(r"[\s>]+|%20").sub
 
 
@@ -58,6 +64,30 @@ class ShortLink(msgspec.Struct, frozen=True):
             full = crypto_secretbox_open_easy(b64decode(box), _NONCE, key).decode()
             return full if _secret_of(full) == self.secret else ""
         return ""
+
+
+class SiteLink(ShortLink, frozen=True):
+    """The origin of a host's site, and the secret of its poster. A member needs no secret."""
+
+    @property
+    def text(self) -> str:
+        """Return the link as it is printed."""
+        return f"{self.website}/join/{self.secret}" if self.secret else self.website
+
+
+def find_site_link(text: str) -> SiteLink | None:
+    """Return the link of a host's poster in a text. The site corrects misread characters."""
+    # Word by word first: without "https://", a word before the link would become part of its name.
+    for each in (*text.split(), text):
+        if found := _find_site_link(plain_link(each).lower()):
+            return SiteLink(f"https://{plain_host(found[1])}", found[2].replace("-", ""))
+    return None
+
+
+def parse_site_name(text: str) -> SiteLink | None:
+    """Return the site that a text names, if it is a host name and nothing else."""
+    found = _match_site_name(drop_invisible(text).strip().lower())
+    return SiteLink(f"https://{plain_host(found[1])}", "") if found else None
 
 
 def box_link(full: str) -> tuple[str, str]:

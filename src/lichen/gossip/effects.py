@@ -206,6 +206,8 @@ class SaveClaims(Effect, frozen=True):
     """Save the last own sequence of each peer that the publishing guard has asked."""
 
     claims: dict[FeedId, int]
+    through_sites: tuple[FeedId, ...] = ()
+    """Those of them that were found only through a site."""
 
 
 class ReadBlob(Effect, frozen=True):

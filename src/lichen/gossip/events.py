@@ -32,11 +32,15 @@ FROM_FRIEND = "friend"
 """A mutual follow told us its address."""
 FROM_INTRODUCER = "introducer"
 """A mutual follow introduces the peer."""
+FROM_SITE = "site"
+"""The address is the site of a member of a private circle."""
 CALLED_US = "called-us"
 """The peer dialled us."""
 
 IN_PROCESS = "in-process"
 """The address of the connection between a hosted member, who is its client, and the host."""
+AT_OWN_SITE = "own-site"
+"""The address of a connection that came in through this peer's site."""
 
 
 class Address(msgspec.Struct, frozen=True):
@@ -78,6 +82,8 @@ class Started(Event, frozen=True):
     """Only blobs smaller than this are fetched."""
     own_claims: tuple[tuple[FeedId, int], ...] = ()
     """As in the last ``SaveClaims`` under the same guard."""
+    through_sites: tuple[FeedId, ...] = ()
+    """Likewise."""
 
 
 class Connected(Event, frozen=True):
@@ -322,6 +328,16 @@ class FellowsChanged(Event, frozen=True):
     needed: frozenset[FeedId] = frozenset()
     minutes: tuple[SharedMinutes, ...] = ()
     hosts: Mapping[FeedId, FeedId] = {}
+
+
+class SitesChanged(Event, frozen=True):
+    """The sites that the owner's private circles name, and the hosts of these circles.
+
+    ``addresses`` has everybody who has ever offered a site, also if it is no longer to be dialled.
+    """
+
+    addresses: Mapping[FeedId, tuple[str, ...]]
+    hosts: frozenset[FeedId]
 
 
 class PartnersChanged(Event, frozen=True):

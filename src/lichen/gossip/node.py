@@ -92,6 +92,7 @@ class Node:
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
             events.FellowsChanged: self._on_fellows_changed,
+            events.SitesChanged: neighbours.sites.on_changed,
             events.PartnersChanged: self._on_partners_changed,
             events.FeedsRemoved: self._on_feeds_removed,
             events.HostingChanged: self._on_hosting_changed,
@@ -406,6 +407,7 @@ class Node:
         state.distrusted = dict.fromkeys(event.distrusted)
         state.own_feed.start(event.is_guarded, event.asked_peers, now)
         if event.is_guarded:
+            state.own_feed.through_sites = dict.fromkeys(event.through_sites)
             state.own_feed.recall(event.own_claims, state.log.received(state.own), now)
         state.sync_guard()
         self._lifecycle.start(event.addresses, now)

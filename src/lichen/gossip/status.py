@@ -11,7 +11,7 @@ from lichen.gossip.connections.neighbours import NOT_NEEDED, Neighbours
 from lichen.gossip.connections.schedule import AddressStatus, Entry
 from lichen.gossip.connections.session import PeerStatus, Session
 from lichen.gossip.connections.staging import StagedPeer
-from lichen.gossip.events import FROM_FRIEND
+from lichen.gossip.events import FROM_FRIEND, FROM_SITE
 from lichen.gossip.limits import CANDIDATES_SHOWN_MAX
 from lichen.gossip.state import CoreState
 
@@ -47,6 +47,7 @@ Why = Literal[
     # Of links.
     "room",  # a joined room
     "introducer",  # a friend who serves us tunnels
+    "site",  # a circle names its site
     "asked",  # the user asked for it, in this or an earlier run
     "friend",  # the only link to somebody whom we follow
     "new",  # the new neighbour of the day
@@ -163,6 +164,8 @@ def _why(
         return "introducer"
     if not link.is_client:
         return "called-us"
+    if link.source == FROM_SITE:
+        return "site"
     entries = neighbours.schedule.of(link.peer)
     if link.is_pinned or any(each.autoconnect and each.source != FROM_FRIEND for each in entries):
         return "asked"

@@ -103,6 +103,7 @@ class LogEnd(msgspec.Struct, frozen=True):
 _decode_clock = msgspec.json.Decoder(dict[FeedId, int]).decode
 _decode_peers = msgspec.json.Decoder(tuple[FeedId, ...]).decode
 _SET_GUARD = "UPDATE guard SET is_guarded = ?, asked_peers = ?"
+_THROUGH_SITES = "own-claims-through-sites"
 _CLAIMS = "guard-claims"
 _EPOCH = "outbox-epoch"
 
@@ -293,8 +294,16 @@ class Local:
                 return msgspec.convert(self.setting(_CLAIMS), dict[FeedId, int])
         return {}
 
-    def save_claims(self, claims: Mapping[FeedId, int]) -> Future[None]:
-        """Save what ``own_claims`` returns."""
+    def claimed_through_sites(self) -> tuple[FeedId, ...]:
+        """Return the peers in ``own_claims`` that were found only through a site."""
+        return msgspec.convert(self.setting(_THROUGH_SITES) or (), tuple[FeedId, ...])
+
+    def save_claims(
+        self, claims: Mapping[FeedId, int], through_sites: tuple[FeedId, ...] = ()
+    ) -> Future[None]:
+        """Save what ``own_claims`` and ``claimed_through_sites`` return."""
+        if through_sites != self.claimed_through_sites():  # first, or a crash could make one count
+            self.set_setting(_THROUGH_SITES, [*through_sites] or None)
         return self.set_setting(_CLAIMS, msgspec.to_builtins(claims) or None)
 
     def epoch(self) -> str:

@@ -150,7 +150,7 @@ class SyncRun:
         }
         if status.is_guarded:  # the own feed is coming back
             self._sequence = self._service.store.log.received(self._service.keyring.id)
-        self._is_guard_due = len(shell.core.own_feed.holders) >= GUARD_PEERS_MIN
+        self._is_guard_due = len(shell.core.own_feed.counted_holders) >= GUARD_PEERS_MIN
         self._open = shell.core.exchanges()
         self._behind = status.messages_behind
         for each in self._open:

@@ -30,6 +30,7 @@ from lichen.gossip.events import (
     FROM_FRIEND,
     FROM_IMPORT,
     FROM_LAN,
+    FROM_SITE,
     Address,
     AddressAdded,
     AddressForgotten,
@@ -150,6 +151,7 @@ class Lifecycle:
         if event.is_client:
             self._reached(event, now)
         session.source = self._schedule.source(event.address) if event.is_client else CALLED_US
+        session.is_through_site = self._neighbours.sites.is_only_way(session)
         reason = self._find_objection(event, now) or self._find_place(session, now)
         if reason is not None:
             state.out.append(Close(event.connection, reason))
@@ -254,7 +256,7 @@ class Lifecycle:
         if address.address in places:
             address = Address(address.address, address.peer, address.autoconnect, FROM_LAN)
         entry = self._schedule.ask(address, now)
-        if entry is not None and entry.source in (FROM_IMPORT, FROM_FRIEND):
+        if entry is not None and entry.source in (FROM_IMPORT, FROM_FRIEND, FROM_SITE):
             entry.source = address.source
         self._save(entry, failures=0)
         for place in places:  # some announced addresses may be unreachable from here
@@ -264,6 +266,10 @@ class Lifecycle:
             session.is_pinned = True
             self._calls.whoami.test(session, now)
             self._state.timers.set("confidants", now)
+            if session.is_through_site and not self._neighbours.sites.is_only_way(session):
+                session.is_through_site = False
+                self._state.own_feed.note_way(session.peer, is_through_site=False)
+                self._state.sync_guard()
         self.dial(now)
 
     def on_address_forgotten(self, event: AddressForgotten, now: float) -> None:

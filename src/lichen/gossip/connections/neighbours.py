@@ -1,6 +1,7 @@
 """Neighbour selection: which of the due peers to dial, and which link to drop for them.
 
-1. Joined rooms and peers that the user asked for are always dialled. Introducers are kept.
+1. Joined rooms, the sites of circles and peers that the user asked for are always dialled.
+   Introducers are kept.
 2. Friends (followed peers) are dialled regardless of the limit until they have half as many links
    as there are slots. What others claim to carry cannot be checked, and one friend may be false.
 3. A free slot goes to the peer that carries most of the wanted feeds without a carrier, then of
@@ -24,6 +25,7 @@ from lichen.gossip.connections.coverage import Cover, Coverage
 from lichen.gossip.connections.offers import Offers
 from lichen.gossip.connections.schedule import Entry, Lost, Schedule
 from lichen.gossip.connections.session import Session
+from lichen.gossip.connections.sites import Sites
 from lichen.gossip.events import FROM_LAN, AddressesOffered, ClockRecalled, LinksChanged
 from lichen.gossip.ports import Random
 from lichen.gossip.state import CoreState
@@ -75,6 +77,7 @@ class Neighbours:
         "is_server",
         "offers",
         "schedule",
+        "sites",
     )
 
     def __init__(self, state: CoreState, rng: Random) -> None:
@@ -83,6 +86,7 @@ class Neighbours:
         self.schedule = Schedule(rng, self._is_close)
         self.coverage = Coverage(state)
         self.offers = Offers(state.replication, self.schedule)
+        self.sites = Sites(state, self.schedule)
         self.is_metered = self.is_server = False
         self.dials_all = 0
         """How many callers have asked for all saved addresses and nearby friends to be dialled."""
@@ -150,7 +154,8 @@ class Neighbours:
         for entry in self.schedule.of(peer):
             if entry.is_pinned or (takes_all and not entry.is_offered):
                 return True
-        return peer in self._state.rooms or peer in self._state.introducers
+        state = self._state
+        return peer in state.rooms or peer in state.introducers or self.sites.has_site(peer)
 
     def _is_close(self, peer: FeedId) -> bool:
         return self.is_friend(peer) or self.is_required(peer)

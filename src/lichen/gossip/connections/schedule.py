@@ -17,7 +17,7 @@ import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.gossip import limits
-from lichen.gossip.events import FROM_ADDRESS, FROM_LAN, Address
+from lichen.gossip.events import FROM_ADDRESS, FROM_LAN, FROM_SITE, Address
 from lichen.gossip.ports import Random
 
 NO_ANSWER = "no-answer"
@@ -52,7 +52,8 @@ class AddressStatus(msgspec.Struct, frozen=True):
     address: str
     peer: FeedId
     source: str
-    """Where it came from: ``address`` (the user), ``lan``, ``room``, ``invite``, ``friend``."""
+    """Where it came from: ``address`` (the user), ``lan``, ``room``, ``invite``, ``friend``,
+    ``site``."""
     autoconnect: bool
     failures: int
     next_at: float | None
@@ -467,5 +468,5 @@ class Schedule:
 
 def _urgency(entry: Entry) -> tuple[int, bool, bool, bool, float, str]:
     is_far = entry.source != FROM_LAN
-    is_tunnel = "tunnel:" in entry.address
-    return entry.unanswered, is_far, is_tunnel, entry.is_offered, entry.next_at, entry.address
+    is_indirect = "tunnel:" in entry.address or entry.source == FROM_SITE
+    return entry.unanswered, is_far, is_indirect, entry.is_offered, entry.next_at, entry.address

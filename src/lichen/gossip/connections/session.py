@@ -110,6 +110,8 @@ class Session(FlowControl):
     is_asked_for_receipt: bool = False
     is_own_refuted: bool = False
     """The peer has sent an own message that is invalid, or of another branch."""
+    is_through_site: bool = False
+    """The peer was found only through the site of a circle: its own, or ours."""
     own_claim: int | None = None
     """The own sequence after which the peer requested a live history stream."""
     server: HistoryServer = field(default_factory=HistoryServer)

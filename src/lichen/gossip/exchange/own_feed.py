@@ -10,6 +10,9 @@ hold the guard forever. After ``GUARD_GONE_S`` its claim is disregarded, which i
 user when the guard is lifted.
 
 Peers of one host are restored together, so the claim of one counts only while it is ahead.
+
+Members find each other through a circle's sites without anybody choosing them, and the newest own
+message may have reached only the circle's host. So they count once that host has answered.
 """
 
 from collections.abc import Iterable
@@ -27,10 +30,12 @@ class OwnFeed:
         "_newest",
         "_same_host",
         "asked",
+        "circle_hosts",
         "claims",
         "has_new_claims",
         "is_guarded",
         "is_news",
+        "through_sites",
     )
 
     def __init__(self) -> None:
@@ -42,6 +47,10 @@ class OwnFeed:
         self.claims: dict[FeedId, int] = {}
         """The last own sequence that each peer has."""
         self.has_new_claims = False
+        self.through_sites: dict[FeedId, None] = {}
+        """The peers with a claim that were found only through a site."""
+        self.circle_hosts: frozenset[FeedId] = frozenset()
+        """The other computers that host the owner's circles."""
         self._newest = 0
         self._same_host: frozenset[FeedId] = frozenset()
         self._gone: dict[FeedId, float] = {}
@@ -90,7 +99,16 @@ class OwnFeed:
         self.is_news = True
         self.has_new_claims |= bool(self.claims)
         self.claims = {}
+        self.through_sites = {}
         self._gone = {}
+
+    def note_way(self, peer: FeedId, *, is_through_site: bool) -> None:
+        """Record how a peer was found, before its claim. Any other way outweighs a site."""
+        if is_through_site and self.is_guarded and peer not in self.claims:
+            self.through_sites[peer] = None
+        elif not is_through_site and peer in self.through_sites:
+            del self.through_sites[peer]
+            self.has_new_claims = True
 
     def answered(self, peer: FeedId, claim: int, received: int, now: float) -> None:
         """Record how much of the own feed a peer claims."""
@@ -121,12 +139,20 @@ class OwnFeed:
         return [peer for peer, claim in self.claims.items() if 0 < claim == self._newest]
 
     @property
+    def counted_holders(self) -> list[FeedId]:
+        """The holders that count towards lifting the guard."""
+        if self.circle_hosts and all(map(self.claims.get, self.circle_hosts)):
+            return self.holders
+        return [peer for peer in self.holders if peer not in self.through_sites]
+
+    @property
     def unmet(self) -> list[FeedId]:
         """The peers that claim more than has arrived."""
         return [peer for peer, claim in self.claims.items() if claim > self._newest]
 
     def discredit(self, peer: FeedId) -> None:
         """Disregard the claim of a peer that did not send its messages, or sent other ones."""
+        self.through_sites.pop(peer, None)
         if self.claims.pop(peer, None) is not None:
             self.has_new_claims = True
             self.asked.pop(peer, None)
@@ -148,7 +174,7 @@ class OwnFeed:
     @property
     def opens_at(self) -> float | None:
         """When the guard will be lifted if nothing else happens; None for never."""
-        if not self.is_guarded or len(self.holders) < GUARD_PEERS_MIN:
+        if not self.is_guarded or len(self.counted_holders) < GUARD_PEERS_MIN:
             return None
         opens_at = self._changed_at + GUARD_QUIET_S
         for peer in self.unmet:

@@ -9,7 +9,7 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.invites import LinkedCircle, PeerAddress
 from lichen.feed.message import FeedId
 from lichen.feed.posters import SignedRequest
-from lichen.feed.short_links import ShortLink
+from lichen.feed.short_links import ShortLink, SiteLink
 from lichen.node.runtime.context import Context
 from lichen.words import N_
 
@@ -68,6 +68,7 @@ class Application(Hidden, frozen=True, kw_only=True):
     short: ShortLink
     seed: bytes
     room: PeerAddress
+    """Where the helpers are asked: a room, or the host's site."""
     tag: str
     until_ms: int
     doors: tuple[FeedId, ...]
@@ -78,6 +79,12 @@ class Application(Hidden, frozen=True, kw_only=True):
     """Whose feeds have the minutes and the keys. A helper names them after admission."""
     has_joined: bool = False
     """Only the membership of the room is still missing."""
+    is_at_site: bool = False
+
+    @property
+    def link(self) -> ShortLink:
+        """The link of the poster. The saved ``short`` does not say of which kind it is."""
+        return SiteLink(self.short.website, self.short.secret) if self.is_at_site else self.short
 
     @property
     def is_entering(self) -> bool:

@@ -31,7 +31,8 @@ def _may_try(host: str, *, is_confined: bool, allows_loopback: bool, has_proxy: 
     if is_confined or "%" in host or f".{host.lower().rstrip('.')}".endswith(_RESERVED):
         return False
     # A proxy resolves names itself and does not report the result.
-    return (is_ip(host) or is_onion_host(host) == has_proxy) and is_public(host, set())
+    can_be_checked = is_ip(host) or is_onion_host(host) == has_proxy
+    return can_be_checked and is_public(host, set(), allows_loopback=allows_loopback)
 
 
 class PublicRoute(Route):

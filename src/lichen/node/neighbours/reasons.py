@@ -21,6 +21,7 @@ RELIABLE_LINKS_MIN = 3  # with fewer, one loss leaves a single link or none
 
 REASONS: Mapping[Why, str] = {
     "room": N_("You have joined this room."),
+    "site": N_("It has a site for your circle."),
     "asked": N_("You asked for this connection."),
     "friend": N_("Your only connection to somebody you follow."),
     "introducer": N_("It connects you with friends whom you cannot reach directly."),
@@ -43,6 +44,7 @@ _SOURCES = {
     "friend": N_("address sent by them"),
     "introducer": N_("through a friend"),
     "room": N_("via a room"),
+    "site": N_("through their site"),
     "pub": N_("public server"),
 }
 
@@ -98,7 +100,7 @@ def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:
     links = [each for each in choices.links if each.why != "room"]
     if not links:
         return _advice_unconnected(choices, has_nearby=has_nearby)
-    if not any(each.is_friend for each in links):
+    if not any(each.is_friend or each.why == "site" for each in links):
         return N_("Nobody you follow is connected. Follow someone you know, or invite a friend.")
     if not is_heard:
         return N_("No connected computer keeps your messages. Ask one of them to follow you.")

@@ -17,8 +17,9 @@ from lichen.feed.boxes.groups import GroupId
 from lichen.feed.circles import MEMBER, Circle
 from lichen.feed.hosts import latest
 from lichen.feed.message import FeedId
+from lichen.feed.sites import Street, dialled_sites, site_address, street_of
 from lichen.feed.statements import Statement
-from lichen.gossip.events import FeedsSought, FellowsChanged
+from lichen.gossip.events import FeedsSought, FellowsChanged, SitesChanged
 from lichen.gossip.exchange.replication import SharedMinutes
 from lichen.node.interface.circles import CIRCLES, Circles
 from lichen.node.interface.replication import report_removed
@@ -57,6 +58,13 @@ class Needs(msgspec.Struct, frozen=True):
     named_hosts: dict[FeedId, FeedId] = {}
     """The host that each person has named in their own feed. No steward can change that."""
     minutes: list[SharedMinutes] = []
+    sites: dict[FeedId, tuple[str, ...]] = {}
+    """As ``SitesChanged.addresses``."""
+    streets: list[Street] = []
+    """The owner's present circles that have a host. A hosted peer has neither these nor sites."""
+    applicants: set[FeedId] = set()
+    """Who has the key of a private circle, and waits to be admitted."""
+    ever_members: set[FeedId] = set()
 
 
 class CircleFeeds:
@@ -80,6 +88,7 @@ class CircleFeeds:
         self._private = private
         self._version: object = None
         self._was_complete = False
+        self._is_online = False
         self._lock = asyncio.Lock()
         self._woken = asyncio.Event()
         self._checked, self._changed = asyncio.Event(), asyncio.Event()
@@ -87,6 +96,7 @@ class CircleFeeds:
 
     async def start(self, *, is_online: bool) -> None:
         """Apply the minutes as far as they are folded, and watch them if the peer is online."""
+        self._is_online = is_online
         await self._check()
         if is_online:
             self._loops.start("circle-feeds", N_("Circles"), self._watch)
@@ -209,7 +219,40 @@ class CircleFeeds:
         needs.hosts.update({feed: host for feed, host in hosts.items() if feed in needs.fellows})
         said = latest(each.introductions for each in self._circles.of(own))
         needs.named_hosts.update({feed: each.host for feed, each in said.items() if each.host})
+        if not self._context.settings.hosted:
+            self._add_streets(needs, joined)
+            self._add_sites(needs)
         return needs
+
+    def _add_streets(self, needs: Needs, joined: Sequence[Circle]) -> None:
+        for circle in joined:
+            needs.ever_members.update(circle.ever_members)
+            needs.applicants.update(circle.applicants() if circle.group else ())
+            if circle.host_offers and self._continuation(circle) not in joined:
+                needs.streets.append(street_of(circle))
+
+    def _add_sites(self, needs: Needs) -> None:
+        """Add the sites of the circles with whose members the owner still has to sync."""
+        own = self._context.keyring.id
+        for circle in self._circles.of(own):
+            if not circle.host_offers:
+                continue
+            for feed in circle.host_offers:
+                needs.sites.setdefault(feed, ())
+            is_inside = own in circle.members or circle.has_joined(own) or self._in_chat(circle)
+            if own in circle.removals.excluded or not is_inside:
+                continue
+            # A deputy withdraws the old offer, maybe before the owner has followed them.
+            new = self._continuation(circle)
+            sites = dialled_sites(circle) | (dialled_sites(new) if new else {})
+            for feed, origin in sites.items():
+                addresses = {*needs.sites.get(feed, ()), site_address(origin, feed)}
+                needs.sites[feed] = tuple(sorted(addresses))
+        needs.sites.pop(own, None)
+
+    def _continuation(self, circle: Circle) -> Circle | None:
+        later = self._circles.successors(circle) if circle.ever_deputies else []
+        return circle.continuation(later, self._context.keyring.id)
 
     def _in_chat(self, circle: Circle) -> list[FeedId]:
         """Return the present and former members who share the chat of a circle with a poster.
@@ -237,7 +280,15 @@ class CircleFeeds:
         event = _fellows_changed(needs)
         if event != _fellows_changed(before):
             deliver(event)
+        sites = self._sites_changed(needs)
+        if sites != self._sites_changed(before):
+            deliver(sites)
         self._delivered = needs
+
+    def _sites_changed(self, needs: Needs) -> SitesChanged:
+        own = self._context.keyring.id
+        hosts = {needs.named_hosts.get(own, own)}.union(*(each.hosts for each in needs.streets))
+        return SitesChanged(needs.sites if self._is_online else {}, frozenset(hosts - {own}))
 
 
 def _fellows_changed(needs: Needs) -> FellowsChanged:

@@ -25,6 +25,7 @@ from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import SignedRequest, request_claim
 from lichen.feed.rooms import alias_claim, encode_signature, sign_in_claim
+from lichen.feed.sites import caller_claim
 from lichen.store.log import Stored
 from lichen.wire.connection import Connection
 from lichen.wire.discovery import Announcement, encode_signed, parse_signed
@@ -146,6 +147,10 @@ class Keyring:
         """Return the request to join the circle of a poster."""
         signature = self._identity.sign(request_claim(poster, self.id, name, note))
         return SignedRequest(poster, self.id, name, note, encode_signature(signature))
+
+    def sign_for_site(self, origin: str) -> str:
+        """Return the signature that shows a host's site who calls."""
+        return encode_signature(self._identity.sign(caller_claim(origin, self.id)))
 
     def sign_in(self, room: FeedId, room_challenge: str, own_challenge: str) -> str:
         """Return the signature that signs a browser in to a room's website."""

@@ -95,6 +95,7 @@ from lichen.words import Phrase
 
 WRITE_RETRY_S = 5.0
 """How often a failed write to the disk is retried."""
+_site_transports = later("lichen.node.neighbours.sites:site_transports")
 
 
 class LocalApi(msgspec.Struct, frozen=True):
@@ -589,6 +590,7 @@ class Service:
         self.shell.is_guarded = guard.is_guarded
         self.candidates = Candidates(self.context)
         self.shell.restricted = self.candidates.restricted
+        self.shell.site_transports = partial(_site_transports, self.context)
         self.candidates.prepare(is_online)
         self.shell.deliver(
             events.Started(
@@ -598,6 +600,7 @@ class Service:
                 is_guarded=guard.is_guarded,
                 asked_peers=guard.asked_peers,
                 own_claims=tuple(self.store.local.own_claims().items()),
+                through_sites=self.store.local.claimed_through_sites(),
                 clock_ms=(time.time() - asyncio.get_running_loop().time()) * 1000,
                 forked=tuple(sorted(self.store.log.forked())),
                 pushes=tuple(self.store.local.pushes().items()),

@@ -17,6 +17,7 @@ import msgspec
 from lichen.feed.content import Contact
 from lichen.feed.intervals import Interval
 from lichen.feed.message import FeedId
+from lichen.feed.sites import may_be_site
 from lichen.gossip import effects, events
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import ConnectionId, Event
@@ -65,6 +66,8 @@ class Shell:
         self.transports = list(TRANSPORTS)
         self.restricted: Callable[[str], Sequence[Transport] | None] = lambda _address: None
         """Returns the transports for an address known only from a message, else None."""
+        self.site_transports = self.restricted
+        """Returns the transports for a saved address that may be the site of a circle."""
         self.is_guarded = True
         self.automatic = AutomaticSigning(store.local, keyring.id)
         self.handshakes = Handshakes()
@@ -378,7 +381,7 @@ class Shell:
                     self._timer.cancel()
                 self._timer = self._loop.call_at(effect.at, self.deliver, events.Woke())
             case effects.Dial():
-                self._dialer.begin(effect.address, effect.peer, self.restricted(effect.address))
+                self._dial(effect.address, effect.peer)
             case effects.Reached():
                 self._settle(effect.peer, None)
             case effects.CallOpened() | effects.Relay() | effects.ReportIntroducers():
@@ -401,13 +404,18 @@ class Shell:
             case effects.SaveGuard():
                 self._save_guard(effect)
             case effects.SaveClaims():
-                self.store.local.save_claims(effect.claims)
+                self.store.local.save_claims(effect.claims, effect.through_sites)
             case (
                 effects.WriteBlob() | effects.FinishBlob() | effects.DropBlob() | effects.SavePush()
             ):
                 self.blobs.perform(effect)
             case effects.Close() | effects.PauseReading() | effects.ResumeReading():
                 self._control_link(effect)
+
+    def _dial(self, address: str, peer: FeedId) -> None:
+        is_site = may_be_site(address) and self.store.local.address(address) is not None
+        choose = self.site_transports if is_site else self.restricted
+        self._dialer.begin(address, peer, choose(address))
 
     def _save_guard(self, effect: effects.SaveGuard) -> None:
         if not effect.is_guarded:

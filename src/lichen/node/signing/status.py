@@ -51,8 +51,12 @@ def guard_progress(context: Context) -> Phrase:
     guard = core.own_feed
     if guard.unmet:
         return N_("One reports messages of yours that have not arrived yet.")
-    if len(guard.holders) >= GUARD_PEERS_MIN:
+    if len(guard.counted_holders) >= GUARD_PEERS_MIN:
         return N_("Two have confirmed it. Keep Lichen running for a few more seconds.")
+    if guard.holders != guard.counted_holders:
+        if context.home.is_host and not guard.circle_hosts:
+            return N_("Computers that came through a site do not count on a host.")
+        return N_("Your neighbours' computers count only once your circle's host has answered.")
     if guard.holders:
         return N_("One has confirmed it.")
     if not guard.claims and all(each.address == IN_PROCESS for each in core.snapshot().peers):

@@ -5,6 +5,7 @@ ends the connection. Compression is never negotiated, since the bytes are encryp
 """
 
 import asyncio
+from collections.abc import Mapping
 from typing import cast
 
 from wsproto import ConnectionType, WSConnection, events
@@ -12,11 +13,14 @@ from wsproto.connection import ConnectionState
 from wsproto.frame_protocol import CloseReason
 from wsproto.utilities import ProtocolError
 
+from lichen.feed.sites import CLOSE_CODES, SiteRefusal
+from lichen.node.net.links import Link
 from lichen.system.tcp import release_buffer
 
 READ_BYTES = 16 * 1024  # parsed at a time, so that tiny frames cannot block the loop
 MESSAGE_BYTES_MAX = 32 * 1024  # per message: other programs buffer and limit messages
 
+_REFUSALS = {code: refusal for refusal, code in CLOSE_CODES.items()}
 _ONLY_WEB_SOCKETS = (
     b"HTTP/1.1 426 Upgrade Required\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
     b"Connection: close\r\nContent-Type: text/plain\r\n\r\n"
@@ -138,18 +142,25 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
 class ClientFrames(_Frames):
     """The client end."""
 
-    def __init__(self, authority: str, path: str) -> None:
+    def __init__(self, authority: str, path: str, headers: Mapping[str, str] | None = None) -> None:
         super().__init__(ConnectionType.CLIENT)
         self._authority = authority
         self._path = path
+        self._headers = [(name.encode(), text.encode()) for name, text in (headers or {}).items()]
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Request the upgrade to a WebSocket."""
         self._socket = cast("asyncio.Transport", transport)
         try:
-            self._send(events.Request(self._authority, self._path))
+            self._send(events.Request(self._authority, self._path, extra_headers=self._headers))
         except UnicodeError:  # the host name is invalid in a header
             self.abort()
+
+    def _handle(self, event: events.Event, data: bytearray) -> bool:
+        refusal = _REFUSALS.get(event.code) if isinstance(event, events.CloseConnection) else None
+        if refusal and isinstance(self._protocol, Link):
+            self._protocol.abort(refusal)
+        return super()._handle(event, data)
 
     async def opened(self) -> None:
         """Wait until the server has agreed. Raises OSError if it does not."""
@@ -169,3 +180,26 @@ class ServerFrames(_Frames):
         """Attach the link at once, so that the handshake limits also cover the HTTP upgrade."""
         self._socket = cast("asyncio.Transport", transport)
         self.attach(self._waiting)
+
+    def accept(self, key: bytes) -> None:
+        """Answer a request that a web server has read; ``key`` is its ``Sec-WebSocket-Key``."""
+        headers = [
+            (b"host", b"site"),
+            (b"connection", b"upgrade"),
+            (b"upgrade", b"websocket"),
+            (b"sec-websocket-version", b"13"),
+            (b"sec-websocket-key", key),
+        ]
+        self._web.initiate_upgrade_connection(headers, "/")
+        for event in self._web.events():
+            self._handle(event, bytearray())
+
+    def keep_alive(self) -> None:
+        """Send a frame that needs no answer, so that a proxy does not close an idle connection."""
+        if self._is_open and not self._is_full:
+            self._send(events.Pong())
+
+    def refuse(self, refusal: SiteRefusal) -> None:
+        """Tell the client why a site does not accept it. Nothing is sent after that."""
+        if self._is_open:
+            self._send(events.CloseConnection(CLOSE_CODES[refusal]))

@@ -4,7 +4,8 @@ The listener supports only ``ws``; ``wss`` needs a reverse proxy in front of it.
 """
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from functools import partial
 from typing import NamedTuple
 
 from lichen.feed.addresses import WEB_PORTS, NetAddress, join_host
@@ -19,6 +20,7 @@ class WebSocket(NamedTuple):
 
     below: Socket
     address: NetAddress
+    headers: Mapping[str, str] = {}
 
     async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
         """Connect, and attach the protocol once the server has accepted the upgrade."""
@@ -29,7 +31,7 @@ class WebSocket(NamedTuple):
         kind = self.address.transport
         context = await tls_context() if kind == "wss" else None
         authority = join_host(host, port).removesuffix(f":{WEB_PORTS[kind]}")
-        frames = ClientFrames(authority, self.address.path or "/")
+        frames = ClientFrames(authority, self.address.path or "/", self.headers)
         sock = await self.below.open()
         protocol = None
         async with asyncio.timeout(limits.HANDSHAKE_S_MAX):
@@ -66,7 +68,7 @@ class WebSocketListener(Listener):
         await super().open(lambda: ServerFrames(new_protocol()), host, port)
 
 
-def websocket_over(route: Route) -> Transport:
-    """Return the transport of a peer that has this route."""
-    tcp = net_over(route, WEB_PORTS, WebSocket)
+def websocket_over(route: Route, headers: Mapping[str, str] | None = None) -> Transport:
+    """Return the transport of a peer that has this route. It dials with the extra ``headers``."""
+    tcp = net_over(route, WEB_PORTS, partial(WebSocket, headers=headers or {}))
     return Transport(tcp.dials, tcp.look_up, WebSocketListener, lambda settings: settings.ws_port)
