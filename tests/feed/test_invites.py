@@ -23,7 +23,7 @@ from lichen.feed.rooms import (
     sign_in_claim,
     tunnel_address,
 )
-from lichen.feed.short_links import ShortLink, box_link
+from lichen.feed.short_links import ShortLink, SiteLink, box_link, parse_site_name
 
 MEMBER, HOST = generate_identity(b"m" * 32), generate_identity(b"r" * 32).id
 SEED = bytes(range(200, 232))
@@ -125,8 +125,6 @@ def test_a_short_link_survives_damage_and_typing() -> None:
 @pytest.mark.parametrize(
     "link",
     [
-        "/join/abcdef234567",
-        "/join/meabcd234567",
         f"/sign-in/{'0f' * 16}",
         f"/move-here/{'0f' * 16}",
     ],
@@ -213,3 +211,27 @@ def test_signatures_are_those_of_ssb_keys() -> None:
         ):
             assert encode_signature(member.sign(claim)) == signature
             assert is_signed(claim, member.id, signature[:88].replace("+", "-").replace("/", "_"))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "https://ana.example/join/meabcd234567",
+        "Join at ANA.EXAMPLE/JOIN/MEABCD234567/. See you",
+        "<https://ana.example.:443/join/meab-cd23-4567?fbclid=1>",
+        "ana.example/join/ meab cd23 4567",
+        "https://ana.example/jo\r\nin/meabcd234567\u200e",
+    ],
+)
+def test_the_poster_of_a_host_is_read_as_it_is_typed(text: str) -> None:
+    assert parse_invite(text) == SiteLink("https://ana.example", "meabcd234567")
+    assert parse_invite(f"{text} or {SHORT.text}") == SHORT
+
+
+def test_a_poster_on_a_wifi_is_for_a_browser() -> None:
+    assert parse_invite("https://192.168.1.7:8993/join/abcdef234567") is Flaw.FOR_BROWSER
+
+
+def test_only_a_host_name_is_the_name_of_a_site() -> None:
+    assert parse_site_name(" Ana.Example:8443/\n") == SiteLink("https://ana.example:8443", "")
+    assert not any(map(parse_site_name, ("ana", "10.0.0.1", "see ana.example", "a@ana.example")))

@@ -136,17 +136,30 @@ async def _drop_origin_of_link(request: httpx.Request) -> None:
 
 @asynccontextmanager
 async def open_street(
-    open_peer: Any, until: Any, folder: Path, name: str = "Ana", *, is_on_wifi: bool = False
+    open_peer: Any,
+    until: Any,
+    folder: Path,
+    name: str = "Ana",
+    *,
+    is_on_wifi: bool = False,
+    is_dialled: bool = False,
 ) -> AsyncIterator[Street]:
-    """With ``is_on_wifi``, the caller must have replaced ``find_networks``."""
+    """With ``is_on_wifi``, the caller must have replaced ``find_networks``.
+
+    With ``is_dialled``, members' computers reach the site, after ``resolve_sites``.
+    """
     async with AsyncExitStack() as stack:
         port = stack.enter_context(reserve_port())
-        service = await stack.enter_async_context(open_peer(name, has_lan=False, has_pubs=False))
+        more = {"allows_loopback": True} if is_dialled else {}
+        service = await stack.enter_async_context(
+            open_peer(name, has_lan=False, has_pubs=False, **more)
+        )
         street = Street(service, until, stack)
         await service.publish([{"type": "about", "about": service.keyring.id, "name": name}])
         made = await street.call("circles.create", {"name": "Mill Lane", "private": True})
         street.circle = made["id"]
-        address = own_address(folder, f"{name.lower()}.room.test", port)
+        domain = "localhost" if is_dialled else "room.test"
+        address = own_address(folder, f"{name.lower()}.{domain}", port)
         request = api.HostOnWifi(port=port) if is_on_wifi else api.StartHosting(address)
         street.origin = (await street.ask(request)).site.origin
         street.link = (await street.call("poster.make", street.circle))["host_link"]

@@ -1,5 +1,6 @@
 """Public sites on loopback, and visitors that reach them without a name server."""
 
+import socket
 import ssl
 from base64 import b64encode
 from hashlib import sha256
@@ -7,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+import pytest
 import trustme
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
@@ -16,6 +18,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from lichen.features.https.api import SiteAddress
 from lichen.feed.addresses import is_ip
+from lichen.node.net.transports import route
 
 AUTHORITY = trustme.CA()
 
@@ -52,6 +55,20 @@ def own_address(folder: Path, host: str, port: int, **validity: Any) -> SiteAddr
     file = folder / f"{host}.pem"
     AUTHORITY.issue_cert(host, **validity).private_key_and_cert_chain_pem.write_to_path(file)
     return SiteAddress(domain=f"{host}:{port}", certificate=str(file))
+
+
+def resolve_sites(patches: pytest.MonkeyPatch, folder: Path) -> None:
+    """Let the peers of this process find ``NAME.localhost``, and trust ``own_address``."""
+    real = route._getaddrinfo
+
+    def look_up(host: str, port: int) -> Any:
+        if not (is_ip(host) or host.endswith("localhost")):
+            raise socket.gaierror(socket.EAI_NONAME, "tests ask no name server")
+        return real(host if is_ip(host) else HOST, port)
+
+    AUTHORITY.cert_pem.write_to_path(folder / "authority.pem")
+    patches.setenv("SSL_CERT_FILE", str(folder / "authority.pem"))
+    patches.setattr(route, "_getaddrinfo", look_up)
 
 
 def trusting(certificate: Path) -> str:

@@ -14,6 +14,7 @@ NAMES = (
     "https",
     "devices",
     "hosting",
+    "sites",
     "recovery",
     "migration",
     "maintenance",

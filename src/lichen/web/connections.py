@@ -22,13 +22,15 @@ Serve = Callable[["Connection"], Coroutine[None, None, None]]
 class Connection:
     """An accepted socket, with the visitor's IP address and the task that serves it."""
 
-    __slots__ = ("ip", "pool", "since_s", "socket", "task")
+    __slots__ = ("ip", "pool", "since_s", "socket", "task", "transport")
 
     def __init__(self, pool: "ConnectionPool", accepted: socket.socket, ip: str) -> None:
         self.pool = pool
         self.socket = accepted
         self.ip = ip
         self.since_s = monotonic()
+        self.transport: asyncio.Transport | None = None
+        """What HTTP is spoken on, once TLS is set up."""
         self.task = asyncio.create_task(pool.serve(self))
 
 

@@ -9,11 +9,13 @@ import logging
 import socket
 import ssl
 from asyncio.sslproto import SSLProtocol
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 
 import uvicorn
+from starlette.requests import ClientDisconnect
 from starlette.types import ASGIApp, Scope
 from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import ServerState
@@ -112,12 +114,13 @@ class _Http(HttpProtocol):
         self, config: uvicorn.Config, state: ServerState, connection: Connection, end: asyncio.Event
     ) -> None:
         super().__init__(config, state, {_CONNECTION: connection})
-        self._ip = connection.ip
+        self._accepted = connection
         self._end = end
 
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
         super().connection_made(transport)
-        self.client = (self._ip, 0)  # the other end of the socket may be a room
+        self._accepted.transport = transport
+        self.client = (self._accepted.ip, 0)  # the other end of the socket may be a room
 
     def connection_lost(self, exc: Exception | None) -> None:
         super().connection_lost(exc)
@@ -148,6 +151,27 @@ def mark_known(scope: Scope, who: str) -> bool:
     """
     connection: Connection | None = scope.get("state", {}).get(_CONNECTION)
     return connection is None or connection.pool.mark_known(connection, who)
+
+
+@contextmanager
+def switched_protocol(scope: Scope, protocol: asyncio.BaseProtocol) -> Iterator[None]:
+    """Give the connection of a request to another protocol, and close it after the block.
+
+    uvicorn's own upgrade needs headers that nginx drops by default. Here, it only sees a request
+    whose client leaves without a response. Raises ``ClientDisconnect`` if that has happened.
+    """
+    transport: asyncio.Transport = scope["state"][_CONNECTION].transport
+    if transport.is_closing():
+        raise ClientDisconnect
+    http = transport.get_protocol()
+    try:
+        transport.set_protocol(protocol)
+        protocol.connection_made(transport)
+        transport.resume_reading()
+        yield
+    finally:
+        transport.abort()
+        http.connection_lost(ConnectionAbortedError())
 
 
 class HttpServer:

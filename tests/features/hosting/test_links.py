@@ -4,7 +4,7 @@ import pytest
 from hosts import Street, text_of
 
 from lichen.features.hosting import api, limits
-from lichen.feed.invites import Flaw, parse_invite
+from lichen.feed.invites import parse_invite
 from lichen.node.interface.paths import segment_of
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
@@ -21,7 +21,7 @@ def known_secret(street: Street, monkeypatch: pytest.MonkeyPatch) -> None:
 async def test_damaged_links_lead_to_their_pages(street: Street) -> None:
     bea = await street.phone()
     other = await street.phone()
-    assert parse_invite(street.link) is Flaw.FOR_BROWSER
+    assert parse_invite(street.link).text == street.link
     for link in f"{street.link}/", street.link.replace("/join/", "//Join//"), street.link.upper():
         assert "Ana's computer keeps your key" in await bea.reads(link), link
     await bea.sends(f"{street.link}).%E2%80%8F&utm_source=mail", name="Bea")

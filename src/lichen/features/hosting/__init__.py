@@ -18,10 +18,11 @@ _standby_notices = later("lichen.features.hosting.standby.notices:notices_at")
 
 
 def _page_notices(visit: "OwnVisit", path: str) -> dict[str, "JsonValue"]:
-    """Return the notices of a host, and of a steward or standby, who need not host anybody."""
+    """Return the notices of a host, and of the members of a circle that has one."""
     service = visit.service
     found: dict[str, JsonValue] = _host_notices(visit, path) if service.home.is_host else {}
-    if service.circle_feeds.needs.hosts:
+    needs = service.circle_feeds.needs
+    if needs.hosts or needs.streets:
         found["standby"] = _standby_notices(visit, path)
     return found
 

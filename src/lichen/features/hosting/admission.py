@@ -26,7 +26,7 @@ from lichen.feed.identity import Identity
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.invites.pending_circles import STATES, note_with_place
+from lichen.node.invites.pending_circles import STATES, Refusal, note_with_place
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.text.lines import clean_line
@@ -90,6 +90,11 @@ class Admission:
 
     async def circle_for(self, secret: str) -> tuple[Circle, ApiError | None] | None:
         """Return the circle of a link's secret, and why its poster takes no requests."""
+        found = await self.poster_for(secret)
+        return (found[0], await self._why_closed(*found)) if found else None
+
+    async def poster_for(self, secret: str) -> tuple[Circle, Poster] | None:
+        """Return the circle and the poster of a link's secret."""
         typed = "".join(filter(str.isalnum, secret.casefold())).encode("utf-8", "replace")
         keyring = self._service.keyring
         keys = keyring.derive_keys(b"hosting")  # a poster may be older than the host's identity
@@ -97,8 +102,16 @@ class Admission:
             for circle in await asyncio.to_thread(self._circles.of, feed):
                 for poster, key in product(circle.posters, keys):
                     if hmac.compare_digest(typed, _secret(poster.id, key).encode()):
-                        return circle, await self._why_closed(circle, poster)
+                        return circle, poster
         return None
+
+    async def closed_as(self, circle: Circle, poster: Poster) -> Refusal | None:
+        """Return why a poster takes no requests, in the word that a computer gets."""
+        if await self._why_closed(circle, poster) is None:
+            return None
+        if await self.has_moved(circle):
+            return "moved"
+        return "expired" if poster.until_ms <= time.time() * 1000 else "revoked"
 
     async def has_moved(self, circle: Circle) -> bool:
         """Return whether a deputy has continued a circle, so that its poster takes no requests."""

@@ -209,6 +209,8 @@ class TakeOverPlan(Record, Hidden, frozen=True):
     """The steward has a computer that hosts nobody, and could take over without a new circle."""
     origin: str
     """The owner's site. If it is empty, an address has to be given."""
+    host_answers: bool = False
+    """The computer of the present host is connected, or its site has just answered."""
 
 
 class WifiAddress(Record, frozen=True, forbid_unknown_fields=True):

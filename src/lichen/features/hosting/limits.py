@@ -23,6 +23,7 @@ AWAY_S_MIN = DAY_S  # a host that is away for longer may have been given up; a n
 AWAY_S_MAX = 7 * DAY_S  # after this, it may have been restored from a disk that it cannot see
 SILENT_S_MIN = DAY_S  # before a standby's Home speaks of a silent host; a night does not count
 STANDBY_SYNC_S_MAX = 7 * DAY_S  # after this, a standby lacks enough to be worth a warning
+OLD_HOST_S_MAX = 8.0  # for a host's site to answer, while a standby waits to take over
 SEEN_SAVE_S = HOUR_S  # between writes of when phones could connect, which would wear the disk
 DISK_S_MAX = 10.0  # for the backup disk to spin up, before it counts as missing
 MINUTES_S_MAX = 5.0  # that a member's message waits for minutes which their host has
@@ -43,6 +44,12 @@ UPLOAD_BYTES_MAX = MEMBER_UPLOAD_BYTES_MAX  # what a member may send at once
 ATTEMPTS_MAX = 60  # forms from one address in a period: a whole street can share one Wi-Fi
 ATTEMPTS_S = 600.0  # that period
 ADDRESSES_MAX = 10_000  # addresses whose attempts are counted
+CALLER_CHECK_S = 20.0  # between checks of a computer at the site; proxies end idle ones after 60
+CALLER_GRACE_S = 5.0  # for a removed member's computer to fetch the news of it
+CALLS_MAX = 600  # of computers at one address in a period: each that waits makes about 30
+REQUESTS_PER_ADDRESS_MAX = (
+    10  # new ones of computers in a period: the host signs a message for each
+)
 JOURNAL_PAUSE_S = 1.0  # between two writes, so that a burst of messages costs one flush
 JOURNAL_CHECK_S = 5.0  # between looks at the backup disk and for new pictures, if nobody writes
 JOURNAL_SLOW_S = 30.0  # for one round of writing, before the host is told that the disk is slow

@@ -31,6 +31,7 @@ from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.app import App
 from lichen.node.logs import log
+from lichen.node.neighbours.sites import note_moved_out
 from lichen.node.recovery.checked_words import CHECKED, is_checked
 from lichen.node.runtime.apps import are_built_in, run_app_work
 from lichen.node.runtime.catch_up import LOOK_S, Progress
@@ -450,6 +451,7 @@ class Member(Source):
 
     async def _hand_over(self, service: Service) -> int | None:
         await service.gate.wait_written()
+        note_moved_out(service.context)  # for the computer that restores their backup
         # A feed that is in doubt is not passed on. The backup has it.
         is_withheld = service.shell.is_guarded or service.store.log.is_forked(self.record.feed)
         until = time.monotonic() + limits.HANDOVER_S_MAX

@@ -40,7 +40,8 @@ class Joined(Record, frozen=True):
     """The result of using an invite."""
 
     kind: str
-    """``friend``, ``pub``, ``followed``, ``room``, ``peer``, ``sign-in`` or ``waiting``."""
+    """``friend``, ``pub``, ``followed``, ``room``, ``peer``, ``sign-in``, ``waiting``, or ``site``
+    for a member who is connected through the site of a circle."""
     peer: FeedId
     name: str = ""
     """That of a room, or the one in a friend link."""
@@ -420,6 +421,17 @@ class AskToJoin(OwnRequest[ApplicationRow]):
     """At most 200 characters. The helpers can read it."""
     place: str = ""
     """A house number of at most 20 characters. It goes into the profile in a private circle."""
+    was_here: bool = False
+    """The owner was in the circle with another identity, whose place the steward can give them."""
+
+
+class NoteMovedOut(OwnRequest[bool]):
+    """Tell the sites of circles from now on that no host runs this identity any more.
+
+    They then return its messages. Publishing still waits for the host, or for the owner.
+    """
+
+    METHOD = "lichen.noteMovedOut"
 
 
 class ListApplications(OwnRequest[list[ApplicationRow]]):

@@ -40,7 +40,7 @@ _REFUSED = {
 class _Guest(LinkOwner):
     """The owner of the guest's link. ``results`` receives the answer, or the failure reason."""
 
-    def __init__(self, options: dict[str, str]) -> None:
+    def __init__(self, options: dict[str, object]) -> None:
         self._args = orjson.dumps([options])
         self._call = 1
         self.link: Link | None = None
@@ -77,7 +77,7 @@ class _Guest(LinkOwner):
 
 
 async def redeem(
-    context: Context, host: PeerAddress, seed: bytes, offline_hint: str, **options: str
+    context: Context, host: PeerAddress, seed: bytes, offline_hint: str, **options: object
 ) -> bytes:
     """Dial with the key of an invite, and return the answer to ``invite.use``. Raises ApiError."""
     guest = _Guest({"feed": context.keyring.id, **options})

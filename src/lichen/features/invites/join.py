@@ -6,6 +6,7 @@ from contextlib import suppress
 
 import msgspec
 
+from lichen.features.invites import site_calls
 from lichen.features.invites.api import ApplicationRow, Joined
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.circle_links import CircleLinks
@@ -22,7 +23,7 @@ from lichen.feed.pasted import clean_pasted
 from lichen.feed.posters import NOTE_CHARACTERS_MAX
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import room_of, tunnel_address
-from lichen.feed.short_links import ShortLink
+from lichen.feed.short_links import ShortLink, SiteLink, parse_site_name
 from lichen.gossip import events
 from lichen.gossip.calls.rooms import IS_ROOM, METADATA
 from lichen.gossip.connections.staging import local_address
@@ -44,7 +45,7 @@ from lichen.people.network import FOLLOWS
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in", "waiting")
+KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in", "waiting", "site")
 
 
 class JoinNotice(msgspec.Struct, frozen=True):
@@ -74,6 +75,7 @@ def outcome(kind: str, name: str) -> str:
         ),
         "room": N_("You have joined the room {name}.", name=name),
         "peer": N_("You are connected to {name}. Follow them to keep their messages.", name=name),
+        "site": N_("You are connected to your circle through {name}.", name=name),
         "sign-in": N_("Your browser is signed in to the website of {name}.", name=name),
         "waiting": N_("Waiting for {name} to confirm that it is you.", name=name),
     }[kind]
@@ -84,6 +86,8 @@ def read_invite(text: str) -> Invite:
     invite = invites.parse_invite(text)
     if invite is Flaw.UNKNOWN and is_feed_id(feed := clean_pasted(text)):
         raise id_is_no_address(feed)
+    if invite is Flaw.UNKNOWN and (site := parse_site_name(text)):
+        return site
     if isinstance(invite, Flaw):
         raise flaw_error(invite)
     return invite
@@ -98,6 +102,8 @@ async def join(service: Service, invite: Invite, *, joins_circle: bool = False) 
     match invite:
         case invites.FriendLink():
             return await befriend(service, invite, None, joins_circle=joins_circle)
+        case SiteLink():
+            return await _join_at_site(service, invite, joins_circle=joins_circle)
         case ShortLink():
             link = await websites.open_link(service.http_client, invite)
             return await befriend(service, link, invite, joins_circle=joins_circle)
@@ -107,7 +113,7 @@ async def join(service: Service, invite: Invite, *, joins_circle: bool = False) 
             await _check_pasted(service, invite.room)
             return await _join_room(service, invite.room)
         case invites.WebLink():
-            return await join(service, await websites.look_up(service.http_client, invite.url))
+            return await join(service, await _look_up(service, invite.url))
         case invites.RoomInvite():
             return await _claim(service, invite)
         case invites.Alias():
@@ -121,9 +127,31 @@ async def join(service: Service, invite: Invite, *, joins_circle: bool = False) 
 
 async def open_invite(service: Service, invite: Invite) -> Invite:
     """Return the friend link behind a short link, and any other invite as it is."""
+    if isinstance(invite, SiteLink):  # a member gets no poster
+        opened = await site_calls.open_site(service, invite) if invite.secret else invite
+        return opened if isinstance(opened, invites.FriendLink) else invite
     if isinstance(invite, ShortLink):
         return await websites.open_link(service.http_client, invite)
     return invite
+
+
+async def _look_up(service: Service, url: str) -> Invite:
+    """Return what a web link leads to: something in a room, or a host's site."""
+    origin = websites.origin_of(url)
+    try:
+        return await websites.look_up(service.http_client, url)
+    except ApiError as error:
+        if error.slug == "not-found" and await site_calls.is_site(service.http_client, origin):
+            return SiteLink(origin, "")
+        raise
+
+
+async def _join_at_site(service: Service, link: SiteLink, *, joins_circle: bool) -> Joined:
+    opened = await site_calls.open_site(service, link)
+    if isinstance(opened, invites.FriendLink):
+        return await befriend(service, opened, link, joins_circle=joins_circle)
+    await reach(service.context, site_calls.address_entry(service, opened))
+    return Joined("site", opened.peer, link.website.removeprefix("https://"))
 
 
 async def befriend(
@@ -141,13 +169,21 @@ async def befriend(
 
 
 async def ask(
-    service: Service, link: Invite, short: Invite | None, name: str, note: str, place: str = ""
+    service: Service,
+    link: Invite,
+    short: Invite | None,
+    name: str,
+    note: str,
+    place: str = "",
+    *,
+    was_here: bool = False,
 ) -> ApplicationRow:
     """Ask to join with the poster to which ``short`` has led. Raises ApiError."""
     require_running(service.context)
     if not (isinstance(short, ShortLink) and isinstance(link, invites.FriendLink) and link.poster):
         raise ApiError("usage", N_("This is not the link of a poster."))
-    assert link.circle and link.room, "a poster has both"  # noqa: PT018
+    assert link.circle, "a poster has a circle"
+    room = link.room or link.friend
     is_public = link.circle.group is None
     if is_public:
         service.public_network.require_consent()
@@ -156,8 +192,8 @@ async def ask(
     if not name:
         raise ApiError("usage", N_("Give your name, so that the steward knows who asks."))
     await CircleLinks.of(service).check(link.circle)
-    await _check_pasted(service, link.room)
-    poster = service.keyring.for_invite(link.seed).id
+    await _check_pasted(service, room)
+    poster = link.poster.id or service.keyring.for_invite(link.seed).id
     place = clean_line(place, PLACE_CHARACTERS_MAX)
     note = note_with_place(place, note)
     request = service.keyring.sign_request(poster, name, clean_line(note, NOTE_CHARACTERS_MAX))
@@ -174,14 +210,15 @@ async def ask(
     )
     application = Application(
         circle=circle,
-        request=request,
+        request=msgspec.structs.replace(request, was_here=was_here),
         short=short,
         seed=link.seed,
-        room=link.room,
+        room=room,
         tag=link.poster.tag,
         until_ms=link.poster.until_ms,
         doors=link.poster.doors,
-        had_room=link.room.peer in service.rooms.joined,
+        had_room=room.peer in service.rooms.joined,
+        is_at_site=isinstance(short, SiteLink),
     )
     with service.public_network.joining(is_private=not is_public):
         return application_row(await Applications.of(service).begin(application))

@@ -14,9 +14,11 @@ from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink
 from lichen.features.reach.reach import Reach
 from lichen.feed.addresses import parse_net_address
+from lichen.feed.hosts import local_host
 from lichen.feed.invites import FriendLink, LinkedCircle, PeerAddress, parse_direct_address
 from lichen.feed.message import FeedId
 from lichen.feed.rooms import tunnel_address
+from lichen.feed.sites import site_address
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.errors import ApiError
 from lichen.node.interface.peer import Peer
@@ -25,6 +27,7 @@ from lichen.node.invites.websites import link_in
 from lichen.node.net.connect import require_running
 from lichen.node.net.transports.transport import EVERY_IPV6
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.service import Service
 from lichen.node.signing.rules import CERTAIN
 from lichen.people.network import FOLLOWS
@@ -59,7 +62,7 @@ async def invite_friend(service: Service, request: InviteFriend) -> IssuedLink:
     replaced = await _replaced(service, request) if request.in_place_of else None
     place, invite = await _room_for(service, request)
     if place is None:
-        address = _direct_address(service, request)
+        address = _direct_address(service, request, circle)
     else:
         offered = () if request.room else Reach.of(service).addresses.offered
         address = ";".join((*offered, tunnel_address(place.peer, own)))
@@ -175,18 +178,32 @@ def own_addresses(service: Service, *, is_local: bool) -> list[str]:
     return list(dict.fromkeys(found))
 
 
-def _direct_address(service: Service, request: InviteFriend) -> str:
+def site_addresses(service: Service, circle: LinkedCircle | None) -> list[str]:
+    """Return the address of the owner's public site, for a link into a private circle."""
+    if circle is None or circle.group is None:
+        return []
+    sites = (each.hosted_site(service) for each in used_features(service) if each.hosted_site)
+    origins = (each.origin for each in sites if each.origin and not local_host(each.origin))
+    return [site_address(origin, service.keyring.id) for origin in origins]
+
+
+def _direct_address(service: Service, request: InviteFriend, circle: LinkedCircle | None) -> str:
     if request.address:
         place = request.address.strip().replace("[", "").replace("]", "")
         given = parse_direct_address(f"{place}:{service.keyring.id}")
         if given is None:
             raise ApiError("usage", N_("The address must have the form HOST:PORT."))
         return given.address
-    if found := own_addresses(service, is_local=request.local):
+    sites = [] if request.local else site_addresses(service, circle)
+    if found := sites + own_addresses(service, is_local=request.local):
         return ";".join(found)
     if request.local:
         hint = N_("Connect to a Wi-Fi, without a proxy, or join a room.")
         raise ApiError("unreachable", N_("Your Lichen cannot be reached on a local network."), hint)
+    streets = service.circle_feeds.needs.streets
+    if circle and any(each.circle == circle.id and each.sites for each in streets):
+        hint = N_("Send the link of the circle's poster instead, or ask its host for a link.")
+        raise ApiError("unreachable", N_("Friends cannot reach your computer directly."), hint)
     raise ApiError(
         "unreachable",
         N_("Friends cannot reach your computer directly.")

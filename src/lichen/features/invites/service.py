@@ -16,12 +16,13 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import FriendLink
 from lichen.feed.message import FeedId
 from lichen.feed.rooms import tunnel_address
-from lichen.feed.short_links import parse_code
+from lichen.feed.short_links import SiteLink, parse_code
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import answer
-from lichen.node.invites.pending_circles import applications
+from lichen.node.invites.pending_circles import STATES, applications
 from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.later import later
+from lichen.node.neighbours import sites
 from lichen.node.runtime.service import Service
 from lichen.node.values import finish
 from lichen.people.network import BLOCKS, FOLLOWS
@@ -181,7 +182,16 @@ async def ask_to_join(service: Service, request: api.AskToJoin) -> api.Applicati
     """Ask to join the circle of a poster."""
     short = join.read_invite(request.link)
     link = await join.open_invite(service, short)
-    return await finish(join.ask(service, link, short, request.name, request.note, request.place))
+    if isinstance(link, SiteLink) and link.secret:
+        raise ApiError("refused", STATES["joined"], N_("Use it with: lichen join"))
+    texts = request.name, request.note, request.place
+    return await finish(join.ask(service, link, short, *texts, was_here=request.was_here))
+
+
+async def note_moved_out(service: Service, _request: api.NoteMovedOut) -> bool:
+    """Record the owner's word that they have moved out of their host."""
+    sites.note_moved_out(service.context)
+    return True
 
 
 async def list_applications(
@@ -312,6 +322,7 @@ METHODS = SSB_INVITE | own_methods(
     posters.admit,
     posters.decline,
     ask_to_join,
+    note_moved_out,
     list_applications,
     cancel_application,
     list_rooms,

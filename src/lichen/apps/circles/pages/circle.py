@@ -166,6 +166,7 @@ async def show_minutes(visit: Visit) -> Answer:
         "rows": rows,
         "earlier": start,
         "is_steward": is_steward,
+        "has_sites": bool(circle.sites()),
         "has_invited": "invited" in visit.query,
         "other_readers": [feed for feed in readers if feed not in listed],
         "removable": await asyncio.to_thread(_removable, peer, circle) if is_steward else [],

@@ -5,6 +5,7 @@ from lichen.cli.words import _
 from lichen.features.hosting.commands import answer, members, setup, terms, words
 from lichen.features.hosting.relocation.commands import move_command
 from lichen.features.hosting.standby.commands import take_over_command
+from lichen.features.sites.commands import sites_command
 
 host_command = command_group(
     "host",
@@ -23,6 +24,7 @@ host_command = command_group(
     members.delete_command,
     terms.end_command,
     members.restore_command,
+    sites_command,
     move_command,
     take_over_command,
     synonyms={"list": "members", "set-up": "setup"},

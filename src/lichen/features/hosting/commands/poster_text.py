@@ -51,5 +51,7 @@ async def _print_people_of(session: Session, poster: PosterRow) -> None:
         out.info(WORDS.translate(wording.BROWSER_WARNING))
     if poster.host and poster.link:
         out.info(_("With Lichen on your own computer:") + " " + poster.link)
+    elif poster.host and not local_host(poster.host_link):
+        out.info(_("The same link works in Lichen on your own computer."))
     if poster.link or not (poster.host or poster.needs_host):
         out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))

@@ -9,7 +9,9 @@ from lichen.web.connections import parse_visitor
 class Attempts:
     """The attempts of the present period. The caller supplies the time."""
 
-    def __init__(self) -> None:
+    def __init__(self, most: int | None = None) -> None:
+        """``most`` is the limit for one address, by default that of forms."""
+        self._most = most
         self._counts: Counter[str] = Counter()
         self._until_s = 0.0
 
@@ -18,7 +20,7 @@ class Attempts:
         if now_s >= self._until_s or len(self._counts) >= limits.ADDRESSES_MAX:
             self._counts.clear()
             self._until_s = now_s + limits.ATTEMPTS_S
-        return self._counts[parse_visitor(address)[1]] < limits.ATTEMPTS_MAX
+        return self._counts[parse_visitor(address)[1]] < (self._most or limits.ATTEMPTS_MAX)
 
     def count(self, address: str) -> None:
         """Note an attempt."""

@@ -43,7 +43,7 @@ OWN_PAGES = frozenset(
     | {"/settings/me"}
     | {"/face/{feed}.svg", "/blob/{blob}", "/files", "/network/connect", "/network/requests"}
     | {"/circles/{circle}/poster", "/circles/{circle}/poster/print"}
-    | {"/circles/{circle}/poster/code.svg", "/circles/{circle}/requests"}
+    | {"/circles/{circle}/poster/code.svg", "/circles/{circle}/requests", "/circles/{circle}/sites"}
 )
 OWN_WATCHES = frozenset(
     {"web.state", "web.folding", "web.publishing", "web.route", "web.sync", "web.files"}

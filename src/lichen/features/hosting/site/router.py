@@ -1,5 +1,6 @@
 """Decides by the cookie who answers a request.
 
+a call of another Lichen        ``Computers``, at every address
 a page at a former address      the way to the public one
 one of the site's own paths     its page, which is public or needs a session
 no session                      the page to sign in, the same at every path
@@ -36,6 +37,7 @@ from lichen.features.hosting.site import (
     wifi_arrival,
 )
 from lichen.features.hosting.site.attempts import Attempts
+from lichen.features.hosting.site.computers import Computers, is_from_computer
 from lichen.features.hosting.site.member_pages import (
     MemberPages,
     name_owner_in_forms,
@@ -79,6 +81,7 @@ class HostSite:
         self._renderer = Renderer(served_apps(host.service))
         self._pages: dict[Member, MemberPages] = {}
         self._attempts = Attempts()
+        self._computers = Computers(host, self._attempts)
         self._tickets = Tickets(host)
         self._is_prepared = False
         own = (entrance.Joining().page, *PAGES)
@@ -93,6 +96,11 @@ class HostSite:
         visit = SiteVisit(self._host, self._tickets, origin, Request(scope, receive))
         member = visit.session.member if visit.session else None
         await links.repair(scope, self._host, self._attempts, has_session=bool(member))
+        if is_from_computer(visit.request):
+            with suppress(ClientDisconnect):
+                if response := await self._computers.answer(origin, visit.request):
+                    await response(scope, receive, send)
+            return
         # Anybody who has seen the poster can ask, so that does not make a connection known.
         if member and member.record.state != "asking" and not mark_known(scope, member.folder.name):
             await PlainTextResponse("later\n", HTTPStatus.TOO_MANY_REQUESTS)(scope, receive, send)

@@ -50,7 +50,7 @@ async def take_over_command(
     plan = await session.ask(api.CheckTakeOver(circle))
     chosen = None if wifi or address == SiteAddress() else address
     on_wifi = terms.wifi_request(address) if wifi else None
-    warnings = [wording.STEWARD_ELSEWHERE] if plan.is_steward_elsewhere else []
+    warnings = wording.objections(plan)
     for sentence in (*warnings, *wording.losses(plan), *([WIFI_TERMS] if wifi else [])):
         out.warning(WORDS.translate(sentence))
     if not yes:

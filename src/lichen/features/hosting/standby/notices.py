@@ -1,4 +1,7 @@
-"""Tells a steward that everything lies on one computer, and a standby that the host is silent.
+"""The notices about a street's computers.
+
+A steward is told that everything lies on one computer, a standby that they lack a site or that the
+host is silent, and any member that they are cut off.
 
 Home says each once, until it is put away, and names nobody, since browsers cache it.
 """
@@ -7,17 +10,20 @@ import asyncio
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import NamedTuple
+from urllib.parse import urlencode
 
 from lichen.features.hosting import limits, paths
+from lichen.features.sites.isolation import isolations
 from lichen.feed import standby
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
+from lichen.feed.sites import dialled_sites
 from lichen.node.errors import store_errors
 from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import segment_of
 from lichen.store.errors import StoreError
-from lichen.words import N_
+from lichen.words import N_, Phrase
 
 SETTING = "standby-notices"
 """The keys of the notices that are put away."""
@@ -65,13 +71,31 @@ def _find(visit: OwnVisit, path: str) -> list[_Notice]:
                 offered = {each.path for each in shown}
                 shown += [each for each in _in_circle(visit, path) if each.path not in offered]
             return shown
+        if path in ("/recovery/progress", "/publishing"):
+            return [*_cut_off(visit)]
         if path.startswith("/circles/"):
             return [*_in_circle(visit, path)]
     return []
 
 
+def _cut_off(visit: OwnVisit) -> Iterator[_Notice]:
+    for each in isolations(visit.service):
+        error = each.error
+        if each.origin:
+            path = f"/network/connect?{urlencode({'address': each.origin, 'back': '/circles'})}"
+            yield _Notice(error.message, N_("I have moved out there"), path)
+        else:
+            text = Phrase("{first} {second}", {"first": error.message, "second": error.hint})
+            path = f"/circles/{segment_of(each.circle)}/sites"
+            key = _key(visit, each.circle, error.slug, each.since_s)
+            yield _Notice(text, N_("Who offers a site"), path, key)
+
+
 def _on_home(visit: OwnVisit) -> Iterator[_Notice]:
+    yield from _cut_off(visit)
     for circle in visit.peer.circles.joined():
+        if _lacks_site(visit, circle):
+            yield _open_site(visit, circle)
         if len(circle.members) > 1 and _is_at_risk(visit, circle):
             yield _one_computer(circle)._replace(key=_key(visit, circle.id, circle.deputy))
         for host in _absent_hosts(visit, circle):
@@ -106,6 +130,23 @@ def _one_computer(circle: Circle) -> _Notice:
             "it is lost. Name a deputy who has a computer of their own."
         )
     return _Notice(text, N_("Members and minutes"), f"/circles/{segment_of(circle.id)}/minutes")
+
+
+def _lacks_site(visit: OwnVisit, circle: Circle) -> bool:
+    """Return whether the owner is the standby of a host whose public site is the only one."""
+    sites = dialled_sites(circle)
+    return len(sites) == 1 and visit.peer.id not in sites and bool(_other_hosts(visit, circle))
+
+
+def _open_site(visit: OwnVisit, circle: Circle) -> _Notice:
+    text = N_(
+        "You are your street's standby. Offer a site of your own, so that your neighbours' "
+        "computers can meet there while the host is off."
+    )
+    segment = segment_of(circle.id)
+    is_host = visit.service.home.is_host
+    path = f"/circles/{segment}/poster" if is_host else f"{paths.ANYWHERE}?circle={segment}"
+    return _Notice(text, N_("Offer a site"), path, _key(visit, circle.id, "site"))
 
 
 def _way_on(circle: Circle, text: str) -> _Notice:

@@ -6,6 +6,7 @@ import msgspec
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting import api
+from lichen.features.hosting.standby.old_host import host_answers
 from lichen.features.invites.api import MakePoster, ShowPoster
 from lichen.features.invites.rendezvous import check_days
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, Circle
@@ -23,6 +24,11 @@ class _Continued(msgspec.Struct):
 async def check_take_over(service: Service, request: api.CheckTakeOver) -> api.TakeOverPlan:
     """Return what taking over would do. Raises ApiError if the owner cannot."""
     circle = await service.peer_for("").circles.find(request.circle)
+    plan = await _plan(service, circle)
+    return msgspec.structs.replace(plan, host_answers=await host_answers(service, circle))
+
+
+async def _plan(service: Service, circle: Circle) -> api.TakeOverPlan:
     own = service.keyring.id
     if circle.group is None:
         words = N_("Only a private circle can have a host: here, all names would be public.")
@@ -48,7 +54,7 @@ async def take_over(service: Service, request: api.TakeOver) -> api.HostedPoster
     client = OfflineClient(service)
     check_days(request.days)
     async with service.lock("take over"):
-        plan = await check_take_over(service, api.CheckTakeOver(request.circle))
+        plan = await _plan(service, await service.peer_for("").circles.find(request.circle))
         # The site comes first, because a continuation cannot be undone.
         await _open_site(client, request, has_site=bool(plan.origin))
         key = plan.circle

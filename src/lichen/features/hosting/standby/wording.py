@@ -7,6 +7,9 @@ PURPOSE = N_(
     "Do this if the host's computer is gone for good, and no backup of it can be restored. Your "
     "neighbours then join again on this computer, each with a new identity."
 )
+HOST_ANSWERS = N_(
+    "The host's computer still answers, so it is not gone. Talk to its owner before you take over."
+)
 STEWARD_ELSEWHERE = N_(
     "The steward has a computer of their own. If it still works, ask them to do this instead: "
     "then the circle stays as it is."
@@ -27,6 +30,12 @@ _LOST_BY_CONTINUING = (
     N_("The new circle keeps the old key, so it cannot shut out a thief of the host's computer."),
     N_("This cannot be undone."),
 )
+
+
+def objections(plan: TakeOverPlan) -> list[str]:
+    """Return what speaks against taking over."""
+    found = (HOST_ANSWERS, plan.host_answers), (STEWARD_ELSEWHERE, plan.is_steward_elsewhere)
+    return [sentence for sentence, applies in found if applies]
 
 
 def losses(plan: TakeOverPlan) -> tuple[str, ...]:

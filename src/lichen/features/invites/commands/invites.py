@@ -57,6 +57,7 @@ _REQUEST_STATES = {
         "lichen join 'https://room.example/join?invite=CODE'",
         "lichen join 'https://room.example/join/me#SECRET'",
         "lichen join 'room.example/join/me#SECRET' --name Bea --place 12",
+        "lichen join mill.example.org/join/SECRET --name Bea",
         "lichen join https://anna.room.example",
         "lichen join invite.txt",
         "wl-paste | lichen join -",
@@ -73,6 +74,12 @@ _REQUEST_STATES = {
 @click.option(
     "--place", default="", help=_("With a poster: your house number, which the circle sees.")
 )
+@click.option(
+    "--was-here", is_flag=True, help=_("With a poster: you were a member with another identity.")
+)
+@click.option(
+    "--moved-out", is_flag=True, help=_("With a site: you have chosen Move out at your host.")
+)
 async def join_command(
     session: Session,
     words: tuple[str, ...],
@@ -82,6 +89,8 @@ async def join_command(
     name: str,
     note: str,
     place: str,
+    was_here: bool,
+    moved_out: bool,
 ) -> None:
     """Use a friend link, an invite to a room or a pub, an alias, or an address.
 
@@ -102,11 +111,14 @@ async def join_command(
             _("This link signs a browser in to a room's website, in your name."),
             _("If you copied it from your own browser, add --sign-in."),
         )
+    if moved_out:
+        await session.ask(api.NoteMovedOut())
     circle = None
     is_friend_link = isinstance(invite, FriendLink | ShortLink)
     if is_friend_link and (link := await session.ask(api.PreviewLink(text))):
         if link.circle and link.poster_expires_s is not msgspec.UNSET:
-            await _ask_to_join(session, api.AskToJoin(text, name, note, place), link, is_sure=yes)
+            request = api.AskToJoin(text, name, note, place, was_here)
+            await _ask_to_join(session, request, link, is_sure=yes)
             return
         if link.note:
             session.out.info(_("Note: {note}").format(note=clean_line(link.note, 600)))

@@ -3,6 +3,7 @@
 import asyncio
 from urllib.parse import urlencode
 
+from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
@@ -10,6 +11,7 @@ from lichen.features.invites.device_invites import join_from_device, permitted_l
 from lichen.features.invites.pages.network import back_of, circle_named, circle_path, circle_title
 from lichen.features.invites.pages.waits import ASK_AGAIN, show_wait, stop_waiting, waiting_path
 from lichen.features.invites.posters.applications import Applications
+from lichen.features.invites.site_calls import ListedAsHostedError
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.message import FeedId
@@ -48,8 +50,10 @@ async def add_peer(visit: OwnVisit) -> Answer:
         if visit.form.get("act") != "edit":
             return await stop_waiting(visit, circle)
         if asked := Applications.of(visit.service).get(circle):
-            return await _join(visit, asked.short.text, may_act=True)
+            return await _join(visit, asked.link.text, may_act=True)
         return Moved(waiting_path(circle))
+    if "moved-out" in visit.form:
+        await api.NoteMovedOut().call(OfflineClient(visit.service))
     file = visit.uploads.get("file")
     text = invites.text_of_file(file.data) if file else visit.form.get("address", "")
     return await _join(visit, text, may_act=True)
@@ -77,6 +81,8 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
             joined = await finish(join_from_device(visit.service, invite))
         else:
             joined = await finish(join.join(visit.service, invite, joins_circle=True))
+    except ListedAsHostedError as error:
+        return Shown("web/invites/still_hosted.html", data | {"fault": error}, 400)
     except ApiError as error:
         for app in visit.service.apps:
             for page in app.pages:
@@ -103,9 +109,12 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
         name = form.get("name", "")
         note = form.get("note", "")
         place = form.get("place", "")
+        was_here = bool(form.get("was_here"))
         network = visit.peer.public_network
         try:
-            asked = await finish(join.ask(visit.service, usable, short, name, note, place))
+            asked = await finish(
+                join.ask(visit.service, usable, short, name, note, place, was_here=was_here)
+            )
             joined = await asyncio.to_thread(visit.peer.circles.joined)
             if not (network.is_on() or joined):
                 await network.keep_name(asked.name)
@@ -122,6 +131,7 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
     data = {
         "text": short.text,
         "earlier": join.application_row(earlier) if earlier else None,
+        "was_here": bool(earlier and earlier.request.was_here),
         "back": back_of(visit),
         "faces": await visit.peer.faces([]),
         "circle": link.circle,
@@ -140,6 +150,8 @@ def _redirect_after(visit: OwnVisit, invite: invites.Invite, joined: api.Joined)
     if not isinstance(invite, invites.PeerAddress) or joined.kind == "room":
         query |= {"joined": joined.kind, "peer": joined.peer}
     back = back_of(visit)
+    if joined.kind == "site" and back in ("/circles", "/welcome"):
+        return Moved("/")
     if back == "/circles":  # the invite had no circle, so that page would show nothing of it
         back = "/people" if visit.peer.host else "/network"
     return Moved(f"{back}?{urlencode(query)}" if query else back)

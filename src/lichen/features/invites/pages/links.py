@@ -30,12 +30,15 @@ async def show_inviting(visit: OwnVisit, error: ApiError | None) -> Answer:
     found = await visit.peer.circles.find(circle) if circle else None
     is_steward = found is not None and found.steward == visit.peer.id
     replaced = _replaced(visit)
+    linked = await CircleLinks.of(visit.service).describe(circle) if circle else None
+    places = await meeting_places(visit)
     data = {
-        **await meeting_places(visit),
+        **places,
+        "is_public": places["is_public"] or bool(rendezvous.site_addresses(visit.service, linked)),
         "can_replace": found and is_steward and (len(found.ever_members) > 1 or found.continues),
         "replaced": replaced,
         "faces": await visit.peer.faces([replaced] if replaced else []),
-        "circle": await CircleLinks.of(visit.service).describe(circle) if circle else None,
+        "circle": linked,
     }
     return shown_form(visit, "web/invites/inviting.html", data, error)
 

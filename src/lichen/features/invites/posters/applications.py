@@ -4,6 +4,8 @@
     helper       says "admitted" once the minutes do, names the stewards, and gives a room invite
     newcomer   fetches their feeds from the helper, accepts the key, and publishes ``circle-member``
 
+With the poster of a host, that host is the only helper, and is asked and dialled at its site.
+
 Nothing is published or fetched before admission, and nobody is followed. Every step can be
 repeated. No task runs without an application.
 """
@@ -18,6 +20,7 @@ from math import inf
 import msgspec
 from msgspec.structs import replace
 
+from lichen.features.invites import site_calls
 from lichen.features.invites.circle_links import AWAITED_S_MAX
 from lichen.features.invites.guest_call import redeem
 from lichen.features.invites.posters.admissions import enter, has_entered
@@ -28,6 +31,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import GRACE_MS
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import tunnel_address
+from lichen.feed.short_links import SiteLink
 from lichen.gossip import events
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.first_message import require_warning
@@ -148,7 +152,8 @@ class Applications(Part):
 
     async def _begin(self, new: Application, old: Application | None) -> Application:
         key = new.circle.id
-        if old is not None and old.request == new.request and not old.circle.refusal:
+        is_repeated = old is not None and (old.request, old.room) == (new.request, new.room)
+        if old is not None and is_repeated and not old.circle.refusal:
             new = replace(old, has_joined=False)
         elif old is not None and old.room == new.room:
             new = replace(new, had_room=old.had_room)
@@ -260,7 +265,6 @@ class Applications(Part):
         """Enter the room, and return the helpers to try. Raises ApiError."""
         service = self._service
         own = self._peer.id
-        key = application.circle.id
         listed: list[FeedId] = []
         # A restricted room keeps few guests, so this also registers again. The link may be gone.
         with suppress(ApiError):
@@ -271,14 +275,27 @@ class Applications(Part):
             await service.rooms.enter(joined)
         else:
             await service.rooms.join(application.room)
-        if application.circle.awaits != "circle" and self.faults.pop(key, None) is not None:
-            self._context.hub.notify("invite")
+        self._clear_fault(application)
         helpers = dict.fromkeys((*application.doors, *listed))
         usable = [each for each in helpers if each != own and self._peer.relation(each) != BLOCKS]
         return usable[:HELPERS_ASKED_MAX]
 
+    def _clear_fault(self, application: Application) -> None:
+        """Forget why the helpers could not be asked. After admission, a fault has other causes."""
+        circle = application.circle
+        if circle.awaits != "circle" and self.faults.pop(circle.id, None) is not None:
+            self._context.hub.notify("invite")
+
+    async def _ask_site(self, application: Application, link: SiteLink, wants: str) -> Replies:
+        request = application.request
+        reply = await site_calls.ask_at_site(self._service, link, request, waits=wants == "news")
+        self._clear_fault(application)
+        return {application.room.peer: reply} if reply else {}
+
     async def _ask_helpers(self, application: Application, wants: str) -> Replies:
         """Ask all helpers at once, until one has what is wanted. Raises ApiError."""
+        if isinstance(link := application.link, SiteLink):
+            return await self._ask_site(application, link, wants)
         replies: dict[FeedId, HelperReply] = {}
 
         async def ask(helper: FeedId, limit: asyncio.Timeout) -> None:
@@ -302,9 +319,8 @@ class Applications(Part):
         self, application: Application, helper: FeedId, wants: str
     ) -> HelperReply | None:
         """Return the reply of a helper; None if it is offline, cannot publish, or is none."""
-        request = application.request
         address = tunnel_address(application.room.peer, helper)
-        options = {"name": request.name, "note": request.note, "signature": request.signature}
+        options = application.request.fields()
         with suppress(ApiError, ValueError, RecursionError):
             host = PeerAddress(address, helper)
             answer = await redeem(self._context, host, application.seed, "", **options, wants=wants)
@@ -314,6 +330,10 @@ class Applications(Part):
     async def _meet(self, application: Application, helper: FeedId) -> None:
         """Become a member of the room if a helper can invite, and connect to the helper."""
         room = application.room
+        if application.is_at_site:
+            site = site_calls.address_entry(self._service, room)
+            self._context.shell.deliver(events.AddressAdded(site))
+            return
         async with self._context.lock("meet"):
             if not self._is_in_room(application):
                 reply = await self._call(application, helper, "invite")
@@ -324,6 +344,9 @@ class Applications(Part):
         self._context.shell.deliver(events.AddressAdded(address))
 
     def _is_in_room(self, application: Application) -> bool:
+        """Return whether the owner is a member of the poster's room, or needs none."""
+        if application.is_at_site:
+            return True
         return self._context.shell.core.room(application.room.peer).metadata.membership
 
     # The circle

@@ -157,7 +157,8 @@ class Helper(Part):
         untold = [e for e in self._open(circle).values() if e.request.signature not in told]
         declined = circles.declined(each.request for each in untold)
         for host in circle.host_offers.keys() - {own}:
-            due = [e.request for e in untold if e.host == host and e.request.feed in declined]
+            taken = (each.request for each in untold if each.statement.author == host)
+            due = [each for each in taken if each.feed in declined]
             for start in range(0, len(due), DECLINED_PER_MESSAGE):
                 yield host, due[start : start + DECLINED_PER_MESSAGE]
 
@@ -201,24 +202,28 @@ class Helper(Part):
             raise _failure()  # it is for the steward to decide, through another helper
         try:
             with store_errors(), automatic():
-                return msgspec.json.encode(await self._reply(circle, request, options.get("wants")))
+                return msgspec.json.encode(await self.reply(circle, request, options.get("wants")))
         except ApiError as error:  # its text is only for the owner
             raise _failure() from error
 
-    async def _reply(self, circle: Circle, request: SignedRequest, wants: object) -> HelperReply:
+    async def reply(
+        self, circle: Circle, request: SignedRequest, wants: object, *, is_at_site: bool = False
+    ) -> HelperReply:
         """Answer a call. ``wants``: ``news`` waits for a decision, ``invite`` forwards nothing."""
         circle = await self._catch_up(circle, request.feed)
         if wants == "invite":
             state = await asyncio.to_thread(self._verdict, circle, request) or "waiting"
         else:
-            state = await self.take(circle.id, request)
-        if state == "full" and not await asyncio.to_thread(self._are_all_full, circle):
+            state = await self.take(circle.id, request, is_at_site=is_at_site)
+        if state == "full" and not (
+            is_at_site or await asyncio.to_thread(self._are_all_full, circle)
+        ):
             raise _failure()  # the newcomer keeps trying, since another helper may take it
         if state == "waiting" and wants == "news" and len(self._held) < HELD_MAX:
-            state = await self._hold(request)
+            state = await self._hold(circle.id, request)
         if state != "admitted":
             return HelperReply(state)
-        circle = self._circles.get(request.poster, circle)
+        circle = await self._catch_up(circle, request.feed)
         steward, *former = await asyncio.to_thread(stewards_of, self._service, circle)
         invite = await self._invite(circle, request) if wants == "invite" else ""
         return HelperReply(state, steward, tuple(former), invite)
@@ -235,8 +240,22 @@ class Helper(Part):
             await feeds.settle()
         return circle
 
-    async def take(self, key: MsgId, request: SignedRequest, *, is_hosted: bool = False) -> State:
-        """Forward a request, unless it is refused, decided or already with the steward."""
+    async def is_new(self, circle: Circle, request: SignedRequest) -> bool:
+        """Return whether taking a request could make this peer sign a message."""
+        return await asyncio.to_thread(self._state, circle, request) is None
+
+    async def take(
+        self,
+        key: MsgId,
+        request: SignedRequest,
+        *,
+        is_hosted: bool = False,
+        is_at_site: bool = False,
+    ) -> State:
+        """Forward a request, unless it is refused, decided or already with the steward.
+
+        ``is_hosted``: this computer keeps the key. ``is_at_site``: another one asks at its site.
+        """
         circles = self._peer.circles
         async with self._context.lock("helper"):
             await circles.folded()
@@ -245,6 +264,8 @@ class Helper(Part):
             if circle is None or not is_indexed:
                 raise _failure()
             if is_hosted and (end := await asyncio.to_thread(self._hosted_end, circle, request)):
+                return end
+            if is_at_site and (end := await asyncio.to_thread(self._site_end, circle, request)):
                 return end
             if self._peer.id not in circle.members:
                 raise _failure()
@@ -270,6 +291,23 @@ class Helper(Part):
         # The host repeats a request by itself, which must not ask again for a former member.
         is_former = request.feed in circle.ever_members and request.feed not in self._open(circle)
         return "declined" if is_former else None
+
+    def _site_end(self, circle: Circle, request: SignedRequest) -> Refusal | None:
+        """Return why a site does not forward a computer's request, beyond those reasons."""
+        own = self._peer.id
+        if own not in circle.remaining():
+            return "revoked"
+        waiting = self._open(circle)
+        known = waiting.get(request.feed)
+        if self._verdict(circle, request) or request.feed in circle.members:
+            return None
+        if known is not None and known.request == request:
+            return None
+        if own not in circle.poster_hosts():
+            return "revoked"
+        sent = self._peer.circles.forwarded(circle)
+        is_full = posters.count_unadmitted(circle, sent, own) >= posters.SITE_REQUESTS_MAX
+        return "full" if is_full else None
 
     def _state(self, circle: Circle, request: SignedRequest) -> State | None:
         """Return the state of a request; None if it has to be forwarded."""
@@ -306,7 +344,18 @@ class Helper(Part):
             return "admitted" if is_welcome else None
         if self.has_moved(circle):
             return "moved"
-        return "declined" if circles.declined([request]) else None
+        return (
+            "declined"
+            if circles.declined([request]) or self._is_reported(circle, request)
+            else None
+        )
+
+    def _is_reported(self, circle: Circle, request: SignedRequest) -> bool:
+        """Return whether the steward has told this host that a request is declined."""
+        if self._peer.id not in circle.host_offers:
+            return False
+        sent = self._peer.circles.forwarded(circle)
+        return request.signature in posters.declined_signatures(circle, sent)
 
     def has_moved(self, circle: Circle) -> bool:
         """Return whether a deputy has continued a circle, whose poster then takes no requests."""
@@ -317,13 +366,16 @@ class Helper(Part):
         forwarded = self._peer.circles.forwarded(circle)
         return posters.open_requests(circle, forwarded, time.time() * 1000)
 
-    async def _hold(self, request: SignedRequest) -> State:
+    async def _hold(self, key: MsgId, request: SignedRequest) -> State:
         self._held.add(changed := asyncio.Event())
         try:
             with suppress(TimeoutError):
                 async with asyncio.timeout(HOLD_S):
-                    while (circle := self._circles.get(request.poster)) and not self._is_closed:
+                    while not self._is_closed:
                         changed.clear()
+                        circle = await asyncio.to_thread(self._peer.circles.get, key)
+                        if circle is None:
+                            break
                         if verdict := await asyncio.to_thread(self._verdict, circle, request):
                             return verdict
                         await changed.wait()

@@ -1,0 +1,130 @@
+"""Records when this computer last reached each site, and any computer of each circle.
+
+Two peers have one connection, so a site is not dialled while its owner is connected in another
+way. It could then be broken unnoticed until it is needed. So the steward's computer also tries it.
+"""
+
+import asyncio
+import time
+from contextlib import suppress
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_msg_id
+from lichen.feed.sites import site_address
+from lichen.gossip.connections.schedule import NO_ANSWER
+from lichen.node.neighbours import sites
+from lichen.node.runtime.feature import Part
+from lichen.node.runtime.hub import Notice
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.node.values import to_json
+from lichen.store.local import Local
+from lichen.words import N_
+from lichen.words.words import HOUR_S
+
+SETTING = "circle-contacts"
+CHECK_S = 600.0
+"""Between looks at the open connections, and between attempts at a site that has failed."""
+RENEW_S = HOUR_S
+"""Between records of a lasting connection, and between attempts at a site that works."""
+RENEW_S_MIN = 60.0
+"""Between records of connections that begin or end, which would otherwise wear the disk."""
+
+
+class Contact(msgspec.Struct, frozen=True):
+    """When something was last reached, and why an attempt has failed since."""
+
+    at_s: float | None = None
+    failure: str = ""
+
+
+def saved_contacts(local: Local) -> dict[str, Contact]:
+    """Return the contacts by the id of a circle, and by the address of a site."""
+    with suppress(msgspec.ValidationError):  # never set
+        return msgspec.convert(local.setting(SETTING), dict[str, Contact])
+    return {}
+
+
+class Contacts(Part):
+    """Keeps the saved contacts current. It is idle without a circle that has a host."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__(service)
+        self._feeds = service.circle_feeds
+        self._connected: dict[FeedId, str] = {}
+        self._tried_at: dict[str, float] = {}
+        service.hub.listen(self._on_notice)
+
+    async def start(self) -> None:
+        """Follow the circles."""
+        self.keep_running("circle-contacts", N_("Circles"), self._watch)
+
+    async def _watch(self) -> None:
+        while True:
+            changed = self._feeds.next_change()
+            self._note_connected(RENEW_S)
+            await asyncio.gather(*map(self._try_site, self._due_sites()))
+            await wait_at_most(CHECK_S if self._feeds.needs.streets else None, changed.wait())
+
+    def _on_notice(self, notice: Notice) -> None:
+        if notice.topic == "connected" and notice.peer:
+            self._connected[notice.peer] = notice.detail or ""
+            self._note_connected(RENEW_S_MIN)
+        elif notice.topic == "disconnected" and notice.peer:
+            if notice.detail not in (NO_ANSWER, "idle"):  # such a one has long been dead
+                self._note_connected(RENEW_S_MIN)
+            self._connected.pop(notice.peer, None)
+
+    def _note_connected(self, age_s_max: float) -> None:
+        needs = self._feeds.needs
+        for street in needs.streets:
+            # Nobody is cut off from a circle before this computer knows it.
+            is_new = street.circle not in saved_contacts(self._context.store.local)
+            if is_new or not street.computers.isdisjoint(self._connected):
+                self._note_reached(street.circle, age_s_max)
+        for owner, addresses in needs.sites.items():
+            if self._connected.get(owner) in addresses:
+                self._note_reached(self._connected[owner], age_s_max)
+                # A host's site accepts no key that it still runs.
+                if owner == needs.named_hosts.get(self._context.keyring.id):
+                    sites.note_moved_out(self._context)
+
+    def _due_sites(self) -> set[str]:
+        own = self._context.keyring.id
+        addresses = {
+            site_address(origin, owner)
+            for street in self._feeds.needs.streets
+            for owner, origin in street.sites.items()
+            if street.steward == own and owner != own
+        }
+        return {*filter(self._is_due, addresses.difference(self._connected.values()))}
+
+    def _is_due(self, address: str) -> bool:
+        tried_at = self._tried_at.get(address)
+        pause_s = CHECK_S if self._saved(address).failure else RENEW_S
+        return tried_at is None or time.monotonic() >= tried_at + pause_s
+
+    async def _try_site(self, address: str) -> None:
+        self._tried_at[address] = time.monotonic()
+        if failure := await sites.try_site(self._context, address):
+            self._save(address, Contact(self._saved(address).at_s, failure))
+        else:
+            self._note_reached(address, RENEW_S_MIN)
+
+    def _note_reached(self, key: str, age_s_max: float) -> None:
+        saved = self._saved(key)
+        if saved.failure or abs(time.time() - (saved.at_s or 0)) > age_s_max:
+            self._save(key, Contact(time.time()))
+
+    def _saved(self, key: str) -> Contact:
+        return saved_contacts(self._context.store.local).get(key, Contact())
+
+    def _save(self, key: str, contact: Contact) -> None:
+        local = self._context.store.local
+        saved = saved_contacts(local)
+        if saved.get(key) != contact:
+            # A former site has left the address book.
+            kept = {each: saved[each] for each in saved if is_msg_id(each) or local.address(each)}
+            local.set_setting(SETTING, to_json({**kept, key: contact}))

@@ -1,0 +1,97 @@
+"""What stewards, members and standbys are told about the sites of their circle."""
+
+import re
+import time
+from typing import Any
+
+import pytest
+from hosts import Street, text_of
+from laptops import Laptops, circle_at, failures, feed_of, is_connected
+
+from lichen.apps.circles import api as circles
+from lichen.features.hosting import api
+from lichen.features.sites import contacts, isolation
+from lichen.features.sites.api import ListSites
+from lichen.gossip import events
+from lichen.node.interface.paths import segment_of
+
+pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+
+CUT_OFF = "has reached no other computer of your circle"
+
+
+async def home(computer: Street) -> str:
+    async with computer.browser() as browser:
+        return text_of(await browser.get("/"))
+
+
+async def test_the_steward_sees_a_site_fail_while_its_owner_is_connected(
+    laptops: Laptops, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(contacts, "CHECK_S", 0.1)
+    monkeypatch.setattr(contacts, "RENEW_S", 0.1)
+    ana = laptops.ana
+    path = f"/circles/{segment_of(ana.circle)}"
+    phone = await ana.join("Bea")
+    assert "Who offers a site" in await phone.reads(f"{path}/minutes")
+    assert "Ask the standby" in await phone.reads(f"{path}/sites")
+    dan = await laptops.join("Dan")
+    await laptops.open_site(dan)
+
+    async def has(field: str) -> Any:
+        return getattr((await ana.ask(ListSites(ana.circle)))[1], field)
+
+    await until(lambda: has("reached_at"))
+    await dan.host.addresses.aclose()
+    await until(lambda: has("failure"))
+    assert is_connected(ana, dan)
+    page = await phone.reads(f"{path}/sites")
+    assert re.search(f"own site.*{dan.origin} Last reached: .* The connection failed", page)
+    assert "Ask the standby" not in page
+
+
+async def test_a_member_is_warned_after_a_day_alone(
+    laptops: Laptops, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    dan = await laptops.join("Dan")
+    await laptops.stop(laptops.ana)
+    await until(lambda: "connection-refused" in failures(dan))
+    assert await dan.call("lichen.health") == {"status": "ok"}
+    assert CUT_OFF not in await home(dan)
+
+    await laptops.stop(dan)
+    real = time.time
+    monkeypatch.setattr(time, "time", lambda: real() + 25 * 3600)
+    dan = await laptops.start("Dan")
+    await until(lambda: isolation.isolations(dan.service))
+    assert f"{CUT_OFF} for 1 day" in await home(dan)
+    health = await dan.call("lichen.health")
+    assert (health["status"], health["warnings"][0]["check"]) == ("ok", "circles")
+
+    ana = await laptops.start("Ana")
+    assert not isolation.isolations(ana.service)
+    await until(lambda: is_connected(dan, ana))
+    assert CUT_OFF not in await home(dan)
+
+
+async def test_a_standby_is_asked_for_a_site_and_told_that_the_host_answers(
+    laptops: Laptops, until: Any
+) -> None:
+    ana = laptops.ana
+    await ana.join("Bea")
+    dan = await laptops.join("Dan")
+    await ana.ask(circles.NameDeputy(ana.circle, feed_of(dan)))
+    await until(lambda: circle_at(dan).deputy)
+    assert "Offer a site of your own" in await home(dan)
+    await laptops.open_site(dan)
+    assert "Offer a site of your own" not in await home(dan)
+
+    await until(ana.service.store.local.addresses)
+    ana.service.shell.deliver(events.PeerDismissed(feed_of(dan)))
+    dan.service.shell.deliver(events.PeerDismissed(feed_of(ana)))
+    async with dan.browser() as browser:
+        page = await browser.get(f"/settings/hosting/take-over?circle={segment_of(dan.circle)}")
+    assert "still answers" in text_of(page)
+    assert not is_connected(dan, ana)
+    await laptops.stop(ana)
+    assert not (await dan.ask(api.CheckTakeOver(dan.circle))).host_answers
