@@ -61,7 +61,7 @@ class SiteStatus(Record, frozen=True):
     expires_s: Number | None = None
     """The end of the certificate, in Unix time."""
     problem: str | None = None
-    """Why it is not open, or why its certificate was not renewed."""
+    """Why it is not open, or what is wrong with its certificate."""
     remedy: str | None = None
     problem_phrase: Json = None
     """The problem in a form that can be translated."""

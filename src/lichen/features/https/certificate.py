@@ -23,7 +23,14 @@ from msgspec.structs import replace
 
 from lichen.features.https.address import ACME_PROTOCOL
 from lichen.features.https.api import SiteAddress
-from lichen.features.https.files import Validity, read_json, read_validity, save, save_json
+from lichen.features.https.files import (
+    Validity,
+    is_for_another_name,
+    read_json,
+    read_validity,
+    save,
+    save_json,
+)
 from lichen.node.errors import ApiError, parse_error
 from lichen.node.net.http import HttpClient
 from lichen.node.runtime.installation import extra_hint
@@ -72,12 +79,16 @@ class SiteCertificate:
 
     def __init__(self, http: HttpClient, folder: Path, address: SiteAddress, host: str) -> None:
         self.validity: Validity | None = None
+        self.name_error: ApiError | None = None
+        """Set while the owner's certificate is for another name. It is served all the same."""
         self._challenge: ssl.SSLContext | None = None
         """What to show the authority while it checks the name."""
         self._http = http
         self._folder = folder
         self._address = address
         self._host = host
+        self._url = f"https://{host}"
+        """For messages, since ``doctor --redact`` hides a URL but not a bare name."""
         name = hashlib.sha256(ascii((host, address.authority)).encode()).hexdigest()[:16]
         self._file = Path(address.certificate or folder / f"{name}.pem")
         self._attempt_file = folder / f"{name}.json"
@@ -141,12 +152,26 @@ class SiteCertificate:
         if not self.is_valid:
             words = N_("The certificate {path} has expired.", path=self._file)
             raise ApiError("usage", words, N_("Renew it. Lichen notices the new file by itself."))
+        self.name_error = await asyncio.to_thread(self._check_name)
+
+    def _check_name(self) -> ApiError | None:
+        if not is_for_another_name(self._file, self._host):
+            return None
+        words = N_("The certificate is not for {host}, so browsers warn.", host=self._url)
+        return ApiError("usage", words, self._how_to_replace())
+
+    def _how_to_replace(self) -> str:
+        return N_(
+            "Put a certificate for {host} at {path}, or change the address.",
+            host=self._url,
+            path=self._file,
+        )
 
     async def _load(self) -> None:
         validity = await asyncio.to_thread(read_validity, self._file)
         if validity is None:
             words = N_("{path} is missing or is no PEM certificate.", path=self._file)
-            raise ApiError("usage", words)
+            raise ApiError("usage", words, self._how_to_replace())
         if validity != self.validity:
             self._loaded = Certificate(str(self._file), self._address.key or None)
             self.validity = validity

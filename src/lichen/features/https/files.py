@@ -5,6 +5,7 @@ from typing import NamedTuple, TypeVar
 
 import msgspec
 
+from lichen.feed.addresses import is_ip
 from lichen.node.errors import cannot_write
 from lichen.store.setting_text import encode_setting, parse_setting
 from lichen.system.files import make_folder, write_file
@@ -33,6 +34,26 @@ def read_validity(file: Path) -> Validity | None:
     except (OSError, ValueError):
         return None
     return Validity(found.not_valid_before_utc.timestamp(), found.not_valid_after_utc.timestamp())
+
+
+def is_for_another_name(file: Path, host: str) -> bool:
+    """Return whether the first certificate in a PEM file is readable, and does not cover a host.
+
+    As in browsers, only the alternative names count, and ``*`` stands for one label (RFC 9525).
+    """
+    from cryptography import x509  # noqa: PLC0415 (slow)
+
+    try:
+        found = x509.load_pem_x509_certificate(file.read_bytes())
+        names = found.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    except x509.ExtensionNotFound:
+        return True
+    except (OSError, ValueError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
+        return False
+    if is_ip(host):
+        return host not in map(str, names.get_values_for_type(x509.IPAddress))
+    covering = {host, f"*.{host.partition('.')[2]}"}
+    return covering.isdisjoint(map(str.lower, names.get_values_for_type(x509.DNSName)))
 
 
 def save(file: Path, data: bytes) -> None:

@@ -181,8 +181,13 @@ class Website:
         return self._site is not None and self._site.is_open
 
     @property
+    def has_wrong_name(self) -> bool:
+        """Return whether the certificate is for another name, so that browsers warn."""
+        return self._site is not None and self._site.certificate.name_error is not None
+
+    @property
     def problem(self) -> ApiError | None:
-        """Return why the site is not open, or why its certificate was not renewed."""
+        """Return why the site is not open, or what is wrong with its certificate."""
         site = self._site
         if site is None:
             words = N_("The settings in {path} cannot be read.", path=self._file)
@@ -191,7 +196,7 @@ class Website:
         if not site.is_reachable:
             return site.error or _not_forwarded(site.settings.host)
         if site.certificate.is_valid or not self.address.uses_authority:
-            return site.error
+            return site.error or site.certificate.name_error
         error = site.error or not_renewed()
         if site.certificate.validity is None:
             return error
