@@ -37,7 +37,8 @@ lichen.noteWordsChecked lichen.previewMove lichen.proxy lichen.pubs lichen.readB
 lichen.removeMember lichen.removeRadio lichen.restoreMembers lichen.revokeDevice lichen.revokeToken
 lichen.saveSetting lichen.setBackups lichen.setHops lichen.setReach lichen.shares
 lichen.signInMember lichen.startHosting lichen.stepAside lichen.stop lichen.storage lichen.sync
-lichen.tellStrangers lichen.trust links2.read market.accounts.list market.accounts.statement
+lichen.tellStrangers lichen.trust lichen.trustWifi
+links2.read market.accounts.list market.accounts.statement
 market.deal market.export market.mine market.thing mirror.add mirror.copies mirror.list mirror.quota
 mirror.remove moderation.hidden moderation.preview moderation.previewBlock moderation.previewRemoval
 moderation.settings polls.get polls.list poster.cancel poster.requests poster.show

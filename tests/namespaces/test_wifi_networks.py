@@ -6,7 +6,7 @@ import sys
 from networks import INTERFACE, Machine, ip, network
 
 PRINT = """from lichen.features.hosting.networks import find_networks
-for each in find_networks(): print(each.host, each.mark)"""
+for each in find_networks(): print(each.host, each.mark or f"route {each.route}")"""
 
 
 def seen_by(machine: Machine) -> str:
@@ -27,4 +27,5 @@ def test_a_router_is_known_by_its_hardware_address() -> None:
         assert seen_by(laptop) == f"{laptop.host} 02:00:00:00:00:2a"
 
         ip(*own, "route", "replace", "default", "via", "10.77.0.99")
-        assert seen_by(laptop) == laptop.host, "a silent router identifies nothing"
+        route = f"{INTERFACE} 10.77.0.0/24 10.77.0.99"
+        assert seen_by(laptop) == f"{laptop.host} route {route}", "a silent router leaves no mark"

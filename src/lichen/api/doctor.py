@@ -345,6 +345,7 @@ TITLES = {
     "apps": N_("Apps"),
     "tasks": N_("Background work"),
     "secret": N_("Secret key"),
+    "folder": N_("Folder"),
     "clock": N_("Clock"),
     "disk": N_("Disk"),
     "feed-limit": N_("Limit per person"),

@@ -71,8 +71,9 @@ class Problem(Record, frozen=True):
 
     check: str
     """``certificate`` for the main address, ``address`` for another, ``untried`` for a new
-    one, ``disk``, ``backups``, ``clock``, ``poster``, ``standby``, ``publishing``,
-    ``members``, ``indexing`` or ``tasks``. In ``warnings``, the name of a check of ``doctor``."""
+    one, ``wifi``, ``disk``, ``backups``, ``clock``, ``poster``, ``seats``, ``standby``,
+    ``publishing``, ``members``, ``indexing`` or ``tasks``. In ``warnings``, the name of a check
+    of ``doctor``."""
     is_failure: bool
     """Members are affected already."""
     words: str

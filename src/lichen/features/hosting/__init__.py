@@ -13,6 +13,7 @@ if TYPE_CHECKING:
 FOLDER = "hosting"
 WAS_HOST = "hosting"
 """The setting by which a restore knows that members are missing."""
+_missing_notices = later("lichen.features.hosting.missing_site:page_notices")
 _host_notices = later("lichen.features.hosting.notices:page_notices")
 _standby_notices = later("lichen.features.hosting.standby.notices:notices_at")
 
@@ -20,7 +21,8 @@ _standby_notices = later("lichen.features.hosting.standby.notices:notices_at")
 def _page_notices(visit: "OwnVisit", path: str) -> dict[str, "JsonValue"]:
     """Return the notices of a host, and of a steward or standby, who need not host anybody."""
     service = visit.service
-    found: dict[str, JsonValue] = _host_notices(visit, path) if service.home.is_host else {}
+    own_notices = _host_notices if service.home.is_host else _missing_notices
+    found: dict[str, JsonValue] = own_notices(visit, path)
     if service.circle_feeds.needs.hosts:
         found["standby"] = _standby_notices(visit, path)
     return found
@@ -45,6 +47,14 @@ FEATURE = Feature(
     checks=(
         Check(
             "hosting", N_("Hosting"), "network", later("lichen.features.hosting.problems:findings")
+        ),
+    ),
+    warnings=(
+        Check(
+            "hosting",
+            N_("Hosting"),
+            "network",
+            later("lichen.features.hosting.missing_site:findings"),
         ),
     ),
     notices=_page_notices,

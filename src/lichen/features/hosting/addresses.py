@@ -56,6 +56,11 @@ class Addresses:
         return self.wifi.status() if self._has_only_wifi else self.public.status()
 
     @property
+    def is_usable(self) -> bool:
+        """Return whether the main site is open, and has no certificate for another name."""
+        return self.status().is_open and not self.public.has_wrong_name
+
+    @property
     def _has_only_wifi(self) -> bool:
         return bool(self.wifi.origin) and not self.public.origin
 
@@ -73,7 +78,7 @@ class Addresses:
     def onward(self, origin: str) -> str:
         """Return the public origin if the visitors of another one should go there, or else ""."""
         to = self.public.origin
-        is_ready = self.public.is_open and not self.is_untried
+        is_ready = self.public.is_open and not (self.is_untried or self.public.has_wrong_name)
         return to if to != origin and is_ready and not self.local_host(to) else ""
 
     @property

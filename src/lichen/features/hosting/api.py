@@ -67,6 +67,11 @@ class HostingStatus(Record, frozen=True):
     former: tuple[SiteStatus, ...] = ()
     """The earlier public sites. They send their visitors on until they are closed."""
     standbys: tuple[Standby, ...] = ()
+    route_to_trust: str = ""
+    """The Wi-Fi's interface, subnet and gateway, if its router's hardware address cannot be read
+    and they are not trusted yet."""
+    trusted_route: str = ""
+    """What the owner has trusted with ``lichen.trustWifi``."""
 
 
 class MemberRow(Record, Hidden, frozen=True):
@@ -163,6 +168,18 @@ class HostOnWifi(OwnRequest[HostingStatus], forbid_unknown_fields=True):
     """That address, if the computer is on several networks."""
     port: Port = 0
     """0: the one that is in use, or else the first free one from 8993."""
+
+
+class TrustWifi(OwnRequest[HostingStatus], forbid_unknown_fields=True):
+    """Recognise the Wi-Fi by interface, subnet and gateway, while its router cannot be identified.
+
+    The site then also opens on other networks with these, if the computer has the same address.
+    """
+
+    METHOD = "lichen.trustWifi"
+
+    route: str
+    """``routeToTrust`` of the status, so that the owner trusts what they saw. Empty: withdraw."""
 
 
 class CloseAddress(OwnRequest[HostingStatus], forbid_unknown_fields=True):

@@ -1,7 +1,8 @@
 """The local networks of this computer, and what tells one from another.
 
 Many networks have the same subnet, so the router's hardware address identifies one. A network
-without a router has only its interface and subnet.
+without a router has only its interface and subnet. Recent macOS is reported to hide hardware
+addresses, which leaves only the route: interface, subnet and gateway.
 """
 
 import socket
@@ -16,8 +17,8 @@ import psutil
 from lichen.node.net.monitor import VIRTUAL, own_networks
 from lichen.system.routes import read_gateways, read_hardware_address
 
-ANSWER_S_MAX = 1.0  # for a router to say its hardware address
-POLL_S = 0.05
+PAUSES_S = (0.05, 0.2, 0.75)
+"""For a router to say its hardware address. Few, since each look starts a program on macOS."""
 _DISCARD_PORT = 9
 
 
@@ -28,6 +29,8 @@ class LocalNetwork(msgspec.Struct, frozen=True):
     """This computer's address there."""
     mark: str
     """What identifies the network. Empty if it has a router, and that does not answer."""
+    route: str = ""
+    """Interface, subnet and gateway. Only a network without a mark has it."""
 
 
 def find_networks() -> list[LocalNetwork]:
@@ -43,17 +46,20 @@ def find_networks() -> list[LocalNetwork]:
     except (OSError, psutil.Error, subprocess.SubprocessError):
         return []
     return [
-        LocalNetwork(each.host, _mark_of(*interfaces[each.host], gateways))
+        _identify(*interfaces[each.host], gateways)
         for each in own_networks()
         if each.host in interfaces
     ]
 
 
-def _mark_of(name: str, own: IPv4Interface, gateways: list[str]) -> str:
+def _identify(name: str, own: IPv4Interface, gateways: list[str]) -> LocalNetwork:
+    host = str(own.ip)
     router = next((each for each in gateways if ip_address(each) in own.network), None)
     if router is None:
-        return f"{name} {own.network}"
-    return read_hardware_address(router, name) or _ask_router(router, name, str(own.ip))
+        return LocalNetwork(host, f"{name} {own.network}")
+    if mark := read_hardware_address(router, name) or _ask_router(router, name, host):
+        return LocalNetwork(host, mark)
+    return LocalNetwork(host, "", f"{name} {own.network} {router}")
 
 
 def _ask_router(router: str, interface: str, own: str) -> str:
@@ -61,8 +67,8 @@ def _ask_router(router: str, interface: str, own: str) -> str:
     with suppress(OSError), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sock:
         sock.bind((own, 0))
         sock.sendto(b"", (router, _DISCARD_PORT))
-        for _ in range(round(ANSWER_S_MAX / POLL_S)):
-            time.sleep(POLL_S)
+        for pause_s in PAUSES_S:
+            time.sleep(pause_s)
             if found := read_hardware_address(router, interface):
                 return found
     return ""

@@ -6,11 +6,13 @@ from typing import NamedTuple
 from lichen.features.hosting import paths
 from lichen.features.hosting.addresses import host_of
 from lichen.features.hosting.host import NO_ADDRESS, Host
+from lichen.features.hosting.newcomers import poster_warnings, seats_warning
 from lichen.features.hosting.problems import DISK_FULL, backup_problem, untried_warning
 from lichen.features.hosting.words_requests import open_request
 from lichen.features.recovery.backup_failure import BACKUPS_PATH
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import OwnVisit
+from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.service import Service
 from lichen.node.signing.status import awaits_confirmation
 from lichen.words import N_
@@ -34,6 +36,8 @@ def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
         notices += _backup_notices(visit.service)
     if path == "/" or path.endswith(("/poster", "/poster/print")):
         notices += notices_for(visit.service)
+    if path == "/":
+        notices += _poster_notices(visit.service)
     is_open = Host.of(visit.service).hold.question is not None
     return {
         "hosting": [
@@ -56,15 +60,19 @@ def notices_for(service: Service) -> Iterator[Notice]:
     wifi = host.addresses.wifi
     if not site.origin:
         yield Notice(NO_ADDRESS[0], N_("Hosting"), paths.HOSTING)
-    elif site.error and not site.is_open and site.origin != wifi.origin:
+    elif site.error and not host.addresses.is_usable and site.origin != wifi.origin:
         yield Notice(site.error.message, N_("Hosting"), paths.HOSTING)
-    if warning := untried_warning(host.addresses):
+    if warning := untried_warning(host):
         yield Notice(warning.message, N_("Hosting"), paths.HOSTING)
     if (error := wifi.status().error) and (site.origin == wifi.origin or wifi.state != "away"):
         yield Notice(error.message, _WIFI_LABELS.get(wifi.state, N_("Hosting")), paths.WIFI)
+    if warning := wifi.warning():
+        yield Notice(warning.message, _WIFI_LABELS["unknown"], paths.WIFI)
     if site.is_open and _has_stranded_members(host):
         text = N_("Some neighbours' phones know only an address that no longer leads here.")
         yield Notice(text, _WIFI_LABELS["moved"], paths.PHONES)
+    if warning := seats_warning(host):
+        yield Notice(warning.message, N_("Hosting"), paths.HOSTING)
     if not host.has_disk_space():
         yield Notice(DISK_FULL, N_("Hosting"), paths.HOSTING)
     if warning := host.roster.files.warning():
@@ -72,6 +80,11 @@ def notices_for(service: Service) -> Iterator[Notice]:
     if any(open_request(each.folder, each.record) for each in host.roster.all()):
         text = N_("A neighbour asks to see their recovery words on this screen.")
         yield Notice(text, N_("Recovery words"), paths.WORDS)
+
+
+def _poster_notices(service: Service) -> Iterator[Notice]:
+    for circle, warning in poster_warnings(Host.of(service)):
+        yield Notice(warning.message, N_("Poster"), f"/circles/{segment_of(circle)}/poster")
 
 
 def _backup_notices(service: Service) -> Iterator[Notice]:

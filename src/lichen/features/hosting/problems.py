@@ -1,18 +1,20 @@
-"""What a host has to attend to: addresses, disk, backup, standby, clock and stopped members."""
+"""What a host has to attend to: addresses, posters, seats, disk, backups, clock and members."""
 
 from collections.abc import Iterator
 
 from lichen.api.health import backlog_of
 from lichen.api.requests.health import Problem
-from lichen.features.hosting.addresses import Addresses
 from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
+from lichen.features.hosting.newcomers import poster_warnings, seats_warning
+from lichen.features.https.address import LOOPBACK
 from lichen.features.recovery.backup_failure import NOT_BACKED_UP, BackupFailure
 from lichen.node.errors import ApiError
 from lichen.node.runtime.feature_hooks import Finding
 from lichen.node.runtime.service import Service
 from lichen.node.signing.status import publishing_of
+from lichen.store.maintenance.report import RESTORED
 from lichen.system import shell
 from lichen.words import N_, Phrase, phrase_of
 
@@ -66,10 +68,7 @@ def _problems(host: Host) -> Iterator[Problem]:
         )
         error = ApiError("invalid", words, N_("Check the date and time on this computer."))
         yield Problem.of("clock", error, is_failure=False)
-    if host.admission.has_new_poster and host.terms.ends_s is None:
-        words = N_("No phone can use the new poster until you agree to it.")
-        hint = N_("To let a poster lead here: lichen host agree CIRCLE")
-        yield Problem.of("poster", ApiError("refused", words, hint), is_failure=False)
+    yield from _newcomer_problems(host)
     if host.admission.is_outside and host.terms.ends_s is None:
         words = N_("You are in no circle with your members, so their messages may not get out.")
         error = ApiError("refused", words, N_("Ask a member for an invitation."))
@@ -91,6 +90,18 @@ def _problems(host: Host) -> Iterator[Problem]:
                 "Member {id} has stopped: {reason}", id=member.folder.name, reason=fault.message
             )
             yield Problem.of("members", ApiError(fault.slug, words, _remedy(member, fault)))
+
+
+def _newcomer_problems(host: Host) -> Iterator[Problem]:
+    """Yield what keeps newcomers out. Members are not affected, so none is a failure."""
+    if host.admission.has_new_poster and host.terms.ends_s is None:
+        words = N_("No phone can use the new poster until you agree to it.")
+        hint = N_("To let a poster lead here: lichen host agree CIRCLE")
+        yield Problem.of("poster", ApiError("refused", words, hint), is_failure=False)
+    for _circle, expiry in poster_warnings(host):
+        yield Problem.of("poster", expiry, is_failure=False)
+    if warning := seats_warning(host):
+        yield Problem.of("seats", warning, is_failure=False)
 
 
 def _fork_problems(host: Host) -> Iterator[Problem]:
@@ -124,26 +135,34 @@ def _address_problems(host: Host) -> Iterator[Problem]:
     """Yield what is wrong at each address. Only at the main one does that count as a failure."""
     site = host.addresses.status()
     if site.error is not None:
-        yield Problem.of("certificate", site.error, is_failure=not site.is_open)
+        yield Problem.of("certificate", site.error, is_failure=not host.addresses.is_usable)
     elif not site.origin:
         yield Problem.of("certificate", ApiError("failed", *NO_ADDRESS))
     elif not site.is_open:
         words = N_("The members' site is not open.")
         hint = N_("See: lichen host start --help")
         yield Problem.of("certificate", ApiError("failed", words, hint))
-    if warning := untried_warning(host.addresses):
+    if warning := untried_warning(host):
         yield Problem.of("untried", warning, is_failure=False)
+    if warning := host.addresses.wifi.warning():
+        yield Problem.of("wifi", warning, is_failure=False)
     for each in host.addresses.others():
         if error := each.status().error:
             words = Phrase("{origin}: {why}", {"origin": each.origin, "why": error.message})
             hint = N_("If nobody needs it any more: lichen host close {origin}", origin=each.origin)
-            yield Problem.of("address", ApiError(error.slug, words, hint), is_failure=False)
+            can_trust = each is host.addresses.wifi and host.addresses.wifi.route_to_trust
+            remedy = error.hint if can_trust else hint
+            yield Problem.of("address", ApiError(error.slug, words, remedy), is_failure=False)
 
 
-def untried_warning(addresses: Addresses) -> ApiError | None:
-    """Return why phones are not sent on to a new address yet."""
-    if not (addresses.is_untried and addresses.others()):
+def untried_warning(host: Host) -> ApiError | None:
+    """Return a warning if nobody has reached the public address since a change or a restore."""
+    addresses = host.addresses
+    if not addresses.is_untried:
         return None
+    if not addresses.others():
+        is_restored = host.service.store.local.setting(RESTORED) is not None
+        return _untried_since_restore(host) if is_restored and addresses.is_usable else None
     words = N_(
         "Nobody has reached {origin} yet, so phones stay at the former address.",
         origin=addresses.origin,
@@ -153,6 +172,19 @@ def untried_warning(addresses: Addresses) -> ApiError | None:
     if has_port and addresses.public.address.is_proxied:
         hint = N_(
             "If your proxy needs port 443, first put the former name behind it, or close that."
+        )
+    return ApiError("unreachable", words, hint)
+
+
+def _untried_since_restore(host: Host) -> ApiError:
+    site = host.website
+    words = N_("Nobody has reached {origin} since the restore.", origin=site.origin)
+    hint = N_("Check that the name leads to this computer, and open the address once.")
+    if site.address.is_proxied:
+        hint = N_(
+            "Backups do not include your proxy. Set it up to forward to {address}, and open the "
+            "site once.",
+            address=f"{LOOPBACK}:{site.address.port}",
         )
     return ApiError("unreachable", words, hint)
 

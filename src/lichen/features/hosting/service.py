@@ -28,10 +28,18 @@ from lichen.words import N_
 from lichen.words.words import DAY_S
 
 if TYPE_CHECKING:
-    from lichen.features.hosting import problems, records, restore, restore_mark, words_requests
+    from lichen.features.hosting import (
+        missing_site,
+        problems,
+        records,
+        restore,
+        restore_mark,
+        words_requests,
+    )
     from lichen.features.hosting.host import Host
     from lichen.features.hosting.member import Member
 else:  # most peers host nobody
+    missing_site = later("lichen.features.hosting.missing_site")
     problems = later("lichen.features.hosting.problems")
     records = later("lichen.features.hosting.records")
     restore = later("lichen.features.hosting.restore")
@@ -62,6 +70,14 @@ async def host_on_wifi(service: Service, request: api.HostOnWifi) -> api.Hosting
     return await get_hosting(service, api.GetHosting())
 
 
+async def trust_wifi(service: Service, request: api.TrustWifi) -> api.HostingStatus:
+    """Trust the route of the Wi-Fi, or stop that. Raises ApiError."""
+    host = _host(service)
+    async with service.lock("hosting"):
+        await host.addresses.wifi.trust(request.route)
+    return await get_hosting(service, api.GetHosting())
+
+
 async def close_address(service: Service, request: api.CloseAddress) -> api.HostingStatus:
     """Close an address. Raises ApiError."""
     host = _host(service)
@@ -73,7 +89,10 @@ async def close_address(service: Service, request: api.CloseAddress) -> api.Host
 async def get_hosting(service: Service, _request: api.GetHosting) -> api.HostingStatus:
     """Return the state of hosting."""
     if not service.home.is_host:
-        return api.HostingStatus(is_on=False, site=SiteStatus(), address=SiteAddress())
+        found = tuple(missing_site.problems(service))
+        return api.HostingStatus(
+            is_on=False, site=SiteStatus(), address=SiteAddress(), problems=found
+        )
     host = _running(service)
     own = service.keyring.id
     posters = [
@@ -96,6 +115,8 @@ async def get_hosting(service: Service, _request: api.GetHosting) -> api.Hosting
         wifi_state=host.addresses.wifi.state if host.addresses.wifi.origin else "off",
         former=tuple(each.status() for each in host.addresses.former),
         standbys=tuple(host.standbys.all()),
+        route_to_trust=host.addresses.wifi.route_to_trust,
+        trusted_route=host.addresses.wifi.trusted_route,
     )
 
 
@@ -104,7 +125,9 @@ async def end_hosting(service: Service, request: api.EndHosting) -> api.HostingS
     if request.days is None:
         await _host(service).go_on()
     else:
-        await _host(service).end(time.time() + request.days * DAY_S)
+        if not missing_site.is_missing(service):
+            await _host(service).end(time.time() + request.days * DAY_S)
+        missing_site.dismiss(service)
     return await get_hosting(service, api.GetHosting())
 
 
@@ -267,6 +290,7 @@ async def _row_of(service: Service, member: "Member") -> api.MemberRow:
         asks_for_words=words_requests.open_request(member.folder, record) is not None,
         place=await asyncio.to_thread(_place_of, service, member),
         is_replaced=await asyncio.to_thread(_is_replaced, service, member),
+        is_stolen=record.is_stolen,
     )
 
 
@@ -303,6 +327,7 @@ def _state_of(member: "Member") -> str:
 METHODS = own_methods(
     start_hosting,
     host_on_wifi,
+    trust_wifi,
     close_address,
     get_hosting,
     end_hosting,

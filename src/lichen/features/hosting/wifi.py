@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Literal
 
 import msgspec
+from msgspec.structs import replace
 from starlette.types import ASGIApp
 
 from lichen.features.hosting import limits, networks
@@ -52,6 +53,7 @@ PROBLEMS: dict[str, tuple[str, str]] = {
         N_("Connect to that Wi-Fi again. To host on this one instead: lichen host start --wifi"),
     ),
 }
+_HOW_TO_TRUST = N_("If it is your neighbours' Wi-Fi: lichen host trust-wifi")
 
 
 class _Settings(msgspec.Struct, frozen=True):
@@ -60,14 +62,21 @@ class _Settings(msgspec.Struct, frozen=True):
     host: str
     port: int
     marks: tuple[str, ...]
+    trusted_route: str = ""
+
+    def knows(self, network: LocalNetwork) -> bool:
+        """Return whether a network counts as the neighbours'. Its mark decides, if it has one."""
+        if network.mark:
+            return network.mark in self.marks
+        return bool(network.route) and network.route == self.trusted_route
 
 
 def judge(saved: _Settings, found: Sequence[LocalNetwork], *, has_stayed: bool) -> State:
     """Return the state on some networks. ``has_stayed``: no change since the site was open."""
     here = next((each for each in found if each.host == saved.host), None)
-    if here is not None and (here.mark in saved.marks if here.mark else has_stayed):
+    if here is not None and (saved.knows(here) or (has_stayed and not here.mark)):
         return "open"
-    if any(each.mark in saved.marks for each in found):
+    if any(map(saved.knows, found)):
         return "moved"
     return "away" if here is None else "unknown"
 
@@ -85,6 +94,8 @@ class WifiSite:
         self._site: Site | None = None
         self._error: ApiError | None = None
         self._has_stayed = False
+        self._route = ""
+        """That of the network on which the computer had the site's address at the last check."""
         self._changed = asyncio.Event()
         self._loops = Loops(service.context.loops)
         self._lock = asyncio.Lock()
@@ -99,11 +110,31 @@ class WifiSite:
         """Return whether the site accepts visitors."""
         return self._site is not None and self._site.is_open
 
+    @property
+    def trusted_route(self) -> str:
+        """Return the route that the owner trusts, or ""."""
+        return self._saved.trusted_route if self._saved else ""
+
+    @property
+    def route_to_trust(self) -> str:
+        """Return the present route if nothing else identifies the network, unless it is trusted."""
+        return self._route if self._saved and self._route != self.trusted_route else ""
+
+    def warning(self) -> ApiError | None:
+        """Return a warning if the open site will not recognise its network after a restart."""
+        # A router that was identified before may just be silent for a moment.
+        if self._saved is None or self._saved.marks or not (self.is_open and self.route_to_trust):
+            return None
+        words = N_("Lichen cannot recognise this Wi-Fi, so it lets no phone in after a restart.")
+        return ApiError("unreachable", words, _HOW_TO_TRUST)
+
     def status(self) -> SiteStatus:
         """Return the state of the site."""
         problem = self._error
         if self._saved and self.state in PROBLEMS:
-            problem = ApiError("unreachable", *PROBLEMS[self.state])
+            words, hint = PROBLEMS[self.state]
+            can_trust = self.state == "unknown" and self.route_to_trust
+            problem = ApiError("unreachable", words, _HOW_TO_TRUST if can_trust else hint)
         return site_status(self.origin, self.is_open, problem)
 
     async def start(self) -> None:
@@ -123,9 +154,24 @@ class WifiSite:
                 await self._check()
                 raise
             self._has_stayed = True
+            self._route = network.route
             self._error = None
             self.state = "open"
         await self.start()
+
+    async def trust(self, route: str) -> None:
+        """Recognise the present network by its route; "" ends that. Raises ApiError."""
+        async with self._lock:
+            await self._check()  # the network may have changed since the owner was asked
+            if route not in ("", self.route_to_trust, self.trusted_route):
+                raise ApiError("refused", N_("The network has changed. Check it again."))
+            if self._saved is None or route == self.trusted_route:
+                return
+            saved = replace(self._saved, trusted_route=route)
+            save_json(self._file, saved)
+            self._saved = saved
+            self._has_stayed = False  # the site may be open only because of the earlier trust
+            await self._check()
 
     async def forget(self) -> None:
         """Close the site and delete its address, but not its certificate. Raises ApiError."""
@@ -171,6 +217,7 @@ class WifiSite:
         found = await asyncio.to_thread(networks.find_networks)
         state = judge(saved, found, has_stayed=self._has_stayed)
         self._has_stayed = state == "open"
+        self._route = next((each.route for each in found if each.host == saved.host), "")
         self._error = None
         if state != "open":
             await self._close()
@@ -187,7 +234,7 @@ class WifiSite:
         saved = self._saved or _Settings("", 0, ())
         usable = [each for each in found if interface in ("", each.host)]
         if usable:
-            return max(usable, key=lambda each: (each.host == saved.host, each.mark in saved.marks))
+            return max(usable, key=lambda each: (each.host == saved.host, saved.knows(each)))
         if interface:
             words = N_("{host} is not this computer's address on a Wi-Fi.", host=interface)
             raise ApiError("usage", words)
@@ -200,9 +247,11 @@ class WifiSite:
         is_same = before.host == network.host
         ports = [port or before.port] if port or is_same else PORTS
         port = await self._open_first(network.host, ports)
-        kept = before.marks if is_same or network.mark in before.marks else ()
-        marks = [*dict.fromkeys(filter(None, (network.mark, *kept)))]
-        saved = _Settings(network.host, port, tuple(marks[: limits.ROUTERS_MAX]))
+        kept = before if is_same or before.knows(network) else _Settings("", 0, ())
+        marks = [*dict.fromkeys(filter(None, (network.mark, *kept.marks)))]
+        saved = _Settings(
+            network.host, port, tuple(marks[: limits.ROUTERS_MAX]), kept.trusted_route
+        )
         save_json(self._file, saved)
         return saved
 

@@ -18,6 +18,14 @@ OTHER_WIFI = N_(
     "This is not the Wi-Fi on which you host. If you host here instead, posters and phones there "
     "stop working."
 )
+TRUST_OFFER = N_(
+    "Lichen cannot identify this Wi-Fi's router, so it has to ask you after every restart. It can "
+    "recognise the Wi-Fi by these network settings instead:"
+)
+TRUST_RISK = N_(
+    "Other networks, such as a café's, can have the same settings. Your site may then open there "
+    "without asking. Strangers could reach its sign-in page and see your name."
+)
 LOST_ADDRESS = N_("Posters with the address before this one no longer work.")
 NO_BACKUP = N_("No backup is on another disk. If this one fails, your members' keys are lost.")
 CLOSING = N_(

@@ -15,6 +15,7 @@ host_command = command_group(
     answer.answer_command,
     terms.agree_command,
     terms.close_command,
+    terms.trust_wifi_command,
     members.members_command,
     members.sign_in_command,
     words.words_command,

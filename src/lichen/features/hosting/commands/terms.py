@@ -26,7 +26,11 @@ wifi_option = click.option(
 def require_consent(session: Session, warning: str) -> None:
     """Print a warning, and raise ApiError unless somebody at a terminal agrees."""
     session.out.warning(WORDS.translate(warning))
-    if not session.out.confirm(_("Go on?")):
+    _require_yes(session, _("Go on?"))
+
+
+def _require_yes(session: Session, question: str) -> None:
+    if not session.out.confirm(question):
         hint = _("To do it without being asked, add: --yes")
         raise ApiError(Exit.REFUSED.slug, _("Nothing was changed."), hint)
 
@@ -42,7 +46,17 @@ async def host_on_wifi(
         require_consent(session, wording.WIFI_TERMS)
     elif not status.is_on:
         session.out.warning(WORDS.translate(wording.WIFI_TERMS))
-    return await session.ask(request)
+    status = await session.ask(request)
+    if status.route_to_trust and session.out.can_ask() and not yes:  # --yes accepts no new risk
+        _explain_trust(session, status.route_to_trust)
+        if session.out.confirm(_("Trust this network?")):
+            return await session.ask(api.TrustWifi(status.route_to_trust))
+    return status
+
+
+def _explain_trust(session: Session, route: str) -> None:
+    session.out.warning(f"{WORDS.translate(wording.TRUST_OFFER)} {route}")
+    session.out.warning(WORDS.translate(wording.TRUST_RISK))
 
 
 def wifi_request(address: SiteAddress) -> api.HostOnWifi:
@@ -123,12 +137,13 @@ async def tell_of_change(
 
 
 async def warn_if_dead(session: Session, link: str) -> None:
-    """Say why a link to this host's site does not work now, if it does not."""
+    """Say why a link to this host's site does not work, now or after a restart."""
     with suppress(ApiError):  # no peer runs
         status = await session.ask(api.GetHosting())
         if status.site.origin and link.startswith(f"{status.site.origin}/"):
             for each in status.problems:
-                if each.check == "untried" or (each.check == "certificate" and each.is_failure):
+                is_closed = each.check == "certificate" and each.is_failure
+                if is_closed or each.check in ("untried", "seats", "wifi"):
                     session.out.alert(" ".join(each.error.translate(WORDS)))
 
 
@@ -150,6 +165,31 @@ async def close_command(session: Session, address: str, *, yes: bool) -> None:
     if not yes:
         require_consent(session, wording.CLOSING)
     _print_status(session, await session.ask(api.CloseAddress(address)))
+
+
+@command(
+    "trust-wifi",
+    examples=("lichen host trust-wifi", "lichen host trust-wifi --withdraw"),
+    exits=EXITS,
+)
+@click.option("--withdraw", is_flag=True, help=_("Stop trusting it."))
+@yes_option
+async def trust_wifi_command(session: Session, *, withdraw: bool, yes: bool) -> None:
+    """Recognise the Wi-Fi by interface, subnet and gateway, if its router cannot be identified."""
+    status = await session.ask(api.GetHosting())
+    if withdraw:
+        status = await session.ask(api.TrustWifi(""))
+    elif status.route_to_trust:
+        _explain_trust(session, status.route_to_trust)
+        if not yes:
+            _require_yes(session, _("Trust this network?"))
+        status = await session.ask(api.TrustWifi(status.route_to_trust))
+    elif status.wifi_state == "open":
+        session.out.info(_("Lichen recognises this Wi-Fi already."))
+    else:
+        hint = _("Run: {command}").format(command="lichen host start --wifi")
+        raise ApiError(Exit.REFUSED.slug, _("You do not host on this Wi-Fi."), hint)
+    _print_status(session, status)
 
 
 @command("status", examples=("lichen host status",), exits=EXITS)
@@ -180,11 +220,21 @@ def _print_status(session: Session, status: api.HostingStatus) -> None:
     out = session.out
     if out.is_json or not status.is_on:
         out.value(status, _("Hosting is off."))
-        return
+    else:
+        _print_terms(session, status)
+    for problem in status.problems:
+        if problem.words != status.site.problem and not out.is_json:
+            out.warning(" ".join(problem.error.translate(WORDS)).strip())
+
+
+def _print_terms(session: Session, status: api.HostingStatus) -> None:
+    out = session.out
     print_site(out, status.site)
     for each in _other_sites(status):
         label = _("Also on the Wi-Fi: {origin}") if each is status.wifi else _("Formerly: {origin}")
         out.text(label.format(origin=each.origin))
+    if status.trusted_route:
+        out.text(_("Trusted network") + f": {status.trusted_route}")
     words = _("Members: {count} of {most}, with {size} each")
     size = WORDS.size(status.quota_bytes)
     out.text(words.format(count=status.members, most=status.members_max, size=size))
@@ -198,9 +248,6 @@ def _print_status(session: Session, status: api.HostingStatus) -> None:
         out.text(wording.end_notice(status.ends_at, WORDS))
     elif not status.posters and all(each.check != "poster" for each in status.problems):
         out.info(_("To let a poster lead here: lichen host agree CIRCLE"))
-    for problem in status.problems:
-        if problem.words != status.site.problem:
-            out.warning(" ".join(problem.error.translate(WORDS)).strip())
 
 
 @command("agree", examples=("lichen host agree mill --qr",), exits=EXITS)

@@ -9,7 +9,7 @@ from lichen.features.hosting.standby import pages as standby
 PATH = paths.HOSTING
 PAGES = (
     *form_page(paths.HOSTING, settings.show_hosting, settings.change_hosting),
-    *form_page(paths.WIFI, addresses.show_wifi, addresses.turn_on_wifi),
+    *form_page(paths.WIFI, addresses.show_wifi, addresses.change_wifi),
     *form_page(paths.ANYWHERE, addresses.show_anywhere, addresses.set_public),
     *form_page(paths.PHONES, phones.show_phones, phones.help_member),
     *form_page(paths.WORDS, words.ask_for_number, words.show_or_check),

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.hosting import api, paths, wording
+from lichen.features.hosting.pages.settings import require_tick
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.pages import read_site_form
 from lichen.features.invites.api import MakePoster, ShowPoster
@@ -29,12 +30,29 @@ async def show_wifi(visit: OwnVisit, error: ApiError | None) -> Answer:
     data = {
         "wifi": status.wifi,
         "state": status.wifi_state,
+        "to_trust": status.route_to_trust,
+        "trusted": status.trusted_route,
+        "wording": wording,
         "circle": circle_named(visit),
     }
     return shown_form(visit, "web/hosting/wifi.html", data, error)
 
 
-async def turn_on_wifi(visit: OwnVisit) -> Answer:
+async def change_wifi(visit: OwnVisit) -> Answer:
+    """Handle the buttons of the page."""
+    match visit.form.get("act"):
+        case "trust":
+            require_tick(visit)
+            route = visit.form.get("route", "")
+        case "distrust":
+            route = ""
+        case _:
+            return await _turn_on_wifi(visit)
+    await api.TrustWifi(route).call(OfflineClient(visit.service))
+    return Moved(paths.WIFI)
+
+
+async def _turn_on_wifi(visit: OwnVisit) -> Answer:
     """Host on the present network."""
     client = OfflineClient(visit.service)
     before = await api.GetHosting().call(client)

@@ -52,7 +52,7 @@ async def change_hosting(visit: OwnVisit) -> Answer:
             saved = (await api.GetHosting().call(client)).address
             await api.StartHosting(read_site_form(visit, saved)).call(client)
         case "close":
-            _require_tick(visit)
+            require_tick(visit)
             await api.CloseAddress(visit.form.get("address", "")).call(client)
         case "limits":
             await read_form(visit, api.StartHosting, "members_max", "quota_bytes").call(client)
@@ -64,7 +64,7 @@ async def change_hosting(visit: OwnVisit) -> Answer:
             request = api.InviteMember(name) if act == "invite" else api.SignInMember(member)
             return await show_hosting(visit, None, await request.call(client))
         case "remove" | "delete":
-            _require_tick(visit)
+            require_tick(visit)
             await (api.RemoveMember if act == "remove" else api.DeleteMember)(member).call(client)
         case "end":
             await read_form(visit, api.EndHosting, "days").call(client)
@@ -73,6 +73,7 @@ async def change_hosting(visit: OwnVisit) -> Answer:
     return Moved(paths.HOSTING)
 
 
-def _require_tick(visit: OwnVisit) -> None:
+def require_tick(visit: OwnVisit) -> None:
+    """Raise ApiError unless the box that confirms a form is ticked."""
     if "sure" not in visit.form:
         raise ApiError("usage", N_("Tick the box to confirm."))

@@ -1,0 +1,64 @@
+"""Warns a host that was restored without its members' backups, which also hold the site.
+
+Hosting is off on such a peer, so it reports no other problem of a host. Every peer imports this
+module, which therefore loads little.
+"""
+
+from collections.abc import Iterator
+
+from lichen.api.requests.health import Problem
+from lichen.features.hosting import paths
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import OwnVisit
+from lichen.node.runtime.feature_hooks import Finding
+from lichen.node.runtime.service import Service
+from lichen.store.maintenance.report import RESTORED
+from lichen.words import N_
+
+_WORDS = N_("Your site and your members were not restored, so their phones cannot connect.")
+_REMEDY = N_(
+    "To get them from your automatic backups: lichen host restore FOLDER. If you no longer host: "
+    "lichen host end"
+)
+
+
+def is_missing(service: Service) -> bool:
+    """Return whether a restore has left hosting off, and the owner has not accepted that."""
+    return _lacked_members(service) and not service.home.is_host
+
+
+def _lacked_members(service: Service) -> bool:
+    match service.store.local.setting(RESTORED):
+        case {"are_missing": True}:
+            return True
+        case {"count": 0, "lost": 0, **rest}:
+            return "reaches_s" not in rest  # a host's backup without a journal or members
+    return False
+
+
+def dismiss(service: Service) -> None:
+    """End the warning for good, since the owner wants hosting to be off."""
+    if _lacked_members(service):
+        service.store.local.set_setting(RESTORED, None)
+
+
+def problems(service: Service) -> Iterator[Problem]:
+    """Yield the warning for ``host status``."""
+    if is_missing(service):
+        yield Problem.of("members", ApiError("not-found", _WORDS, _REMEDY), is_failure=False)
+
+
+def findings(service: Service) -> Iterator[Finding]:
+    """Yield the warning for ``health`` and ``doctor``."""
+    if is_missing(service):
+        yield Finding("hosting", "warn", _WORDS, _REMEDY)
+
+
+def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
+    """Return the warning for Home."""
+    if path != "/" or not is_missing(visit.service):
+        return {}
+    text = visit.words.translate(_WORDS)
+    label = visit.words.gettext("Hosting")
+    return {"hosting": [{"text": text, "label": label, "path": paths.HOSTING}]}

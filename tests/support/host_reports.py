@@ -1,0 +1,41 @@
+"""What a host in this process is told, in the terminal and on Home."""
+
+import asyncio
+import subprocess
+import sys
+
+import forking
+from hosts import Street, text_of
+
+from lichen.api.doctor import examine
+from lichen.api.requests.health import GetHealth
+from lichen.features.hosting.api import GetHosting
+from lichen.node.runtime.service import Service
+
+EVERYWHERE = {"health", "doctor", "status", "home"}
+
+
+async def run_lichen(service: Service, *arguments: str) -> subprocess.CompletedProcess[str]:
+    """Run a command beside a peer, without a terminal."""
+    command = [sys.executable, "-m", "lichen", "--home", str(service.home.directory), *arguments]
+    options = {"input": "", "capture_output": True, "text": True, "check": False, "timeout": 60}
+    return await asyncio.to_thread(forking.run, command, **options)
+
+
+async def reported(street: Street, words: str, remedy: str = "") -> set[str]:
+    """Return the places that report a problem with its remedy. Home has a link instead of that."""
+    health = await street.ask(GetHealth())
+    reports = {
+        "health": [*(health.hosting or ()), *(health.warnings or ())],
+        "doctor": await examine(street.service, is_thorough=False),
+        "status": (await street.ask(GetHosting())).problems,
+    }
+    places = {
+        place
+        for place, found in reports.items()
+        if any(words in each.words and remedy in each.remedy for each in found)
+    }
+    async with street.browser() as browser:
+        if words in text_of(await browser.get("/")):
+            places.add("home")
+    return places
