@@ -286,3 +286,45 @@ async def test_a_read_only_disk_does_not_fail_a_restore(
     monkeypatch.setattr(restore_mark, "write_file", Mock(side_effect=OSError(errno.EROFS, "")))
     await restore(street, tmp_path / "stick", tmp_path / "new")
     assert records.read_hold(tmp_path / "new", 0).removals == "asked"
+
+
+async def test_the_question_stays_but_follows_the_disk(
+    street: Street, skip_days: Skip, tmp_path: Path
+) -> None:
+    async def cause() -> str:
+        asked = await street.ask(api.GetHostQuestion())
+        assert "set up elsewhere?" in await try_to_sign(street.service)
+        return str(asked.cause)
+
+    await street.join("Bea")
+    await back_up(street, stick := tmp_path / "stick")
+    drawer = stick.rename(tmp_path / "drawer")
+    skip_days(2)
+    assert await cause() == "missing"
+    stick.mkdir()
+    backup_folder.mark(str(stick), street.service.home.directory)
+    assert await cause() == "other"
+    stick.rename(tmp_path / "second")
+    drawer.rename(stick)
+    assert await cause() == "back"
+    await restore(street, stick, tmp_path / "new")
+    assert await cause() == "marked"
+    stick.rename(drawer)
+    await street.restart()
+    assert await cause() == "marked"
+
+
+@pytest.mark.parametrize("names", [["Bea"], []], ids=["members", "before the first member"])
+async def test_a_trial_restore_beside_the_running_host_is_noticed_at_once(
+    street: Street, tmp_path: Path, names: list[str]
+) -> None:
+    for name in names:
+        await street.join(name)
+    await back_up(street, stick := tmp_path / "stick")
+    await street.host.journal.round()
+    await restore(street, stick, tmp_path / "trial")
+    await street.host.journal.round()
+    assert "set up elsewhere?" in await try_to_sign(street.service)
+    await street.ask(api.AnswerHostQuestion("elsewhere", "no"))
+    await street.restart()
+    assert await try_to_sign(street.service) == "signed"

@@ -172,7 +172,7 @@ def test_nothing_is_written_without_the_marker(
         backup_folder.mark(str(stick), owner.service.home.directory)  # another stick
         assert not await owner.tick(4.5)
         verdict, text = await owner.finding()
-        assert (verdict, "overdue" in text, "is not there" in text) == ("warn", True, True)
+        assert (verdict, "overdue" in text, "another stick" in text) == ("warn", True, True)
         assert owner.backups.needs_reminder()
         owner.backups.dismiss_reminder()
         for day, is_reminded in (11, False), (12, True):

@@ -14,7 +14,7 @@ import asyncio
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import Protocol
+from typing import Literal, NamedTuple, Protocol
 
 from msgspec.structs import replace
 
@@ -52,6 +52,13 @@ _WAITS = {
         N_("Then say so on Home, or with: lichen host answer removals done"),
     ),
 }
+
+
+class _Disk(NamedTuple):
+    """Whether the chosen backup disk is connected, or only another one, and the marks on it."""
+
+    state: Literal["present", "other", "missing"]
+    marks: frozenset[str] = frozenset()
 
 
 class Members(Protocol):
@@ -111,6 +118,10 @@ class Hold(Part, Source):
             return None
         return ApiError("refused", *_WAITS[self.question, "yes" if self.is_affirmed else "asked"])
 
+    @property
+    def _is_hosting(self) -> bool:
+        return self._service.home.is_host and not self._service.home.is_retired
+
     def facts_for(self, feed: FeedId, facts: Facts) -> Facts:
         """Add what the hold means for the key of the host or of a member."""
         is_repeating = self.question == "removals" and self.is_affirmed and feed in self._stewards
@@ -131,7 +142,7 @@ class Hold(Part, Source):
 
     async def check(self, *, is_visited: bool = False) -> None:
         """Notice an absence, and note whether phones can connect, or one has just done so."""
-        if self._service.home.is_retired or not self._service.home.is_host:
+        if not self._is_hosting:
             return
         if not self._has_read_disk:
             await self.check_marks()
@@ -147,15 +158,29 @@ class Hold(Part, Source):
     async def check_marks(self) -> None:
         """Ask if the backup disk shows a restore, however briefly the host or the disk was away."""
         self._has_read_disk = True
-        marks = await self._read_disk()
-        if marks is None or marks <= self.record.marks or self.record.elsewhere:
-            return
-        if await asyncio.to_thread(_hosts_somebody, self._directory):
-            async with self._lock:
-                if not (marks <= self.record.marks or self.record.elsewhere):
-                    self.record = replace(self.record, elsewhere="asked", cause="marked")
-                    self.save()
-                    self._announce()
+        if self._is_hosting and not self.record.elsewhere:
+            await self._note_marks((await self._read_disk()).marks)
+
+    async def read_cause(self) -> str:
+        """Return why ``elsewhere`` is asked, as the backup disk is now.
+
+        A disk that is back does not end the question, since a copy of it may have been restored.
+        """
+        if self.record.cause == "marked":
+            return "marked"
+        disk = await self._read_disk()
+        await self._note_marks(disk.marks)
+        if self.record.cause != "missing":
+            return self.record.cause
+        return "back" if disk.state == "present" else disk.state
+
+    async def _note_marks(self, marks: frozenset[str]) -> None:
+        async with self._lock:
+            if not marks <= self.record.marks:
+                elsewhere = self.record.elsewhere or "asked"
+                self.record = replace(self.record, elsewhere=elsewhere, cause="marked")
+                self.save()
+                self._announce()
 
     async def answer(self, question: Question, *, is_yes: bool) -> None:
         """Take the owner's answer. Raises ApiError."""
@@ -171,7 +196,7 @@ class Hold(Part, Source):
             elif is_yes:
                 record = replace(record, elsewhere="yes")
             else:
-                marks = record.marks.union(await self._read_disk() or ())
+                marks = record.marks | (await self._read_disk()).marks
                 record = replace(record, elsewhere="", marks=marks, answered_s=time.time())
             records.save_hold(self._directory, record)
             self.record = self._saved = record
@@ -212,26 +237,29 @@ class Hold(Part, Source):
             return
         if not await asyncio.to_thread(_hosts_somebody, self._directory):
             return
-        marks = await self._read_disk()
-        if marks is None:
+        disk = await self._read_disk()
+        if disk.state != "present":
             self.record = replace(self.record, elsewhere="asked", cause="missing")
-        elif not marks <= self.record.marks:
+        elif not disk.marks <= self.record.marks:
             self.record = replace(self.record, elsewhere="asked", cause="marked")
         elif away_s > limits.AWAY_S_MAX:
             self.record = replace(self.record, elsewhere="asked", cause="long")
 
-    async def _read_disk(self) -> frozenset[str] | None:
-        """Return the marks on the backup disk, or None if it is missing or does not answer."""
+    async def _read_disk(self) -> _Disk:
+        """Look at the backup disk. One that does not answer counts as missing."""
 
-        def read(schedule: Schedule) -> frozenset[str]:
-            folder = backup_folder.locate(Path(schedule.folder), schedule.marker)
-            return read_marks(SavedMembers(folder, self._service.keyring))
+        def read(schedule: Schedule) -> _Disk:
+            try:
+                folder = backup_folder.locate(Path(schedule.folder), schedule.marker)
+            except backup_folder.OtherDisk:
+                return _Disk("other")
+            return _Disk("present", read_marks(SavedMembers(folder, self._service.keyring)))
 
         if schedule := Backups.of(self._service).schedule:
             with suppress(ApiError, TimeoutError):
                 async with asyncio.timeout(limits.DISK_S_MAX):
                     return await asyncio.to_thread(read, schedule)
-        return None
+        return _Disk("missing")
 
     def _announce(self) -> None:
         """Wake background work if the hold has changed, since it may have waited for that."""

@@ -31,7 +31,7 @@ async def get_host_question(service: Service, _request: api.GetHostQuestion) -> 
     await hold.check()
     match hold.question:
         case "elsewhere":
-            return api.HostQuestion("elsewhere", hold.is_affirmed, cause=hold.record.cause)
+            return api.HostQuestion("elsewhere", hold.is_affirmed, cause=await hold.read_cause())
         case "removals":
             saved = service.store.local.setting(RESTORED)
             restored = msgspec.convert(saved, RestoredMembers | None)

@@ -4,6 +4,7 @@ The marker is a file with a random text. It tells the chosen disk from an empty 
 another disk. Identities that use one folder share its marker.
 """
 
+import os
 import secrets
 import shutil
 from collections.abc import Generator, Iterator
@@ -25,6 +26,7 @@ from lichen.store.maintenance.encrypted import (
 )
 from lichen.store.maintenance.manifest import Manifest, find_plain_backups
 from lichen.store.maintenance.report import Progress
+from lichen.system import shell
 from lichen.system.drives import find_drives
 from lichen.system.files import flush_folder, new_file, remove_file
 from lichen.version import __version__
@@ -36,6 +38,18 @@ KEPT_MAX = 3
 GROWTH = 1.25
 """The room that pruning tries to leave for the next backup, relative to the newest."""
 BEGUN = Progress("local.db", 0, 0)
+
+
+class OtherDisk(ApiError):  # noqa: N818 (the name states the problem)
+    """The chosen disk is absent, and ``place`` is the backup folder of another one."""
+
+    def __init__(self, place: Path) -> None:
+        command = shell.join(["lichen", "identity", "backups", "set", str(place)])
+        super().__init__(
+            "not-found",
+            N_("{path} is on another stick or disk than you chose for backups.", path=place),
+            N_("Connect the chosen one, or use this one from now on: {command}", command=command),
+        )
 
 
 def mark(typed: str, directory: Path) -> tuple[Path, str, bool]:
@@ -65,10 +79,22 @@ def read_marker(folder: Path) -> str:
 
 def locate(folder: Path, marker: str) -> Path:
     """Return the folder with this marker, also if its disk is mounted elsewhere, or raise."""
+    others = []
     for place in _places(folder):
-        if read_marker(place) == marker:
+        found = read_marker(place)
+        if found == marker:
             return place
-    raise _absent()
+        if found:
+            others.append(place)
+    if os.path.lexists(folder / MARKER_FILE) and not os.access(folder / MARKER_FILE, os.R_OK):
+        raise no_permission(folder / MARKER_FILE)
+    raise OtherDisk(others[0]) if others else _absent()
+
+
+def no_permission(path: Path) -> ApiError:
+    """Return the error for something on a backup disk that this user may not read."""
+    words = N_("The user that runs Lichen has no permission to read {path}.", path=path)
+    return ApiError("not-found", words, N_("Give that user access to it, and try again."))
 
 
 def _absent() -> ApiError:

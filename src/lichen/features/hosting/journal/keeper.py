@@ -89,8 +89,7 @@ class JournalKeeper:
     async def round(self) -> bool:
         """Write once, and note the disk's state. Return whether pictures are left."""
         await self._hold.check()  # after sleep, the disk may belong to another computer
-        if self._writer is None:  # and also after it was unplugged
-            await self._hold.check_marks()
+        await self._hold.check_marks()  # a restore can also use the disk while it stays connected
         schedule = self._backups.schedule
         if schedule is None or not self._service.home.is_host or self._backups.obstacle():
             self._backups.note_disk(None)
