@@ -12,15 +12,19 @@ from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 
+import msgspec
 from msgspec.structs import replace
 
 from lichen.features.hosting import records
+from lichen.features.hosting.host_backup import shared_files
 from lichen.features.hosting.journal.file import journals_in
 from lichen.features.hosting.journal.replay import Replay
 from lichen.features.hosting.records import MemberRecord, Terms
 from lichen.features.hosting.relocation import arrival
 from lichen.features.hosting.restore_mark import note_restore
 from lichen.features.hosting.saved import SITE_FILE, SavedMember, SavedMembers, deleted_places
+from lichen.features.https.api import SiteAddress
+from lichen.features.recovery.backup_access import refuse_unreadable, refuse_unsearchable
 from lichen.feed.identity import Identity, encode_secret_file
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
@@ -52,7 +56,7 @@ from lichen.store.maintenance.files import (
 from lichen.store.maintenance.log_outline import read_ends
 from lichen.store.maintenance.manifest import copying_to, read_manifest
 from lichen.store.maintenance.repair import DAMAGED_FOLDER
-from lichen.store.maintenance.report import Progress, RestoredMembers
+from lichen.store.maintenance.report import Progress, RestoredMembers, SiteLack
 from lichen.store.schema import delete_database
 from lichen.system.files import flush_folder, link_or_copy, make_folder, remove_folder, write_file
 from lichen.words import N_
@@ -65,6 +69,8 @@ def restore_host(
     saved = find_saved(backup, keyring)
     if saved is None and not journals_in(backup):
         return None
+    if saved is not None:  # before the file of a move is used up
+        _refuse_unreadable(saved, keyring)
     replay = Replay(_as_found(backup), keyring, to)
     yield from replay.add_messages()
     replay.add_receipts(keyring.id, to)
@@ -74,10 +80,39 @@ def restore_host(
         work = MembersRestore(saved, home, to)
         work.add_receipts = replay.add_receipts
         yield from work.run()
-        result = replace(work.result, move=arrival.complete_move(saved, home, to))
-        note_restore(saved, to, result.move)
+        move = arrival.complete_move(saved, home, to)
+        has_question = note_restore(saved, to, move)
+        result = replace(work.result, move=move, has_question=has_question)
+        # A move brings the whole site, and somebody who has ended hosting needs none.
+        is_moved = move is not None and move.state == "moved"
+        if not is_moved and (Home(to).is_host or journals_in(backup)):
+            result = replace(result, site_lacks=_find_site_lack(saved))
     yield from replay.add_pictures()
     return replace(result, reaches_s=replay.reaches_s, journal=replay.result)
+
+
+def _refuse_unreadable(saved: SavedMembers, keyring: Keyring) -> None:
+    refuse_unreadable(*saved.roots, shared_files(saved.root.parent, keyring).path)
+
+
+class _SiteSettings(msgspec.Struct, frozen=True):
+    address: SiteAddress
+
+
+def _find_site_lack(saved: SavedMembers) -> SiteLack | None:
+    """Return what the restored site needs before it can open on this computer."""
+    host = saved.host()
+    if host is None:
+        return "settings"
+    if not host.site:
+        return "address"
+    with suppress(ValueError):  # the site reports settings that it cannot read
+        address = msgspec.json.decode(host.site, type=_SiteSettings).address
+        if any(
+            path and not os.access(path, os.R_OK) for path in (address.certificate, address.key)
+        ):
+            return "certificate"
+    return None
 
 
 def _as_found(backup: Path) -> FoundBackup:
@@ -95,11 +130,14 @@ def restore_missing(service: Service, folder: Path) -> int:
     """
     directory = service.home.directory
     if (saved := find_saved(folder, service.keyring)) is None:
+        with store_errors():
+            refuse_unsearchable(folder)
         words = N_("There is no backup of your members in {path}.", path=folder)
         raise ApiError("not-found", words, N_("Choose the folder of your automatic backups."))
     work = MembersRestore(saved, directory, directory)
     work.add_journals = partial(_add_journals, saved.root.parent, service.keyring)
     with store_errors(), copying_to(directory):
+        _refuse_unreadable(saved, service.keyring)
         deque(work.run(), 0)
         count = work.result.count
         for place, member in saved.members().items():

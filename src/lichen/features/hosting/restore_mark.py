@@ -29,8 +29,8 @@ def read_marks(saved: SavedMembers) -> frozenset[str]:
     return frozenset(marks)
 
 
-def note_restore(saved: SavedMembers, to: Path, move: RestoredMove | None = None) -> None:
-    """Mark the disk, and have the host in ``to`` ask about removals.
+def note_restore(saved: SavedMembers, to: Path, move: RestoredMove | None = None) -> bool:
+    """Mark the disk, and have the host in ``to`` ask about removals. Return whether it does.
 
     After a planned move nothing is missing, so nothing is asked. Raises ApiError or ``OSError``.
     """
@@ -41,3 +41,4 @@ def note_restore(saved: SavedMembers, to: Path, move: RestoredMove | None = None
     is_asked = not is_moved and bool(saved.members())
     record = HoldRecord(time.time(), marks=read_marks(saved), removals="asked" if is_asked else "")
     records.save_hold(to, record)
+    return is_asked

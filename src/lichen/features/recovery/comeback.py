@@ -14,7 +14,7 @@ import msgspec
 
 from lichen.features.maintenance.backup_parts import restore_parts
 from lichen.features.maintenance.folders import refuse_archive, still_packed
-from lichen.features.recovery import words
+from lichen.features.recovery import backup_access, words
 from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.handover import RESTORING, hand_over, incoming_folder, refuse_if_used
 from lichen.features.recovery.unused_folder import refuse_server
@@ -111,6 +111,7 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
     """
     refuse_archive(folder)
     folder = find_marked(folder)
+    refuse_closed_folder(folder)
     plain = find_plain_backups(folder)
     encrypted = [] if folder in plain else find_backups(folder)
     if not (encrypted or plain or has_hosted_backups(folder)):
@@ -140,14 +141,28 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
     if hosted := find_hosted_backups(folder, key.identity):
         # A damaged backup beside them is probably the host's.
         encrypted = [*hosted, *(each for each in encrypted if each.is_readable)]
-    own = rank_backups(encrypted, key.identity, own_plain)
+    # Other people's backups on a shared stick must not stop the restore, so these are only listed.
+    denied = backup_access.unreadable_backups(folder)
+    ranked = rank_backups(encrypted, key.identity, [*own_plain, *denied])
+    own = [each for each in ranked if each not in denied]
     if not own:
+        with store_errors():
+            backup_access.refuse_unsearchable(folder)
         raise ApiError(
             "wrong-key",
             N_("No backup in {path} belongs to {id}.", path=folder, id=key.identity.id),
             N_("The words or the secret file may be those of another identity."),
         )
-    return Arrival(key.identity, key.has_words, own[0].path, own[0].created_ms, tuple(own))
+    with store_errors():
+        backup_access.refuse_unreadable(own[0].path)
+    return Arrival(key.identity, key.has_words, own[0].path, own[0].created_ms, (*own, *denied))
+
+
+def refuse_closed_folder(folder: Path) -> None:
+    """Raise ApiError if permissions hide all backups in a folder. It needs no key. Blocks."""
+    if not (find_backups(folder) or find_plain_backups(folder)):
+        with store_errors():
+            backup_access.refuse_unsearchable(folder)
 
 
 def restore_of(identity: Identity, backup: Path, directory: Path) -> Restore:

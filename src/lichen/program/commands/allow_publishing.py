@@ -5,6 +5,8 @@ published. So an imported key cannot publish until two peers have confirmed its 
 until the user types a confirmation that no newer message exists.
 """
 
+from contextlib import suppress
+
 import click
 
 from lichen.cli.command import command, usage_error
@@ -13,6 +15,7 @@ from lichen.cli.notices import pause_words, publishing_words
 from lichen.cli.session import Session, is_attended
 from lichen.cli.words import WORDS, _
 from lichen.features.recovery.commands.newest import newest_words, unheard_words
+from lichen.features.recovery.commands.restore_command import MEMBERS_WAIT
 from lichen.node.errors import ApiError
 from lichen.system import shell
 
@@ -71,6 +74,16 @@ async def _show_newest(session: Session) -> None:
     warning = unheard_words(identity.unheard) if identity.unheard else []
     for line in (*newest_words(identity.newest), *warning):
         session.out.info(line)
+    await _name_host_question(session)
+
+
+async def _name_host_question(session: Session) -> None:
+    """Name a host's open question, which the status shows only after the confirmation."""
+    from lichen.features.hosting.api import GetHostQuestion  # noqa: PLC0415 (not for --help)
+
+    with suppress(ApiError):  # a running peer of 0.3.0 lacks the method
+        if session.home.is_host and (await session.ask(GetHostQuestion())).question:
+            session.out.warning(MEMBERS_WAIT)
 
 
 async def _ask_sentence(session: Session) -> str:

@@ -137,6 +137,24 @@ class ReplayedJournal(msgspec.Struct, frozen=True):
     is_damaged: bool
 
 
+SiteLack = Literal["settings", "address", "certificate"]
+_SITE_LACKS: dict[SiteLack, str] = {
+    "settings": N_(
+        "Your site was not restored, since its settings in the backup are damaged or missing. Set "
+        "the same address again, so that phones and posters work, and check your limits for "
+        "members. See: lichen host start --help"
+    ),
+    "address": N_(
+        "Your site was not restored, since the backup has no public address. To let phones on this "
+        "Wi-Fi connect: lichen host start --wifi"
+    ),
+    "certificate": N_(
+        "Your site cannot open without your own certificate, which is in no backup. Copy the files "
+        "to this computer. To see where: lichen host status"
+    ),
+}
+
+
 class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     """The members that came back with their host.
 
@@ -156,13 +174,19 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     """The backup is a host's, but the members' folder was not beside it."""
     moved_out: int = 0
     """How many of the ``count`` have moved out, and so need not sign in."""
+    has_question: bool = False
+    """The members wait until the host says whether anybody was removed after the backup."""
+    site_lacks: SiteLack | None = None
+    """Why the members' site cannot open: its saved ``settings`` are unreadable, they have no public
+    ``address``, or the host's own ``certificate`` is not on this computer."""
 
     @property
     def is_incomplete(self) -> bool:
         """Whether anything could not be read."""
         journal = self.journal
         has_gaps = journal is not None and (journal.is_damaged or journal.pictures_unread > 0)
-        return bool(self.empty or self.lost or self.pictures_unread or has_gaps)
+        has_lost_site = self.site_lacks == "settings"
+        return bool(self.empty or self.lost or self.pictures_unread or has_gaps or has_lost_site)
 
     @property
     def can_publish(self) -> bool:
@@ -172,6 +196,8 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     def describe(self, moment: Callable[[float], str] | None = None) -> list[str]:
         """Return phrases for the host. With ``moment``, they say how far the restore reaches."""
         phrases = self._describe_members()
+        if self.site_lacks:
+            phrases.append(_SITE_LACKS[self.site_lacks])
         if moment is not None and self.reaches_s is not None:
             phrases.append(describe_reach(moment(self.reaches_s)))
         return phrases + self._describe_damage()
@@ -213,7 +239,8 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
         phrases = self.move.describe() if self.move else []
         phrases += [phrase for phrase, count in counted if count]
         is_silent = not (phrases or self.count) and self.reaches_s is None  # as 0.3.0 saved it
-        return [none] if self.are_missing or is_silent else phrases
+        site = N_("That also brings back your site, without which no phone can connect.")
+        return [none, site] if self.are_missing or is_silent else phrases
 
 
 class Cut(msgspec.Struct, frozen=True):

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from lichen.cli.output import Output
 from lichen.cli.words import WORDS, _
+from lichen.features.recovery.backup_access import unreadable_backups
 from lichen.features.recovery.comeback import Arrival, add_backup
 from lichen.feed.canonical import JsonValue
 from lichen.store.maintenance.choice import Candidate, rank
@@ -27,7 +28,7 @@ def choose_plain_backup(out: Output, folder: Path) -> Path:
     if folder in found or not found:
         return folder
     ranked = rank([Candidate(path, it.created_ms, it.own_sequence) for path, it in found.items()])
-    _print_choice(out, ranked)
+    _print_choice(out, [*ranked, *unreadable_backups(folder)])
     return ranked[0].path
 
 

@@ -11,6 +11,7 @@ from lichen.features.maintenance.folders import refuse_archive
 from lichen.features.maintenance.service import restore, restore_result
 from lichen.features.recovery import comeback
 from lichen.features.recovery.api.handover import ImportIdentity
+from lichen.features.recovery.backup_access import refuse_unreadable
 from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.commands.choice import choose_backup, choose_plain_backup
 from lichen.features.recovery.commands.handover import wait_for_identity
@@ -40,6 +41,7 @@ async def restore_backup(session: Session, path: Path, words_file: Path | None) 
         with store_errors():
             refuse_used_target(session.home.directory)  # before anybody types the words
     path = find_marked(path)
+    comeback.refuse_closed_folder(path)
     plain = find_plain_backups(path)
     if is_shared := len({each.feed for each in plain.values()}) > 1:
         session.out.info(WORDS.translate(comeback.SEVERAL_IDENTITIES))
@@ -54,6 +56,9 @@ async def restore_backup(session: Session, path: Path, words_file: Path | None) 
 
 
 async def _restore_plain(session: Session, backup: Path, unused: Identity | None) -> Restored:
+    if backup in find_plain_backups(backup):
+        with store_errors():
+            refuse_unreadable(backup)
     if unused is None:
         return await watch_progress(session.out, restore(backup, session.home))
     with store_errors():

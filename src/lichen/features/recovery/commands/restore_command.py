@@ -14,6 +14,8 @@ from lichen.features.maintenance.api import Restored
 from lichen.features.recovery.commands.words import words_option
 from lichen.store.maintenance.report import describe_reach, describe_unread
 
+MEMBERS_WAIT = _("Your members cannot write while a question is open. See: lichen host answer")
+
 
 @command(
     "restore",
@@ -25,7 +27,7 @@ from lichen.store.maintenance.report import describe_reach, describe_unread
     ),
     exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NOT_FOUND),
 )
-@click.argument("src", type=click.Path(path_type=Path))
+@click.argument("src", type=click.Path(path_type=Path, readable=False))
 @words_option
 async def restore_command(session: Session, src: Path, words_file: Path | None) -> int:
     """Restore a backup into an empty or unused data folder.
@@ -39,7 +41,7 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     words find your backup in your host's folder.
 
     Exit code 3: restored, except for pictures, messages or hosted members that were damaged or
-    missing.
+    missing. A host's damaged address counts too.
     """
     from lichen.features.recovery.commands.restore import restore_backup  # noqa: PLC0415 (slow)
 
@@ -77,6 +79,14 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
         if not (restored.members and restored.members.can_publish):
             out.warning(GUARD_WAITS)
             out.warning(_("Never start the old peer again: one identity on one device."))
+        members = restored.members
+        if members and members.reaches_s and not (members.move or members.are_missing):
+            out.warning(
+                _(
+                    "If this was only a trial, do not start this copy. Your real host may stop "
+                    "sending until you answer there: lichen host answer"
+                )
+            )
     is_incomplete = restored.messages_unread or (
         restored.members and restored.members.is_incomplete
     )
@@ -107,6 +117,8 @@ def warn_after_restore(out: Output, restored: Restored) -> None:
         out.info(WORDS.translate(describe_reach(WORDS.moment(restored.manifest.created_ms / 1000))))
     if restored.messages_unread:
         out.warning(WORDS.translate(describe_unread(restored.messages_unread)))
+    if restored.members and restored.members.has_question:
+        out.warning(MEMBERS_WAIT)
     if restored.links_closed:
         out.warning(
             _(

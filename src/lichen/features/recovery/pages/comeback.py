@@ -87,6 +87,7 @@ async def read_key(visit: OwnVisit) -> Answer:
         arrival = await asyncio.to_thread(comeback.parse_key_file, file.data, file.name)
     if folder.strip():
         await asyncio.to_thread(lambda: refuse_archive(parse_path(folder)))
+        await asyncio.to_thread(lambda: comeback.refuse_closed_folder(parse_path(folder)))
         path = await asyncio.to_thread(parse_folder, folder)
         arrival = await asyncio.to_thread(comeback.add_backup, arrival, path)
     if arrival is None:

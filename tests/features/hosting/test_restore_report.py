@@ -1,0 +1,66 @@
+"""What a restored host is told: that a question waits, and whether the site has come back."""
+
+import asyncio
+import json
+import shutil
+from typing import Any
+
+import pytest
+from hosts import own_browser, text_of
+from saved_hosts import SavedHost, damage, opened
+
+from lichen.api.pause import SENTENCES
+from lichen.cli.exits import Exit
+from lichen.features.hosting.saved import HOST_FILE, SITE_FILE
+
+pytestmark = pytest.mark.unix("Windows cannot host")
+MEMBERS_WAIT = "Your members cannot write while a question is open. See: lichen host answer"
+
+
+def test_each_step_names_the_question_until_it_is_answered(saved: SavedHost, at: Any) -> None:
+    steps = [("restore", saved.stick), ("allow-publishing",)]
+    steps += [("allow-publishing", SENTENCES["guard"], *flags) for flags in ([], ["--json"])]
+    told = [at(saved.new, *step).err for step in steps]
+    assert ["lichen host answer" in each for each in told] == [True] * 4
+    assert all(MEMBERS_WAIT in each for each in told[:2])
+    assert "only a trial" in told[0]
+    assert "site" not in told[0]
+    at(saved.new, "host", "answer", "removals", "no")
+    assert all("host answer" not in at(saved.new, *step).err for step in steps[1:])
+
+
+def test_a_damaged_address_is_reported(saved: SavedHost, at: Any) -> None:
+    async def read_page() -> str:
+        async with opened(saved.new) as host, own_browser(host) as browser:
+            return text_of(await browser.get("/recovery/progress"))
+
+    damage(saved.place_of(saved.bea).with_name(HOST_FILE))
+    result = at(saved.new, "restore", saved.stick)
+    assert result.code == Exit.PARTLY_DONE
+    assert "Set the same address again" in result.err
+    assert "Set the same address again" in asyncio.run(read_page())
+
+
+def test_without_the_members_folder_the_site_is_missed_too(saved: SavedHost, at: Any) -> None:
+    shutil.rmtree(saved.place_of(saved.bea).parent)
+    told = at(saved.new, "restore", saved.stick).err
+    assert "brings back your site" in told
+    assert "host answer" not in told
+
+
+@pytest.mark.parametrize(
+    ("lack", "advice"), [("address", "host start --wifi"), ("certificate", "Copy the files")]
+)
+def test_what_no_backup_has_of_the_site_is_reported(
+    saved: SavedHost, at: Any, lack: str, advice: str
+) -> None:
+    saved.place_of(saved.bea).with_name(HOST_FILE).unlink()
+    (saved.home / SITE_FILE).unlink()
+    if lack == "certificate":
+        address = {"domain": "ana.test", "certificate": str(saved.home / "absent.pem")}
+        (saved.home / SITE_FILE).write_text(json.dumps({"address": address}))
+    at(saved.home, "identity", "backups", "now")
+    result = at(saved.new, "restore", saved.stick)
+    assert (result.code, advice in result.err) == (Exit.DONE, True)
+    result = at(saved.new.with_name("again"), "restore", saved.stick, "--json")
+    assert result.lines[-1]["members"]["site_lacks"] == lack
