@@ -59,9 +59,12 @@ from lichen.web.data.twins import (
 from lichen.web.forms import (
     FORM_NOTE,
     NOTE_CHARACTERS_MAX,
+    Form,
     FormDeduplicator,
+    drop_tracebacks,
     limit_body,
-    read_form,
+    open_form,
+    read_fields,
     upload_limit,
 )
 from lichen.web.frame import FrameBuilder
@@ -174,47 +177,58 @@ class PageServer(ABC):
             if self._is_of_another(request):
                 return _closed_to_script()
             self._read_clock(request)
-            is_form = page.method == "POST"
-            fields, uploads = await read_form(request) if is_form else ({}, {})
-            if is_form and not self._is_signed_in(request):  # it ended during a slow upload
-                return await self._closed(request)
-            if self._is_of_another(request, fields.pop(PAGE_OWNER, None)):
-                visit = self._visit(request)
-                refusal = _error_page(ApiError("refused", *OF_ANOTHER), visit)
-                return await self._show(refusal, visit, request)
-            note = fields.pop(FORM_NOTE, "")[:NOTE_CHARACTERS_MAX]
-            visit = msgspec.structs.replace(self._visit(request), form=fields, uploads=uploads)
-            if visit.device:
-                device_id = visit.service.devices.id_of(self._session_of(request))
-                visit = msgspec.structs.replace(visit, device_id=device_id)
-            if is_form and items.ITEM in request.headers:
-                return await self._take_item(page, app, visit, request)
-            saved = visit.service.store.local.changes
-            try:
-                answer: Answer
-                if waiting := await waiting_page(page, visit):
-                    answer = waiting
-                elif is_form:
-                    answer = await self._take_form(page, app, visit, request, note)
-                elif visit.service.gate.is_handing_over:
-                    answer = Shown("web/recovery/restarting.html", {"path": path_of(request)}, 503)
-                else:
-                    with waiting_briefly():
-                        answer = await page.function(visit.for_app(app.name))
-            except (ApiError, StoreError) as error:
-                answer = _error_page(_as_api_error(error, visit), visit)
-            # Other windows may show a read mark or a setting, but no draft.
-            if visit.service.store.local.changes != saved and not isinstance(answer, Sent):
-                self._live.refresh(is_chat="part" in visit.query)
-            response = await self._show(answer, visit, request)
-            if isinstance(answer, Shown):
-                self._renew_cookie(request, response)
-                if answer.is_private or app.is_private(page):
-                    # Otherwise the browser's next user could go back to it.
-                    response.headers["cache-control"] = "no-store"
-            return response
+            if page.method != "POST":
+                return await self._run_page(page, app, request, ({}, {}))
+            async with open_form(request, self._spool_folder()) as form:
+                if not self._is_signed_in(request):  # it ended during a slow upload
+                    return await self._closed(request)
+                return await self._run_page(page, app, request, form)
 
         return endpoint
+
+    def _spool_folder(self) -> Path | None:
+        """Return where a large form waits, or None for the system's temporary folder."""
+        return None
+
+    async def _run_page(self, page: Page, app: App, request: Request, form: Form) -> Response:
+        fields, uploads = form
+        is_form = page.method == "POST"
+        if self._is_of_another(request, fields.pop(PAGE_OWNER, None)):
+            visit = self._visit(request)
+            refusal = _error_page(ApiError("refused", *OF_ANOTHER), visit)
+            return await self._show(refusal, visit, request)
+        note = fields.pop(FORM_NOTE, "")[:NOTE_CHARACTERS_MAX]
+        visit = msgspec.structs.replace(self._visit(request), form=fields, uploads=uploads)
+        if visit.device:
+            device_id = visit.service.devices.id_of(self._session_of(request))
+            visit = msgspec.structs.replace(visit, device_id=device_id)
+        if is_form and items.ITEM in request.headers:
+            return await self._take_item(page, app, visit, request)
+        saved = visit.service.store.local.changes
+        try:
+            answer: Answer
+            if waiting := await waiting_page(page, visit):
+                answer = waiting
+            elif is_form:
+                answer = await self._take_form(page, app, visit, request, note)
+            elif visit.service.gate.is_handing_over:
+                answer = Shown("web/recovery/restarting.html", {"path": path_of(request)}, 503)
+            else:
+                with waiting_briefly():
+                    answer = await page.function(visit.for_app(app.name))
+        except (ApiError, StoreError) as error:
+            answer = _error_page(_as_api_error(error, visit), visit)
+            drop_tracebacks([error])
+        # Other windows may show a read mark or a setting, but no draft.
+        if visit.service.store.local.changes != saved and not isinstance(answer, Sent):
+            self._live.refresh(is_chat="part" in visit.query)
+        response = await self._show(answer, visit, request)
+        if isinstance(answer, Shown):
+            self._renew_cookie(request, response)
+            if answer.is_private or app.is_private(page):
+                # Otherwise the browser's next user could go back to it.
+                response.headers["cache-control"] = "no-store"
+        return response
 
     async def _take_form(
         self, page: Page, app: App, visit: OwnVisit, request: Request, note: str
@@ -255,6 +269,8 @@ class PageServer(ABC):
             return respond(answer, request)
         path = path_of(request) if request is not None else ""
         is_form = request is not None and request.method == "POST"
+        if is_form:
+            drop_tracebacks(answer.variables.values())
         faces = answer.variables.get("faces")
         frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
         data = {**answer.variables, "answers_form": is_form}
@@ -434,7 +450,7 @@ class Application(PageServer):
         """End a session: this browser's, or with ``others`` all but this one's."""
         if not self._is_signed_in(request):
             return await self._signed_out(request)
-        fields, _ = await read_form(request)
+        fields = await read_fields(request)
         cookie = request.cookies.get(self._access.cookie)
         if fields.get("others"):
             try:
@@ -464,7 +480,7 @@ class Application(PageServer):
         """Show the signed-out page, retaining a form's input unless it may hold a key."""
         is_form = request.method == "POST"
         is_secret = is_form and request.url.path.startswith("/recovery")
-        typed, _ = await read_form(request) if is_form and not is_secret else ({}, {})
+        typed = await read_fields(request) if is_form and not is_secret else {}
         back_to = "/recovery" if is_secret else path_of(request)
         data = {"is_stale": False, "typed": typed, "back_to": back_to}
         return await self._show(

@@ -10,7 +10,11 @@ import asyncio
 import hashlib
 import secrets
 from collections import OrderedDict
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from contextlib import AsyncExitStack, asynccontextmanager
+from pathlib import Path
+from tempfile import SpooledTemporaryFile
+from typing import BinaryIO, cast
 
 import msgspec
 from starlette.datastructures import UploadFile
@@ -21,6 +25,7 @@ from starlette.types import Message, Scope
 from lichen.node.attachments.fields import join_fields
 from lichen.node.interface.page import Answer, Moved, Upload
 from lichen.web import limits
+from lichen.web.upload_budget import upload_budget
 
 ONCE_FIELD = "once"
 FORM_NOTE = "form-note"
@@ -29,6 +34,8 @@ NOTE_CHARACTERS_MAX = 40
 TOO_LARGE = 413
 DISK_FULL = 507
 _UPLOAD_LIMIT = "lichen.upload_limit"
+
+Form = tuple[dict[str, str], dict[str, Upload]]
 
 
 def draw_once() -> str:
@@ -91,16 +98,17 @@ def upload_limit(request: Request) -> int:
     return int(request.scope.get(_UPLOAD_LIMIT, limits.UPLOAD_BYTES_MAX))
 
 
-async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]]:
-    """Return a form's fields and files. If a field is repeated, the last value wins.
+@asynccontextmanager
+async def open_form(request: Request, folder: Path | None = None) -> AsyncIterator[Form]:
+    """Yield a form's fields and files, which count against the budget until the block ends.
 
+    A large form waits in ``folder``, by default the system's temporary one.
+    If a field is repeated, the last value wins.
     If a field has several files, the second is at ``NAME 2``, the third at ``NAME 3``, and so on.
     A composer's attachments are joined to its text.
     Raises Starlette's HTTPException if the body is not a form or is too large, or if the disk is
     full, since uploads are spooled to it.
     """
-    fields: dict[str, str] = {}
-    uploads: dict[str, Upload] = {}
     has_files = request.headers.get("content-type", "").startswith("multipart/")
     bytes_max = (
         request.scope.get(_UPLOAD_LIMIT, limits.BODY_BYTES_MAX)
@@ -111,6 +119,58 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
     if length.isdecimal() and int(length) > bytes_max:
         raise HTTPException(TOO_LARGE)  # before reading any of it
     body = limit_body(request, bytes_max)
+    async with AsyncExitStack() as share:
+        try:
+            form = await (_spool_and_parse(body, folder, share) if has_files else _parse(body))
+        except OSError as error:
+            raise HTTPException(DISK_FULL) from error
+        share.callback(form[1].clear)  # see ``drop_tracebacks``
+        yield form
+
+
+def drop_tracebacks(values: Iterable[object]) -> None:
+    """Drop the tracebacks of handled errors, each given as such or as the ``fault`` of a value.
+
+    They refer to a form's files, and a rendered page refers to them from reference cycles. So the
+    files would stay in memory until a full garbage collection, which a host postpones.
+    """
+    for value in values:
+        error = getattr(value, "fault", value)
+        while isinstance(error, Exception):
+            error.__traceback__ = None
+            error = error.__context__
+
+
+async def read_fields(request: Request) -> dict[str, str]:
+    """Return a form's fields, without its files. Raises HTTPException like ``open_form``."""
+    async with open_form(request) as (fields, _uploads):
+        return fields
+
+
+async def _spool_and_parse(body: Request, folder: Path | None, share: AsyncExitStack) -> Form:
+    """Receive a whole body, add its memory to ``share``, and parse it.
+
+    Starlette's own spooling would not do: it keeps each file of up to 1 MiB in memory.
+    """
+    place = str(folder) if folder else None
+    with SpooledTemporaryFile(limits.SMALL_FORM_BYTES_MAX, dir=place) as file:
+        spool = UploadFile(cast("BinaryIO", file))  # it uses a thread once the file is on disk
+        async for piece in body.stream():
+            await spool.write(piece)
+        if (size := file.tell()) > limits.SMALL_FORM_BYTES_MAX:
+            await share.enter_async_context(upload_budget().reserve(size))
+        await spool.seek(0)
+
+        async def receive() -> Message:
+            piece = await spool.read(limits.SMALL_FORM_BYTES_MAX)
+            return {"type": "http.request", "body": piece, "more_body": bool(piece)}
+
+        return await _parse(Request(body.scope, receive))
+
+
+async def _parse(body: Request) -> Form:
+    fields: dict[str, str] = {}
+    uploads: dict[str, Upload] = {}
     try:
         async with body.form(
             max_fields=limits.FORM_FIELDS_MAX,
@@ -128,8 +188,6 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
                         number += 1
                         place = f"{name} {number}"
                     uploads[place] = await _read_upload(value, value.size or 0)
-    except OSError as error:
-        raise HTTPException(DISK_FULL) from error
     except HTTPException as error:
         if "maximum size" not in error.detail:
             raise

@@ -6,7 +6,7 @@ know of this. After a no, the form fails as with any other error, and so shows w
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
-from functools import partial
+from functools import cached_property, partial
 from http import HTTPStatus
 
 from msgspec.structs import replace
@@ -22,6 +22,7 @@ from lichen.node.runtime.feature import read_first_warning
 from lichen.node.runtime.key_guard import KeyRefused
 from lichen.web.forms import draw_once
 from lichen.web.old_keys import with_new_keys
+from lichen.web.upload_budget import UploadBudget, upload_budget
 
 PRIVATE_LINK_FIELD = "private-link"
 CONSENT_FIELD = "in-public"
@@ -51,7 +52,7 @@ class FormQuestions:
         typed = dict(visit.form)
         reply = typed.pop(FIRST_FIELD, None)
         token = typed.pop(FILES_FIELD, "")
-        files = self._files.pop(token, {})
+        files = self._take(token)
         data = {"typed": typed, "path": path}
         last_reply = typed.get(CONSENT_FIELD, reply)
         goes_on = (last_reply or typed.get(OLD_KEY_FIELD)) in ("yes", "new")
@@ -151,10 +152,22 @@ class FormQuestions:
         if not uploads:
             return ""
         token = draw_once()
-        self._files.clear()
-        self._files[token] = uploads
-        asyncio.get_running_loop().call_later(FILES_S_MAX, self._files.pop, token, {})
+        self._budget.release(self._files.clear)
+        self._budget.keep(sum(len(each.data) for each in uploads.values()), self._files.clear)
+        self._files[token] = dict(uploads)
+        asyncio.get_running_loop().call_later(FILES_S_MAX, self._take, token)
         return token
+
+    def _take(self, token: str) -> Mapping[str, Upload]:
+        """Return the files with a token, and keep them no longer."""
+        files = self._files.get(token, {})
+        if files:
+            self._budget.release(self._files.clear)
+        return files
+
+    @cached_property
+    def _budget(self) -> UploadBudget:
+        return upload_budget()
 
 
 def _question(data: Mapping[str, object]) -> Shown:
