@@ -50,7 +50,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.page import Moved, Sent, Shown, Visit, digest_of
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
-from lichen.node.interface.readers import moved_among, old_readers
+from lichen.node.interface.readers import moved_among, old_readers, stolen_readers
 from lichen.node.items import pending_item
 from lichen.people.faces import Face
 from lichen.people.mentions import Choices, Resolved, was_typed_as
@@ -324,8 +324,10 @@ class Chat(msgspec.Struct, frozen=True):
         people = _people_in(window, lines, form.said, answered) | (hosts.keys() & self.readers)
         senders = [*dict.fromkeys(post.feed for post in window.posts if post.feed in unknown)]
         moved = await asyncio.to_thread(self._old_readers)
+        refs = [self.group] if self.group else self.readers
+        stolen = {} if "part" in query else await asyncio.to_thread(stolen_readers, peer, refs)
         faces = await peer.faces(
-            {*people, *moved, *islice(self.readers, PAGE_SIZE)},
+            {*people, *moved, *stolen, *islice(self.readers, PAGE_SIZE)},
             unpictured=unknown if senders else (),
             circle=self.circle,
         )
@@ -369,6 +371,7 @@ class Chat(msgspec.Struct, frozen=True):
             "typed": form,
             "readers": self.readers,
             "moved": moved,
+            "stolen": [*stolen],
             "answered": answered,
             "new_word": secrets.token_urlsafe(12),
             "begun": [each for each in drafts if each.word != form.draft.word],

@@ -9,6 +9,8 @@
 So an app that declares nothing cannot write to an old key. What exists already only warns: its
 other members still depend on it. ``anyway`` turns a refusal into a warning. Duties are not checked,
 since nobody is there to answer. ``node/old_keys.py`` connects the check to sealing.
+
+A key that a circle has declared stolen only warns, since that is no more than a steward's word.
 """
 
 import asyncio
@@ -22,6 +24,7 @@ from lichen.feed.formats.publishable import group_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.revisions import DELETIONS
+from lichen.feed.stolen_keys import stolen_in
 from lichen.feed.votes import VOTE
 from lichen.node.errors import ApiError
 from lichen.node.interface.circles import Circles
@@ -59,6 +62,21 @@ def moved_among(peer: _Peer, feeds: Collection[FeedId]) -> Moves:
     network = network_of(peer, peer.id)
     latest = {feed: network.latest(feed) for feed in feeds if feed in network.successors}
     return {old: new for old, new in latest.items() if new not in network.successors}
+
+
+def _stolen_keys(peer: _Peer) -> Moves:
+    """Map the keys that the owner's circles have declared stolen to the newest. Thread-safe.
+
+    One whose place is not taken yet maps to itself.
+    """
+    return {old: each.newest_key(old) for each in peer.circles.joined() for old in stolen_in(each)}
+
+
+def stolen_readers(peer: _Peer, refs: Iterable[str]) -> Moves:
+    """Return the stolen keys among feeds, and among the readers of groups. Thread-safe."""
+    stolen = _stolen_keys(peer)
+    readers = {feed for ref in refs for feed in _readers_of(peer, ref)} if stolen else set()
+    return {old: stolen[old] for old in sorted(readers.intersection(stolen) - {peer.id})}
 
 
 def old_readers(peer: _Peer, refs: Iterable[str]) -> Moves:
@@ -163,6 +181,9 @@ class ReaderCheck:
             people = [each for each in named if is_feed_id(each) and each != self._peer.id]
             if moves := await self._moved(people):
                 self._decide(moves, self._purpose_of(content))
+            if people:
+                stolen = await asyncio.to_thread(stolen_readers, self._peer, people)
+                self.warned = {old: new for old, new in stolen.items() if new != old} | self.warned
             if group := group_of(content):
                 await self._check_group(group, content)
 
