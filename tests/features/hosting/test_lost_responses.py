@@ -35,7 +35,7 @@ async def test_each_person_on_a_tablet_asks_once(street: Street) -> None:
     page = await tablet.sends(new, name="Flo", once="f" * 16)
     assert COOKIE not in tablet.http.cookies
     assert all(f"Continue as {name}" in page for name in ("Bea", "Cy", "Di", "Ed"))
-    assert len(street.host.roster.members) == 5
+    assert len(street.host.roster.members) == 4, "one request has ended with its browser"
 
 
 async def test_a_link_and_a_code_work_again_only_in_their_browser(

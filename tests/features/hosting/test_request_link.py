@@ -70,7 +70,7 @@ async def test_a_link_keeps_to_its_address_and_ends_no_delay(wifi: Street, tmp_p
     tablet = await wifi.phone()
     await bea.sends(wifi.link, name="Bea")
     await tablet.sends(wifi.link, name="Cy")
-    await bea.sends("/leave")
+    bea.member.sessions.revoke(bea.member.sessions.all()[0])  # as in a restore
     await bea.sends((await wifi.ask(api.SignInMember("Bea"))).link)
     (first,) = bea.member.sessions.all()
     link = await link_of(bea)

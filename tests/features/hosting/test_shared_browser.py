@@ -36,7 +36,7 @@ async def test_a_second_person_joins_and_both_take_turns(street: Street) -> None
     await tablet.sends("/switch", member=cy.folder.name)
 
     link = (await street.ask(api.SignInMember("Bea"))).link
-    assert "keep Cy signed in too" in await tablet.reads(link)
+    assert "Cy has asked to join on this browser" in await tablet.reads(link)
     await tablet.sends(link, keep="on")
     assert "Continue as Cy" in await tablet.reads("/account")
     await tablet.sends((await street.ask(api.SignInMember("Cy"))).link)

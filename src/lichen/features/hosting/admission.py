@@ -25,6 +25,7 @@ from lichen.feed.circles import Circle, Poster
 from lichen.feed.identity import Identity
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import FeedId
+from lichen.feed.stolen_keys import stolen_in
 from lichen.node.errors import ApiError
 from lichen.node.invites.pending_circles import STATES, note_with_place
 from lichen.node.runtime.service import Service
@@ -184,24 +185,61 @@ class Admission:
         """Forward requests, and follow the steward's answers."""
         while True:
             changed = self._service.circle_feeds.next_change()
+            await self._sign_out_stolen()
             for member in self._roster.all():
                 await self._forward(member)
-            await self.report_deleted()
+            await self.end_withdrawn()
             await wait_at_most(limits.ASK_S, changed.wait())
 
+    async def end_withdrawn(self) -> None:
+        """Tell the steward of requests that have ended, and delete keys that nobody can admit."""
+        await self.report_deleted()
+        for member in [each for each in self._roster.members.values() if each.is_withdrawn]:
+            with self._service.context.postponed.attempt(f"end-request {member.folder.name}"):
+                await self._end_request(member)
+
+    async def _end_request(self, member: Member) -> None:
+        """Delete the key of a withdrawn request, or host it if it was admitted all the same.
+
+        A steward on another peer can admit it before hearing of this, even in place of the key
+        that the person uses. So it is then kept for as long as a refused one.
+        """
+        if (ask := member.record.ask) is None:
+            return
+        async with self._circles.lock:  # the owner may be admitting it right now
+            await self._circles.folded()
+            circle = await asyncio.to_thread(self._circles.get, ask.circle)
+            is_final = circle is not None and await asyncio.to_thread(self._is_final, circle, ask)
+        async with self._roster.lock:
+            if circle is None or not member.is_withdrawn:
+                return
+            if member.record.feed in circle.remaining():
+                member.change(ask=replace(ask, state="waiting"))
+                await self._forward(member)
+            elif is_final:
+                await self._roster.delete(member)
+
+    def _is_final(self, circle: Circle, ask: Ask) -> bool:
+        """Return whether the owner is the steward, and no longer has a request listed. Blocks."""
+        own = self._service.keyring.id
+        if circle.steward != own or not self._circles.has_feed(own):
+            return False
+        listed = self._circles.poster_requests(circle, with_declined=True)
+        return all(each.feed != ask.request.feed for each in listed)
+
     async def report_deleted(self) -> None:
-        """Tell the steward of requests whose key was deleted, or lost with a restore."""
+        """Tell the steward of requests that were withdrawn, deleted, or lost with a restore."""
         if self._roster.unreadable:  # such a folder may still have one of the keys
             return
         with self._service.context.postponed.attempt("report-deleted"):
             await report_deleted(self._service, self._kept_feeds)
 
     def _kept_feeds(self) -> set[FeedId]:
-        return {each.record.feed for each in self._roster.members.values()}
+        return {each.record.feed for each in self._roster.all()}
 
     async def _forward(self, member: Member) -> None:
         ask = member.record.ask
-        if ask is None or ask.state == "admitted":
+        if ask is None or ask.state == "admitted" or member.is_withdrawn:
             return
         with self._service.context.postponed.attempt(f"forward-request {member.folder.name}"):
             state = await forward_hosted(self._service, ask.circle, ask.request)
@@ -217,10 +255,36 @@ class Admission:
             else:
                 member.change(ask=answered)
 
+    # Stolen keys
+
+    async def refuse_stolen(self, feed: FeedId) -> None:
+        """Raise ApiError for the words of a stolen key. A restored record may not say so yet."""
+        stolen = await asyncio.to_thread(self._stolen_keys)
+        member = self._roster.with_feed(feed)
+        if feed in stolen or (member and member.record.is_stolen):
+            words = N_("These words no longer work here, since somebody else may have them.")
+            hint = N_("To read your old private chats, ask your host for a sign-in link.")
+            raise ApiError("refused", words, hint)
+
+    async def _sign_out_stolen(self) -> None:
+        postponed = self._service.context.postponed
+        with postponed.attempt("find-stolen"):
+            for feed in await asyncio.to_thread(self._stolen_keys):
+                if (member := self._roster.with_feed(feed)) and not member.record.is_stolen:
+                    with postponed.attempt(f"sign-out {member.folder.name}"):
+                        member.note_theft()
+
+    def _stolen_keys(self) -> set[FeedId]:
+        """Ask only the circles that this host has agreed to: anybody can found another. Blocks."""
+        own = self._service.keyring.own_ids
+        hosted = (each for each in self._circles.joined() if each.host_offers.keys() & own)
+        return {feed for each in hosted for feed in stolen_in(each)}
+
     # Moving here
 
     async def move_here(self, identity: Identity, name: str, zone: str = "") -> Member:
         """Take in an existing key, which signs nothing until it is confirmed. Raises ApiError."""
+        await self.refuse_stolen(identity.id)
         record = MemberRecord(
             identity.id, name, "active", time.time(), is_unconfirmed=True, has_words=True
         )

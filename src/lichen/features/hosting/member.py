@@ -56,6 +56,8 @@ MEMBER_API = replace(
     features=[each if each.name == "invites" else each.only_views() for each in LOCAL_API.features],
 )
 """The other features use files, ports or devices of the host's computer. Pages read their views."""
+WITHDRAWN = "withdrawn"
+"""The state of a request that its sender has given up. Like a refused one, it takes no seat."""
 
 
 def member_apps(host: Service) -> list[App]:
@@ -140,6 +142,11 @@ class Member(Source):
         ask = self.record.ask
         return ask is not None and ask.state == "admitted" and self.reason() not in OF_MEMBER
 
+    @property
+    def is_withdrawn(self) -> bool:
+        """Whether the key is kept only in case the steward has admitted it already."""
+        return self.record.ask is not None and self.record.ask.state == WITHDRAWN
+
     def identity(self) -> Identity:
         """Read the member's key. Raises ApiError."""
         if (found := load_identity(Home(self.folder))) is None:
@@ -151,6 +158,8 @@ class Member(Source):
     def needs_address(self) -> bool:
         """Whether they need the site, but no phone of theirs is signed in at the main address."""
         record = self.record
+        if record.is_stolen:
+            return False
         if record.state == "asking":
             is_hosted = not (record.ask and record.ask.is_refused)
         else:
@@ -190,6 +199,22 @@ class Member(Source):
         """End publishing for good, and begin to hand over. Raises ApiError."""
         if self.record.state == "active":
             self.change(state="leaving", is_removed=is_removed, ask=None)
+
+    def withdraw_request(self) -> None:
+        """Give up the request of somebody who has not been admitted, also on a full disk."""
+        if self.record.state == "asking" and (ask := self.record.ask):
+            self._insist(ask=replace(ask, state=WITHDRAWN), since_s=time.time(), sign_in=None)
+            self._notify()
+
+    def note_theft(self) -> None:
+        """Sign every browser out, and void the host's earlier link. Raises ApiError.
+
+        Codes, tickets, streams and notifications end with their sessions. The record comes last,
+        so that a host that is killed halfway does this again.
+        """
+        for each in self.sessions.all():
+            self.sessions.revoke(each)
+        self._insist(is_stolen=True, sign_in=None)
 
     def note_words_shown(self) -> None:
         """Note that the member may have their words from now on. A full disk does not stop them."""

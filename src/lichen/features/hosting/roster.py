@@ -52,8 +52,9 @@ class Roster:
         self._tell_peer()
 
     def all(self) -> list[Member]:
-        """Return the members by name."""
-        return sorted(self.members.values(), key=lambda each: each.record.name.casefold())
+        """Return the members by name, without those who have withdrawn their request."""
+        listed = (each for each in self.members.values() if not each.is_withdrawn)
+        return sorted(listed, key=lambda each: each.record.name.casefold())
 
     def with_feed(self, feed: FeedId) -> Member | None:
         """Return the member who has an id."""
@@ -165,13 +166,20 @@ class Roster:
                 self.scan()
 
     async def delete_finished(self) -> None:
-        """Delete those who have written elsewhere, and old refused requests."""
+        """Delete those who have written elsewhere, and old refused or withdrawn requests."""
         async with self.lock:
-            for each in self.all():
+            for each in [*self.members.values()]:
                 with self._host.context.postponed.attempt(f"delete-member {each.folder.name}"):
-                    is_old = time.time() > each.record.since_s + limits.REFUSED_S_MAX
-                    if self._has_moved(each.record) or (is_old and _is_refused(each.record)):
+                    if self._is_finished(each):
                         await self.delete(each)
+
+    def _is_finished(self, member: Member) -> bool:
+        record = member.record
+        if _is_refused(record):
+            is_old = time.time() > record.since_s + limits.REFUSED_S_MAX
+            return is_old or (member.is_withdrawn and self._shared.has_ended())
+        # It may be the thief who has moved out and written elsewhere.
+        return not record.is_stolen and self._has_moved(record)
 
     def _has_moved(self, record: MemberRecord) -> bool:
         log = self._host.store.log

@@ -34,6 +34,8 @@ def _cells(member: api.MemberRow, _names: Names) -> tuple[str, ...]:
     state = WORDS.translate(wording.STATES[member.state])
     if member.is_replaced:
         state += " · " + _("Replaced by a new identity")
+    if member.is_stolen:
+        state += " · " + _("Signed out: the key may be stolen")
     saved = WORDS.translate(wording.words_state(member))
     return member.id, wording.called(member, WORDS), state, WORDS.size(member.used_bytes), saved
 

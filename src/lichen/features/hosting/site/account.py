@@ -71,7 +71,10 @@ async def ask_to_sign_out(visit: SiteVisit) -> Answer:
 
 async def sign_out(visit: SiteVisit) -> Answer:
     """End this session."""
+    member = visit.member
     visit.sign_out()
+    if member.is_withdrawn:
+        await visit.host.admission.end_withdrawn()
     return Moved("/sign-in")
 
 

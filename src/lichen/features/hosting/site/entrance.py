@@ -6,10 +6,10 @@ Opening one changes nothing, since messengers open links for their previews.
 import time
 from contextlib import suppress
 from http import HTTPStatus
-from weakref import WeakSet, WeakValueDictionary
 
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.records import Link, MemberRecord
+from lichen.features.hosting.site.sessions import Way
 from lichen.features.hosting.site.visit import SitePage, SiteVisit, own_path
 from lichen.features.recovery.words import read_words
 from lichen.feed.circles import Circle
@@ -35,10 +35,8 @@ class Joining:
     """The page to which a poster leads."""
 
     def __init__(self) -> None:
-        self._asked: WeakValueDictionary[str, Member] = WeakValueDictionary()
+        self._asked: dict[str, Member] = {}
         """By the token of the form, for a double tap or a response that was lost."""
-        self._signed_in: WeakSet[Member] = WeakSet()
-        """Those of them whose form has begun a session."""
         self.page = SitePage("/join/{token}", self._open, self._ask, is_public=True)
 
     async def _open(self, visit: SiteVisit) -> Answer:
@@ -103,22 +101,18 @@ class Joining:
                     circle, name, note, zone, was_here=was_here, place=place
                 )
                 self._asked[once] = member
-            elif self._is_signed_out(member):  # the form must not bring the request back
-                return Moved("/sign-in")
+            elif member.is_withdrawn or member.record.moved_from:
+                return Moved("/sign-in")  # the form must not bring the request back
             visit.sign_in(member, "poster", keeps_former=True)
-            self._signed_in.add(member)
         return Moved("/wait")
 
-    def _is_signed_out(self, member: Member) -> bool:
-        has_left = member in self._signed_in and not member.sessions.all()
-        return has_left or bool(member.record.moved_from)
-
     def _resent(self, visit: SiteVisit, once: str) -> Member | None:
+        oldest_s = time.time() - RESEND_S_MAX
+        self._asked = {key: e for key, e in self._asked.items() if e.record.since_s > oldest_s}
         member = self._asked.get(once) if len(once) >= ONCE_CHARACTERS_MIN else None
-        if member is None or member not in visit.host.roster.all():
+        if member is None or not (member.is_withdrawn or member in visit.host.roster.all()):
             return None
-        is_recent = time.time() < member.record.since_s + RESEND_S_MAX
-        return member if is_recent and member.record.state == "asking" else None
+        return member if member.record.state == "asking" else None
 
 
 def _asker(visit: SiteVisit) -> Member | None:
@@ -162,10 +156,22 @@ async def sign_in_with_words(visit: SiteVisit) -> Answer:
             N_("Nobody here has these words. They were not kept."),
             N_("To move here, ask the host for a link."),
         )
-    visit.sign_in(member, "words", keeps_former="keep" in visit.form)
+    await visit.host.admission.refuse_stolen(member.record.feed)
+    await _sign_in(visit, member, "words")
     with suppress(ApiError):
         member.note_words()
     return Moved(own_path(visit.form.get("back", "")))
+
+
+async def _sign_in(visit: SiteVisit, member: Member, way: Way) -> None:
+    """Sign a member in, and withdraw the browser's request if they say that it is theirs."""
+    former = visit.member if visit.session else None
+    is_theirs = visit.form.get("withdraw") == "yes" and not visit.is_of_another
+    visit.sign_in(member, way, keeps_former="keep" in visit.form)
+    if former and former is not member and is_theirs:
+        former.withdraw_request()
+    if former and former.is_withdrawn:
+        await visit.host.admission.end_withdrawn()
 
 
 def _linked(visit: SiteVisit) -> Member | None:
@@ -196,7 +202,7 @@ async def sign_in_with_link(visit: SiteVisit) -> Answer:
         return await show_link(visit)
     member.change(sign_in=None)
     if visit.session is None or visit.member is not member or visit.session.is_newly_paired:
-        visit.sign_in(member, "link", keeps_former="keep" in visit.form)
+        await _sign_in(visit, member, "link")
     return _after_link(member)
 
 

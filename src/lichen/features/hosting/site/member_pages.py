@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
+from pathlib import Path
 
 from msgspec.structs import replace
 from starlette.requests import Request
@@ -14,12 +15,12 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.routing import BaseRoute
 
 from lichen.features.devices.listener.application import COOKIE_AGE_S
-from lichen.features.hosting import paths
+from lichen.features.hosting import limits, paths
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member, member_apps
 from lichen.features.hosting.site.offline_page import show_offline
 from lichen.features.hosting.site.pairing_notices import unseen
-from lichen.features.hosting.site.sessions import COOKIE, own_cookie
+from lichen.features.hosting.site.sessions import COOKIE
 from lichen.features.hosting.standby.notices import notices_at
 from lichen.features.hosting.standby.successors import Replacement, find_replacement
 from lichen.node.interface.app import App
@@ -113,14 +114,18 @@ class MemberPages(PageServer):
         self, answer: Answer, visit: OwnVisit, request: Request | None = None
     ) -> Response:
         if isinstance(answer, Shown):
+            others = self._others_on(request)
+            replacement = await asyncio.to_thread(self._find_replacement)
+            successor = await asyncio.to_thread(self._find_successor, others) if replacement else ""
             notices = {
                 "hosting_ends_s": self._host.terms.ends_s,
                 "member_refusal": self._member.notice(),
                 "is_left_alone": self._member.reason() is Reason.LEFT_ALONE,
                 "onward": self._host.addresses.onward(visit.origin),
                 "knows_onward": visit.device_id in self._member.record.carried,
-                "shared_by": self._member.record.name if self._is_shared(request) else "",
-                "replacement": await asyncio.to_thread(self._find_replacement),
+                "shared_by": self._member.record.name if others else "",
+                "replacement": replacement,
+                "successor": successor,
                 "added_browsers": unseen(self._member, self._session_of(request))
                 if request
                 else {},
@@ -138,11 +143,26 @@ class MemberPages(PageServer):
             return find_replacement(self._service.peer_for("").circles, self._member.record.feed)
         return None
 
-    def _is_shared(self, request: Request | None) -> bool:
-        """Return whether other people are signed in on the browser too."""
-        own = own_cookie(self._member.folder.name)
+    def _find_successor(self, others: Sequence[Member]) -> str:
+        """Return the id of the one among some members who has this one's place, or ""."""
+        feed = self._member.record.feed
+        with suppress(StoreError):
+            keys = {each.newest_key(feed) for each in self._service.peer_for("").circles.of(feed)}
+            return next((each.folder.name for each in others if each.record.feed in keys), "")
+        return ""
+
+    def _others_on(self, request: Request | None) -> list[Member]:
+        """Return the other people who have a cookie in the browser."""
         names = request.cookies if request else ()
-        return any(name.startswith(f"{COOKIE}-") and name != own for name in names)
+        found = (self._host.roster.members.get(name.removeprefix(f"{COOKIE}-")) for name in names)
+        return [e for e in found if e and e is not self._member and not e.is_withdrawn]
+
+    def _spool_folder(self) -> Path | None:
+        """Prefer the member's folder while it has room: the temporary one may be in memory."""
+        with suppress(StoreError):
+            if self._service.store.blobs.has_room(limits.UPLOAD_BYTES_MAX):
+                return self._member.folder
+        return None
 
     def _device(self, request: Request) -> Device | None:
         return self._member.sessions.find(self._session_of(request), time.time())

@@ -4,7 +4,8 @@ The cookie is ``MEMBER.WAY.RANDOM``, and at a local address ``MEMBER.WAY.RANDOM.
 only there. Its digest names a file in that member's folder, so no part of it can be changed.
 
 ``COOKIE`` says who uses the browser now. If several people share it, each also has a cookie of
-their own, so that they can take turns.
+their own, so that they can take turns. That of a withdrawn request works again if the steward
+admits it all the same.
 """
 
 import secrets
@@ -64,8 +65,10 @@ class Session(Hidden, frozen=True):
         return "carried" if self.way == "pair" else self.way  # its delay is over
 
     def end(self) -> None:
-        """Sign the browser out, at every address. Raises ApiError."""
+        """Sign the browser out, at every address. A request ends with its last. Raises ApiError."""
         end_browser(self.member, self.device.id)
+        if not self.member.sessions.all():
+            self.member.withdraw_request()
 
 
 def sessions_of_browser(member: Member, session: str) -> set[str]:
@@ -90,7 +93,7 @@ def own_cookie(secret: str) -> str:
 def find_session(roster: Roster, secret: str, local_host: str = "") -> Session | None:
     """Return the session of a cookie at a local address, or without one at a public address."""
     member = roster.members.get(secret.partition(".")[0])
-    if member is None or _local_host_in(secret) != local_host:
+    if member is None or member.is_withdrawn or _local_host_in(secret) != local_host:
         return None
     device = member.sessions.find(secret, time.time())
     return Session(member, device, secret) if device else None

@@ -205,8 +205,9 @@ class SiteVisit:
     def _has_lost_session(self) -> bool:
         """Return whether a member's session here has ended without a sign-out, as in a restore."""
         member = self.host.roster.members.get(self.request.cookies.get(COOKIE, "").split(".")[0])
-        is_hosted = member is not None and member.record.state in ("asking", "active")
-        return is_hosted and self.session is None
+        if member is None or member.is_withdrawn:
+            return False
+        return member.record.state in ("asking", "active") and self.session is None
 
     def sign_in(self, member: Member, way: Way, *, keeps_former: bool = False) -> None:
         """Begin a session, and end the browser's former one unless it is kept. Raises ApiError."""
@@ -244,6 +245,10 @@ class SiteVisit:
         if own_cookie(session.secret) in self.request.cookies:
             self.cookies[own_cookie(session.secret)] = ""
         self.session = None
+        for secret in self.session_cookies:
+            member = self.host.roster.members.get(secret.partition(".")[0])
+            if member and member.is_withdrawn:  # or the browser's next user could get that key
+                self.take_cookie(secret)
 
     def _forget(self, session: Session) -> None:
         """Leave no picture or notification of a member for the browser's next user.
@@ -273,6 +278,7 @@ class SiteVisit:
             "onward": self.onward,
             "earlier": self.host.awaited_origins() if is_main else [],
             "signed_in_as": self.member.record.name if self.session else "",
+            "is_asking": self.session is not None and self.member.record.state == "asking",
             "others": {each.member.folder.name: each.member.record.name for each in self.others},
             **data,
         }
