@@ -307,6 +307,8 @@ async def test_the_question_stays_but_follows_the_disk(
     stick.rename(tmp_path / "second")
     drawer.rename(stick)
     assert await cause() == "back"
+    async with street.browser() as browser:
+        assert "disk is back" in text_of(await browser.get(QUESTION))
     await restore(street, stick, tmp_path / "new")
     assert await cause() == "marked"
     stick.rename(drawer)

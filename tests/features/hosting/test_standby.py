@@ -207,6 +207,8 @@ async def test_a_steward_takes_over_without_a_new_circle(
         await dan.until(lambda: dan.call("poster.requests", street.circle))
         people = {"person": phone.member.record.feed, "old": bea.member.record.feed}
         await dan.call("circles.replace", {"circle": street.circle, "forGood": True, **people})
+        await street.until(lambda: bea.member.record.is_stolen)
+        await bea.sends((await street.ask(api.SignInMember("Bea"))).link)
         await comes_to_read(bea, street, dan.origin)
 
 

@@ -139,7 +139,8 @@ class HostQuestion(Record, frozen=True):
     is_affirmed: bool = False
     """The answer was yes. Nobody signs, or for ``removals`` only stewards do."""
     cause: str = ""
-    """For ``elsewhere``: the backup disk is ``marked`` or ``missing``, or the absence ``long``."""
+    """For ``elsewhere``: the backup disk is ``marked``, ``missing``, ``back`` after it was missing,
+    or ``other`` than the chosen one; or the absence was ``long``."""
     reaches_at: Number | None = None
     """For ``removals``: the moment up to which the restore reaches, if that is known."""
     circles: tuple[ListedCircle, ...] = ()

@@ -73,6 +73,14 @@ STATES = {
 _CAUSES = {
     "marked": N_("Somebody has restored a backup from this computer's backup disk."),
     "missing": N_("This computer was away for more than a day, and its backup disk is not there."),
+    "back": N_(
+        "This computer was away for more than a day. Its backup disk is back and shows no restore, "
+        "but one from a copy would not show there."
+    ),
+    "other": N_(
+        "This computer was away for more than a day, and the backup stick or disk that is "
+        "connected is not the one that you chose."
+    ),
     "long": N_("This computer was away for more than a week, or its clock is wrong."),
 }
 LACKS_MINUTES = N_("The newest changes in your circles have not arrived yet.")

@@ -38,9 +38,11 @@ async def remove_for_good(peer: Peer, request: api.RemoveForGood) -> api.Done:
         if not request.anyway:
             check_settled(await unsettled(peer, circle, people, are_replaced=request.is_replaced))
         entries: list[Content] = []
+        # Their host must sign them out now, although the new keys may not come for days.
+        theft = {"stolen": True} if request.is_replaced else {}
         for part in actions.parts(people, actions.PEOPLE_PER_ENTRY):
             until = await asyncio.to_thread(peer.groups.keys.until, circle.readers, part)
-            entries.append({"remove": [*part], "until": until})
+            entries.append({"remove": [*part], "until": until, **theft})
         made = (await actions.record(peer, circle, entries)).messages
     with suppress(ApiError):  # the person is removed, and the duties try the rest again
         made += (await finish(peer, circle.id)).messages

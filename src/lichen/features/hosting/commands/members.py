@@ -1,6 +1,7 @@
 """The commands of ``host`` that concern single members."""
 
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -14,6 +15,8 @@ from lichen.cli.words import WORDS, _
 from lichen.features.hosting import api, wording
 from lichen.features.hosting.commands.terms import EXITS, require_consent, warn_if_dead, yes_option
 from lichen.features.invites.commands.invites import print_link, qr_option
+from lichen.features.recovery.commands.restore_command import MEMBERS_WAIT
+from lichen.node.errors import ApiError
 
 
 @command("members", examples=("lichen host members",))
@@ -96,3 +99,6 @@ async def restore_command(session: Session, folder: Path) -> None:
     """Take missing or damaged members from the folder of your automatic backups."""
     count = await session.ask(api.RestoreMembers(absolute_path(folder)))
     session.out.value({"restored": count}, _("Members restored: {count}").format(count=count))
+    with suppress(ApiError):  # a running peer of 0.3.0 lacks the method
+        if (await session.ask(api.GetHostQuestion())).question:
+            session.out.warning(MEMBERS_WAIT)
