@@ -5,6 +5,7 @@ from typing import Any
 import orjson
 import pytest
 
+from lichen.feed.sites import site_address
 from lichen.gossip import effects, events
 from lichen.gossip.limits import GUARD_CLAIMS_MAX
 from lichen.lab.world.formats import encode_message
@@ -312,3 +313,47 @@ def test_a_restored_peer_gets_its_feed_back_before_it_publishes() -> None:
         assert not peers[0].node.is_guarded, f"seed {seed}"
         assert world.now - started <= 60.0, f"seed {seed}"
         assert peers[0].has(peers[0]) >= known, f"seed {seed}: a fork"
+
+
+def sites_probe(make_probe: Any, *hosts: int) -> Any:
+    """Return a restored peer whose newest message two peers hold, both found through a site."""
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
+    site = site_address("https://dan.example", probe.ids[1])
+    probe.dispatch(
+        events.SitesChanged({probe.ids[1]: (site,)}, frozenset(probe.ids[each] for each in hosts))
+    )
+    for number, address in enumerate((site, events.AT_OWN_SITE), 1):
+        connection = events.ConnectionId(100 + number)
+        probe.dispatch(events.Connected(connection, probe.ids[number], True, address, {}))
+        probe.give(connection, orjson.dumps({probe.own: 2}))
+    probe.wait(30.0)
+    assert len(probe.node.own_feed.holders) == 2
+    assert probe.node.is_guarded
+    return probe
+
+
+@pytest.mark.parametrize(
+    ("hosts", "note", "stays"),
+    [((3,), 2, False), ((3,), 0, True), ((3, 4), 2, True), ((), 2, True)],
+)
+def test_peers_at_sites_count_once_every_host_has_some_of_the_feed(
+    make_probe: Any, hosts: tuple[int, ...], note: int, stays: bool
+) -> None:
+    probe = sites_probe(make_probe, *hosts)
+    probe.connect_ebt(3, {0: note})
+    probe.wait(11.0)
+    assert probe.node.is_guarded is stays
+
+
+def test_a_peer_at_a_site_counts_once_the_owner_gives_another_address(make_probe: Any) -> None:
+    probe = sites_probe(make_probe, 3)
+    peer = probe.ids[1]
+    probe.dispatch(
+        events.AddressAdded(events.Address(site_address("https://dan.example", peer), peer))
+    )
+    assert probe.node.own_feed.counted_holders == []
+    probe.dispatch(
+        events.AddressAdded(events.Address(f"net:dan.example:8008~shs:{peer[1:45]}", peer))
+    )
+    assert probe.node.own_feed.counted_holders == [peer]
