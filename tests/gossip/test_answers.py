@@ -74,7 +74,12 @@ def test_manifest_and_whoami(make_probe: Any) -> None:
         "conn": {"ping": "duplex"},
         "tunnel": {"connect": "duplex"},
         "httpAuth": {"requestSolution": "async"},
-        "lichen": {"addresses": "async", "forkProof": "async", "introduce": "duplex"},
+        "lichen": {
+            "addresses": "async",
+            "forkProof": "async",
+            "introduce": "duplex",
+            "uptime": "async",
+        },
         "manifest": "sync",
         "whoami": "sync",
         "blobs": {

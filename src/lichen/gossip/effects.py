@@ -23,6 +23,7 @@ import msgspec
 
 from lichen.feed.message import BlobId, FeedId, RawMessage
 from lichen.gossip.events import ConnectionId
+from lichen.gossip.exchange.uptime import Uptime
 from lichen.wire.events import Command, MuxrpcEvent
 
 
@@ -200,6 +201,13 @@ class ReportReceipt(Effect, frozen=True):
     member: FeedId
     peer: FeedId
     sequence: int
+
+
+class SaveUptime(Effect, frozen=True):
+    """Save what another host has told about itself."""
+
+    host: FeedId
+    uptime: Uptime
 
 
 class SaveClaims(Effect, frozen=True):

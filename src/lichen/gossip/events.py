@@ -9,6 +9,7 @@ from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId, ForkProof, MsgId, Rejected
 from lichen.gossip.exchange.hosting import Interests
 from lichen.gossip.exchange.replication import SharedMinutes
+from lichen.gossip.exchange.uptime import Uptime
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.wire.events import CallKind, MuxrpcEvent
 
@@ -349,6 +350,12 @@ class InterestsChanged(Event, frozen=True):
     """The members whom this peer hosts, and what each wants."""
 
     members: Mapping[FeedId, Interests]
+
+
+class UptimeChanged(Event, frozen=True):
+    """What this peer is to tell others as a host; None once hosting has ended."""
+
+    uptime: Uptime | None
 
 
 class ComparisonsWanted(Event, frozen=True):

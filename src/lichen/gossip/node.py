@@ -425,6 +425,8 @@ class Node:
         self._update_replication(now)
         self._announce([*before, *state.replication.minute_takers()])
         state.ebt.note_omitted(event.fellows, now)
+        self._calls.uptimes.set_hosts(event.hosts.values(), now)
+        self._calls.uptimes.tell_all(now)
 
     def _announce(self, feeds: Iterable[FeedId]) -> None:
         """Offer feeds again, because a peer may get more of them than before."""
@@ -461,6 +463,7 @@ class Node:
         state.ebt.note_omitted(state.hosting.contacts, now)
         state.blobs.repeat_relayed()
         self._calls.member_receipts.expect(now)
+        self._calls.uptimes.tell_all(now)
 
     def _on_disclosure_changed(self, event: events.DisclosureChanged, now: float) -> None:
         if event.tells_all is not None:

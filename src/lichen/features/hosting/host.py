@@ -21,6 +21,7 @@ from lichen.features.hosting.pairings import Pairings
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.roster import Roster
 from lichen.features.hosting.standby.syncs import StandbySyncs
+from lichen.features.hosting.uptime import OwnUptime
 from lichen.features.https.website import Website
 from lichen.features.invites.join import own_name
 from lichen.features.recovery.backup_failure import BackupFailure
@@ -62,6 +63,7 @@ class Host(Part):
         self._blobs = self._directory / FOLDER / "blobs"
         self.terms = self._read_terms()
         self.hold = Hold.of(service)
+        self._uptime = OwnUptime(service, self.hold)
         self.roster = Roster(
             Shared(service, HostLinks(service), self.hold, self._terms_for, self.has_ended)
         )
@@ -106,6 +108,7 @@ class Host(Part):
 
     def wake_members(self) -> None:
         """Tell the members' pages and background work that the hold has changed."""
+        self._uptime.extend()
         for each in self.roster.members.values():
             each.wake()
 
@@ -129,6 +132,7 @@ class Host(Part):
         self._start_loops()
         await self.addresses.start()
         await self.hold.check()
+        self._uptime.extend()
 
     def _start_loops(self) -> None:
         for name, title, watch in (
@@ -147,6 +151,8 @@ class Host(Part):
         await super().close()
         self.hold.members = None
         self.hold.save()
+        if was_running:
+            self._uptime.extend(is_lazy=False)
         await self.addresses.aclose()
         if was_running:
             await self.journal.finish()
@@ -158,6 +164,8 @@ class Host(Part):
         self.pairings = Pairings()
         self.terms = self._read_terms()
         self.hold.load()
+        if self.hold.record.removals:  # which is asked after a restore
+            self._uptime.note_restore()
         self.roster.scan()
         await self.start()
 
@@ -256,6 +264,7 @@ class Host(Part):
     async def check(self) -> None:
         """Follow the clock, delete what is finished, and turn off after the last member."""
         await self.hold.check()
+        self._uptime.extend()
         await self._read_name()
         self.roster.follow()
         self.standbys.check()
@@ -269,6 +278,7 @@ class Host(Part):
                 remove_file(self._directory / TERMS_FILE)
                 self.terms = Terms()
                 self.hold.forget()
+                self._uptime.forget()
 
     async def _watch(self) -> None:
         for number in count(1):

@@ -25,6 +25,7 @@ from lichen.gossip.calls.ping import Pings
 from lichen.gossip.calls.receipts import Receipts
 from lichen.gossip.calls.relay import RelayedCalls
 from lichen.gossip.calls.rooms import RoomCalls
+from lichen.gossip.calls.uptimes import UptimeCalls
 from lichen.gossip.calls.whoami import Whoami
 from lichen.gossip.calls.witnesses import Witnesses
 from lichen.gossip.connections.schedule import Schedule
@@ -69,6 +70,7 @@ class Calls:
         "receipts",
         "rooms",
         "timers",
+        "uptimes",
         "whoami",
         "witnesses",
     )
@@ -92,9 +94,11 @@ class Calls:
         self.addresses = AddressCalls(state, schedule)
         self.introduced = Introduced(state, schedule, self.whoami)
         self.introducer = Introducing(state)
+        self.uptimes = UptimeCalls(state)
         self._table: tuple[CallPart, ...] = (
             self.comparisons,  # first: it reads the notes of a closing connection
             self.witnesses,  # and so does this
+            self.uptimes,  # before the notes, after which a peer may close a question
             self._ebt,
             self.history,
             self.receipts,

@@ -17,6 +17,7 @@ from lichen.gossip.events import (
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.feed_limit import STOPPED
+from lichen.node.runtime.uptimes import read_uptime
 from lichen.store.pending_writes import track_writes
 
 HELD = "held "
@@ -149,6 +150,24 @@ class Replication:
         hosting = host.core.hosting
         members = hosting.running if only_running else hosting.members
         return {shell.keyring.id, host.keyring.id, *members}
+
+    def cut_off(self, hosts: Mapping[FeedId, FeedId], from_s: float, to_s: float) -> set[FeedId]:
+        """Return the hosted people whose host was absent at some point between two Unix times.
+
+        ``hosts`` is ``Peer.hosts()``; the members who run here are added. Another host counts only
+        if it has ever told its uptime, and then also while it is silent for over a day.
+        Thread-safe.
+        """
+        shell = self._context.shell.host or self._context.shell
+        here = shell.keyring.id
+        hosts = {**hosts, **dict.fromkeys(shell.core.hosting.running - {here}, here)}
+        now_s = time.time()
+        return {
+            feed
+            for feed, host in hosts.items()
+            if (uptime := read_uptime(shell.store.local, None if host == here else host))
+            if uptime.was_absent(from_s, to_s, now_s)
+        }
 
     def is_blocked_by(self, feed: FeedId) -> bool:
         """Return whether somebody is known to block the owner."""

@@ -38,6 +38,7 @@ from lichen.node.runtime.hub import Hub, notify_ingested
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.phone_clocks import PhoneClocks
 from lichen.node.runtime.receipts import Copies
+from lichen.node.runtime.uptimes import save_uptime
 from lichen.node.tasks import wait_at_most
 from lichen.store.auditor import AuditNews, FeedsAudited
 from lichen.store.errors import StoreError
@@ -391,6 +392,8 @@ class Shell:
                 self.hub.notify(**msgspec.structs.asdict(effect))
             case effects.SaveClock():
                 self.store.local.save_clock(effect.peer, effect.clock)
+            case effects.SaveUptime():
+                save_uptime(self.store.local, effect.uptime, effect.host)
             case effects.SaveReceipt():
                 self.copies.save(effect.peer, effect.sequence)
             case effects.SaveAddress():

@@ -12,6 +12,7 @@ from lichen.features.hosting import records
 from lichen.features.hosting.relocation import move_file
 from lichen.features.hosting.relocation.files import FilesRestore
 from lichen.features.hosting.saved import SavedMembers, SavedMove
+from lichen.features.hosting.uptime import restore_uptime
 from lichen.store.binding import LOG_FILE
 from lichen.store.local import LOCAL_SCHEMA, reset_guard
 from lichen.store.maintenance.backup import read_facts
@@ -32,6 +33,14 @@ def complete_move(saved: SavedMembers, home: Path, to: Path) -> RestoredMove | N
     ``StoreError`` or ``OSError``.
     """
     move = move_file.read(saved)
+    result = _use_move(saved, move, home, to)
+    restore_uptime(to, move.made_s if move and result and result.state == "moved" else None)
+    return result
+
+
+def _use_move(
+    saved: SavedMembers, move: SavedMove | None, home: Path, to: Path
+) -> RestoredMove | None:
     try:
         is_first = move_file.use_up(saved)
     except OSError:

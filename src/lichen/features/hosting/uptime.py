@@ -1,0 +1,81 @@
+"""When a host's members could write, so that its absence decides no question.
+
+They cannot while no phone reaches the site, or while the host waits for its owner's answer. A
+restore counts as an absence however quick it is, because it can lose answers and signs phones out.
+"""
+
+import time
+from contextlib import closing
+from pathlib import Path
+
+import msgspec
+
+from lichen.features.hosting import limits
+from lichen.features.hosting.hold import Hold
+from lichen.gossip.events import UptimeChanged
+from lichen.gossip.exchange.uptime import Uptime
+from lichen.node.runtime.service import Service
+from lichen.node.runtime.uptimes import SETTING, parse_uptime, read_uptime, save_uptime
+from lichen.store.local import LOCAL_SCHEMA
+from lichen.store.maintenance.files import LOCAL_FILE
+from lichen.store.schema import durable, open_for_writing
+from lichen.store.setting_text import parse_setting
+
+_ABSENT = Uptime(0)
+
+
+class OwnUptime:
+    """Saves the uptime of a host, and has the core tell it to other computers."""
+
+    def __init__(self, service: Service, hold: Hold) -> None:
+        self._service = service
+        self._hold = hold
+        self._uptime: Uptime | None = None
+        """Up to date, unlike the saved one. None unless this peer is a host."""
+        self._load()
+
+    def _load(self) -> None:
+        """Read what is saved. A host of 0.4.0 has saved only when phones could last connect."""
+        if self._uptime is None and self._service.home.is_host:
+            saved = read_uptime(self._service.store.local)
+            self._save(saved or Uptime(self._hold.record.seen_s))
+
+    def extend(self, *, is_lazy: bool = True) -> None:
+        """Follow the hold's last check. ``is_lazy`` saves and tells no small change of the time."""
+        self._load()  # hosting may just have been turned on
+        if self._uptime is None:
+            return
+        if self._hold.question is None:
+            self._uptime = self._uptime.extended_to(self._hold.record.seen_s)
+        saved = read_uptime(self._service.store.local) or _ABSENT
+        is_recent = abs(self._uptime.until_s - saved.until_s) < limits.SEEN_SAVE_S
+        if not (is_lazy and is_recent and self._uptime.absences == saved.absences):
+            self._save(self._uptime)
+
+    def note_restore(self) -> None:
+        """Count the host as absent until its restored members can write."""
+        self._save(_ABSENT)
+
+    def forget(self) -> None:
+        """Delete the uptime, since hosting has ended."""
+        self._save(None)
+
+    def _save(self, uptime: Uptime | None) -> None:
+        self._uptime = uptime
+        save_uptime(self._service.store.local, uptime)
+        self._service.shell.deliver(UptimeChanged(uptime))
+
+
+def restore_uptime(directory: Path, moved_s: float | None) -> None:
+    """Count a restored host as absent, unless it has stopped for a planned move at ``moved_s``.
+
+    Blocks. Raises ``StoreError``.
+    """
+    with closing(open_for_writing(directory / LOCAL_FILE, LOCAL_SCHEMA)) as db, durable(db):
+        uptime = _ABSENT
+        if moved_s is not None:
+            row = db.execute("SELECT value FROM settings WHERE name = ?", (SETTING,)).fetchone()
+            before = parse_uptime(parse_setting(row[0])) if row else None
+            uptime = Uptime(time.time(), before.extended_to(moved_s).absences if before else ())
+        text = msgspec.json.encode(uptime).decode()
+        db.execute("REPLACE INTO settings VALUES(?,?)", (SETTING, text))
