@@ -46,6 +46,8 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
     monkeypatch.setattr(time, "time", made.read)
     monkeypatch.setattr(app, "PAUSE_S", 0.02)
     monkeypatch.setattr(app, "CHECK_S", 3600)
+    # Otherwise each jump of the clock is an absence, for which a question waits too.
+    monkeypatch.setattr("lichen.gossip.exchange.uptime.GAP_S_MAX", 100 * DAY_S)
     return made
 
 

@@ -31,6 +31,7 @@ Caution = Literal[
     "clock",
     "closer-blocks",
     "deputy-unheard",
+    "host-away",
     "leave-unrecorded",
     "members-changed",
     "not-due",

@@ -88,6 +88,10 @@ _CAUTIONS = {
         "could then get a second result."
     ),
     "blocks-closer": N_("Some members block you in public, so their answers may be missing."),
+    "host-away": N_(
+        "Some people may not have been able to answer, because their host's computer was out of "
+        "reach."
+    ),
     "not-kept": N_(
         "Some people answered in the old circle or with an old identity, and have not kept that "
         "answer yet."

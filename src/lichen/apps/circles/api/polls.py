@@ -299,6 +299,8 @@ class ClosePoll(PollRequest):
     """Closes it even before its deadline, or without news from some members."""
     strict: bool = False
     """Also refuses if a member blocks you in public, or has not kept an earlier answer."""
+    await_absent: bool = False
+    """Also refuses if people who could not answer could change the result."""
 
 
 class WriteOutcome(PollRequest):

@@ -375,8 +375,9 @@ async def close_command(session: Session, key: str, anyway: bool) -> None:
     out = session.out
     async with session.client() as client:
         poll = await _get(client, key)
+        request = api.ClosePoll(poll.id, anyway, strict=out.can_ask(), await_absent=out.can_ask())
         try:
-            await _publish(session, client, api.ClosePoll(poll.id, anyway, strict=out.can_ask()))
+            await _publish(session, client, request)
         except ApiError as error:
             if "--anyway" not in error.hint or not out.can_ask():
                 raise

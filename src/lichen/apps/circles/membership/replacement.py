@@ -9,10 +9,11 @@ from contextlib import suppress
 
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.content import Content
+from lichen.apps.circles.corrections import is_extendable
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import access, actions, removal, results
 from lichen.apps.circles.membership.stewardship import earlier_circles
-from lichen.apps.circles.polls import closes
+from lichen.apps.circles.polls import absences, closes
 from lichen.apps.circles.polls.actions import now_ms
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import folded
@@ -61,11 +62,15 @@ async def replace(peer: Peer, request: api.Replace) -> api.Done:
 
 async def hesitations(peer: Peer, circle: Circle, old: FeedId) -> list[Phrase]:
     """Return a sentence for each overdue question whose close may still miss answers."""
-    return [
-        N_("“{title}” is overdue, and answers to it may still be on their way.", title=e.text.title)
-        for e in await _overdue(peer, circle, old)
-        if _has_doubts(peer, e, old)
-    ]
+    overdue = await _overdue(peer, circle, old)
+    return [_hesitation(peer, each) for each in overdue if _has_doubts(peer, each, old)]
+
+
+def _hesitation(peer: Peer, tally: Tally) -> Phrase:
+    title = tally.text.title
+    if is_extendable(tally.poll) and absences.missing(peer, tally, now_ms()):
+        return N_("“{title}” is overdue, and answers are missing. Extend it first.", title=title)
+    return N_("“{title}” is overdue, and answers to it may still be on their way.", title=title)
 
 
 async def _entry(peer: Peer, circle: Circle, old: FeedId, request: api.Replace) -> Content:

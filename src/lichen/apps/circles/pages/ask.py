@@ -10,9 +10,16 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, preview, proposals, queries
 from lichen.apps.circles.content import Poll
-from lichen.apps.circles.dates import zone_of
+from lichen.apps.circles.dates import moment_in, zone_of
 from lichen.apps.circles.freehand.lists import Reader, Reading
-from lichen.apps.circles.input import parse_new_poll, parse_people, repeated, with_ranges, zone_for
+from lichen.apps.circles.input import (
+    default_deadline,
+    parse_new_poll,
+    parse_people,
+    repeated,
+    with_ranges,
+    zone_for,
+)
 from lichen.apps.circles.kinds import Kind, kind_named
 from lichen.apps.circles.membership import results
 from lichen.apps.circles.pages.frame import percent_in, shown
@@ -175,6 +182,10 @@ async def _initial(visit: Visit) -> dict[str, str]:
         typed["group" if group_of_readers(readers) else "conversation"] = readers
     keeps_shifts = await asyncio.to_thread(moves.keeps_shifts, visit.peer, tally, place)
     options = _options_again(old, visit.now * 1000, keeps_shifts=keeps_shifts)
+    zone = zone_of(old.zone)
+    kept_ms = moves.kept_deadline_ms(tally, place, visit.now * 1000)
+    if kept_ms > max(visit.now * 1000, default_deadline(old, zone, visit.now * 1000)):
+        typed["until"] = moment_in(kept_ms, zone).date().isoformat()
     return typed | {
         "again": again,
         "kind": old.kind,
@@ -182,7 +193,7 @@ async def _initial(visit: Visit) -> dict[str, str]:
         "body": tally.body,
         "options": "\n".join(options),
         "unit": old.unit,
-        "zone": zone_of(old.zone).name,
+        "zone": zone.name,
         "rule": old.rule,
         "quorum": str(old.quorum or ""),
     }

@@ -78,6 +78,7 @@ async def show_part(visit: Visit) -> Shown | None:
     places = [*(each.id for each in shown), None]
     keys = [each.tally.first_key for key in places for each in listed.get(key, ())]
     agendas = [each.agenda.news for each in sections if each.agenda is not None]
+    missing = [card.missing for each in sections for card in each.cards if card.missing]
     named = [each.inviter for each in pending] + [each.steward for each in taken]
     data = {
         "sections": sections,
@@ -88,7 +89,7 @@ async def show_part(visit: Visit) -> Shown | None:
         "is_quiet": not sections,
         "chats": chats,
         "faces": await peer.faces(named),
-        "version": digest_of([bool(joined), keys, agendas, *map(sorted, linked)]),
+        "version": digest_of([bool(joined), keys, agendas, missing, *map(sorted, linked)]),
     }
     return Shown("circles/home.html", data)
 

@@ -170,12 +170,13 @@ async def show_close(visit: Visit) -> Answer:
     answered = {each.author for each in tally.count.answers if not each.unseen}
     if tally.circle and answered.issuperset(tally.circle.members):
         doubts = [each for each in doubts if each.code != "not-due"]
-    doubts += await asyncio.to_thread(closes.remarks, peer, tally)
+    doubts = await asyncio.to_thread(closes.with_remarks, peer, tally, doubts)
     data = {
         "poll": await asyncio.to_thread(results.poll_details, peer, tally, now_ms),
         "verdict": tally.count.verdict,
         "cautions": [(each, caution(each)) for each in doubts],
         "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
+        "lacks_answers": any(each.code in ("host-away", "not-kept") for each in doubts),
     }
     return await shown(visit, "close", data, [feed for each in doubts for feed in each.people])
 

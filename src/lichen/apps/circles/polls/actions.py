@@ -113,6 +113,9 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     is_moved = old.kind.traits.has_slots and place != old.circle and not old.starts
     if request.until or not (is_moved and old.deadline_ms and queries.is_open(tally, now)):
         poll = with_deadline(poll, request.until, zone, now)
+    kept_ms = moves.kept_deadline_ms(tally, circle, now)
+    if not request.until and kept_ms > (poll.deadline_ms or 0):
+        poll = replace(poll, deadline_ms=kept_ms)
     deadlines.check_ahead(peer, poll)
     if circle is None:
         return await _ask_outside(peer, poll, old.statement.readers)

@@ -8,8 +8,9 @@ from lichen.appkit.member_names import member_names
 from lichen.apps.circles import api, board, queries, rota, rules
 from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import Vote
+from lichen.apps.circles.corrections import is_extendable
 from lichen.apps.circles.kinds import Kind
-from lichen.apps.circles.polls import moves, seats
+from lichen.apps.circles.polls import absences, moves, seats
 from lichen.apps.circles.polls.change_results import change_notes
 from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.rules import DISAGREE, VETO, Tally
@@ -75,6 +76,9 @@ class Card(Hidden, frozen=True, kw_only=True):
     is_hidden: bool
     has_hosts: bool
     """Somebody who can answer is hosted. Only JSON twins show this."""
+    missing: Sequence[FeedId]
+    """For the closer of an overdue poll: who could not answer, and could change the result."""
+    is_extendable: bool
     names: Mapping[FeedId, str]
 
     @property
@@ -149,7 +153,9 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
     poll = poll_summary(peer, tally, now_ms)
     electorate = tally.electorate
     refusal = seats.refusal_of(peer, tally, now_ms)
-    names = _names(peer, tally, poll)
+    absent = absences.missing(peer, tally, now_ms) if poll.duty == queries.CLOSE else []
+    missing = [feed for each in absent for feed in each.people]
+    names = _names(peer, tally, poll, missing)
     notes = (e for e in change_notes(tally, peer.id) if e.code in ("new-dates", "corrected"))
     voters = rules.voters_of(tally.poll, electorate) if electorate else queries.electors(tally)
     last = queries.own_answer(tally, peer.id)
@@ -169,6 +175,8 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         saw=tally.correction_key or "",
         is_hidden=hiding_cause(peer, tally) is not None,
         has_hosts=bool(poll.hosts or peer.hosts().keys() & queries.electors(tally)),
+        missing=missing,
+        is_extendable=is_extendable(tally.poll),
         names=names,
     )
 
@@ -278,9 +286,11 @@ def _holders(peer: Peer, tally: Tally, names: Mapping[FeedId, str]) -> dict[int,
     return found
 
 
-def _names(peer: Peer, tally: Tally, poll: api.PollSummary) -> dict[FeedId, str]:
+def _names(
+    peer: Peer, tally: Tally, poll: api.PollSummary, missing: Sequence[FeedId]
+) -> dict[FeedId, str]:
     people = {*(poll.need.people if poll.need else ()), *(poll.task.by if poll.task else ())}
     if poll.kind.traits.has_slots:
         people |= {each.author for each in tally.count.answers}
     people |= {each.host for each in poll.hosts}
-    return member_names(peer, people, tally.circle)
+    return member_names(peer, people.union(missing), tally.circle)

@@ -14,7 +14,7 @@ from lichen.apps.circles.input import (
 from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
 from lichen.apps.circles.membership.blocks import stopped_by_block, withholding
 from lichen.apps.circles.membership.wording import joined
-from lichen.apps.circles.polls import deadlines, moves, seats
+from lichen.apps.circles.polls import absences, deadlines, moves, seats
 from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
 from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
 from lichen.apps.circles.view import POLLS
@@ -39,7 +39,7 @@ async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
             return api.Done(tally.poll.key, [])
         await asyncio.to_thread(moves.check_close, peer, tally)
         if not request.anyway:
-            await _check_doubts(peer, tally, is_strict=request.strict)
+            await _check_doubts(peer, tally, request)
         if tally.circle and rules.is_closed_by_steward(tally.poll):
             await stewarded(peer, tally.circle.id)
         after = tally.circle.last if tally.circle else None
@@ -48,11 +48,13 @@ async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
         return await publish_about(peer, tally.poll, closing)
 
 
-async def _check_doubts(peer: Peer, tally: Tally, *, is_strict: bool) -> None:
+async def _check_doubts(peer: Peer, tally: Tally, request: api.ClosePoll) -> None:
     """Raise ApiError with all that the owner should know before closing a poll by hand."""
     doubts = cautions(peer, tally, now_ms())
-    if doubts or is_strict:
-        doubts += await asyncio.to_thread(remarks, peer, tally)
+    if doubts or request.await_absent:
+        doubts += await asyncio.to_thread(absences.missing, peer, tally, now_ms())
+    if doubts or request.strict:
+        doubts = await asyncio.to_thread(with_remarks, peer, tally, doubts)
     if doubts:
         hint = N_("To close it all the same, add: --anyway")
         raise ApiError("refused", joined(map(caution, doubts)), hint)
@@ -116,11 +118,11 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
     return found
 
 
-def remarks(peer: Peer, tally: Tally) -> list[Note]:
-    """Return whose answers a close may miss. The peer does not wait, since they may never come."""
+def with_remarks(peer: Peer, tally: Tally, doubts: list[Note]) -> list[Note]:
+    """Add whose answers a close may miss, even if the peer would not wait for them."""
     blockers = withholding(peer, queries.electors(tally))
     found = Note("blocks-closer", blockers), Note("not-kept", moves.not_answered_again(peer, tally))
-    return [each for each in found if each.people]
+    return doubts + [each for each in found if each.people and each not in doubts]
 
 
 def reasons_to_wait(peer: Peer, tally: Tally, now: float) -> list[Note]:
@@ -129,7 +131,7 @@ def reasons_to_wait(peer: Peer, tally: Tally, now: float) -> list[Note]:
     is_said = Note("clock") in found or Note("not-due") in found
     if not is_said and not deadlines.is_confirmed(peer, tally):
         found.append(Note("clock"))
-    return found
+    return found + absences.missing(peer, tally, now)
 
 
 async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:

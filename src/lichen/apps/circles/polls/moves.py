@@ -136,6 +136,17 @@ def not_answered_again(peer: Peer, tally: Tally) -> list[FeedId]:
     return sorted(feed for feed in people if not _is_gone(feed, circles[-1]))
 
 
+def not_back(peer: Peer, tally: Tally) -> list[FeedId]:
+    """Return who could answer a poll's original, and has yet to join the continuation."""
+    street = [tally, *queries.originals(peer, tally)]
+    circles = [each.circle for each in reversed(street) if each.circle]
+    people: set[FeedId] = set()
+    for each in circles:
+        people = {each.newest_key(feed) for feed in people}
+        people = {feed for feed in people if not _is_gone(feed, each)}.union(each.remaining())
+    return sorted(people.difference(queries.electors(tally)))
+
+
 def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
     """Return who had each slot of a sign-up before it was asked again, and has not answered since.
 
@@ -209,6 +220,12 @@ def keeps_shifts(peer: Peer, tally: Tally, place: Circle | None) -> bool:
     if place is None or place.id == tally.poll.circle:
         return False
     return not queries.asked_again(peer, tally)
+
+
+def kept_deadline_ms(tally: Tally, place: Circle | None, now_ms: float) -> int:
+    """Return the deadline that an open poll takes along to another circle, or else 0."""
+    is_moved = place is not None and place.id != tally.poll.circle
+    return (tally.poll.deadline_ms or 0) if is_moved and queries.is_open(tally, now_ms) else 0
 
 
 def notes(peer: Peer, tally: Tally) -> Iterator[Note]:

@@ -1,0 +1,65 @@
+"""Missing answers that could change a result, and the deadline of a question that moves."""
+
+import datetime as dt
+from collections.abc import Callable
+
+from circle_scenes import answer, ask, found_circle, poll, text_of, until, verdict
+
+from lichen.apps.circles import api
+from lichen.apps.circles.paths import poll_path
+from lichen.sdk.testing import RunningPeer
+from lichen.sdk.web import segment_of
+
+DATES = "2099-01-01", "2099-01-02"
+
+
+def test_a_question_waits_for_an_answer_that_is_not_kept_if_it_matters(
+    trio: list[RunningPeer], skip_days: Callable[[float], None]
+) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben, cy)
+    asked = [
+        ask(ana, old, "proposal", title="Clear"),
+        ask(ben, old, "date", *DATES, title="Clear date"),
+        ask(ana, old, "proposal", title="Veto", rule="consent"),
+        ask(ana, old, "proposal", title="Quorum", quorum=100),
+        ask(ana, old, "choice", "Oak", "Elm", title="Tie"),
+    ]
+    for key in asked:
+        answer(cy, key, 1)
+    ana.call(api.NameDeputy(old, ben.id))
+    new = ben.call(api.Continue(old)).id
+    until(lambda: ben.call(api.GetCircle(new)).member_count == 3)
+    clear, date, veto, quorum, tie = keys = [poll(ben, key).replaced_by for key in asked]
+    for key in keys:
+        answer(ben, key, 0)
+        answer(ana, key, int(key == tie))
+    skip_days(10)
+    assert [verdict(ben, key)[0] for key in (clear, date)] == ["passed", "chosen"]
+    assert [poll(ben, key).state for key in (veto, quorum, tie)] == ["open"] * 3
+    assert text_of(ben.get("/")).count("are missing from: Cy.") == 3
+    assert text_of(ben.get(f"{poll_path(veto)}/close")).count("have not kept") == 1
+    ben.run("poll", "close", quorum)
+    assert poll(ben, quorum).state == "checked"
+
+    ben.call(api.ChangePoll(veto, until="1d"))
+    cy.call(api.KeepAnswers(new))
+    skip_days(3)
+    assert verdict(ben, veto)[0] == "passed"
+    assert poll(ben, veto).answer_count == 3
+
+
+def test_a_question_that_moves_keeps_a_later_deadline(trio: list[RunningPeer]) -> None:
+    ana, ben, _ = trio
+    old = found_circle(ana, ben)
+    long, short = (ask(ana, old, "proposal", title=each, until=each) for each in ("8w", "1d"))
+    long_ms = poll(ana, long).deadline_ms
+    ana.call(api.NameDeputy(old, ben.id))
+    new = ben.call(api.Continue(old)).id
+    kept, renewed = (poll(ben, poll(ben, key).replaced_by) for key in (long, short))
+    assert kept.deadline_ms == long_ms
+    assert renewed.deadline_ms > poll(ana, short).deadline_ms
+    for request in api.AskAgain(long, "2d", new), api.AskAgain(kept.id):
+        assert poll(ben, ben.call(request).id).deadline_ms < long_ms
+    day = dt.datetime.fromtimestamp(long_ms / 1000).astimezone().date()
+    assert f'value="{day}"' in ben.get(f"/questions/new?again={segment_of(long)}").text
