@@ -68,6 +68,19 @@ EXAMPLES = {
     "a comeback without dialling, and a seat that moves": (
         "dan_leads: move_out bea, from_words_dialled bea, seat dan, continue eve, seat eve"
     ),
+    "a deadline before a restore": (
+        "one_computer: host_misses_deadline is_restored, extend, deadline_passes"
+    ),
+    "a deadline without the host, whose steward has a computer": (
+        "dan_leads: host_misses_deadline starts, extend, deadline_passes, has_closed"
+    ),
+    "a deadline without the host of the steward": "bea_leads: host_misses_deadline starts",
+    "a deadline before a deputy takes over": (
+        "usual: take_over_late dan, vote dan, vote eve, deadline_waits, extend"
+    ),
+    "a deadline before a steward takes over": (
+        "dan_leads: take_over_late dan, come_back cy, deadline_waits, extend"
+    ),
     "a pledge for two": "dan_leads: pledge eve, move eve, pledge eve, lose_words bea",
     "a member with the release": (
         "dan_leads: release_joins, remove_for_good cy, continue eve, tidy dan hands_over, "

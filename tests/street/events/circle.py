@@ -13,6 +13,10 @@ from events.machines import let_days_pass, visit_all
 from events.registry import event, hosted, present, without_office
 
 NEWCOMERS = ("fay", "gus")
+LAST_DAYS = 2.5
+"""A host that runs so long before a deadline lets everybody answer."""
+NIGHT_DAYS = 0.9
+"""A sleep that is no absence."""
 
 
 def _newcomers(street: Street) -> list[str]:
@@ -95,12 +99,15 @@ async def photo(street: Street, name: str) -> None:
 @event(lambda street: [] if street.model.is_overdue() else [""])
 async def deadline_passes(street: Street) -> None:
     """The closer's day of grace passes too, and then everybody looks at their phone."""
-    await let_days_pass(street, (street.model.deadline_s() - time.time()) / DAY_S + 2)
+    spare_days = (street.model.deadline_s() - time.time()) / DAY_S - LAST_DAYS
+    await let_days_pass(street, max(0, spare_days))
     if street.steward.peer:
         await deeds.ready(street, street.steward)
+    while time.time() < street.model.deadline_s() + DAY_S:
+        await let_days_pass(street, NIGHT_DAYS)
     await visit_all(street)
     await asyncio.sleep(deeds.MINUTE_S)
-    if len(street.computers) == 1 and hosted(street):
+    if len(street.computers) == 1 and hosted(street) and spare_days > 0:
         poll = await call(street.host.service, "polls.get", id=street.model.proposal())
         if poll["state"] == "open":
             street.faults.append("6: a phone's visit after the deadline has closed nothing")

@@ -145,3 +145,5 @@ async def _note_continuation(street: Street, peer: Service) -> None:
     street.model.deeds.append(Deed("continue", name, name, new))
     street.model.deeds.append(Deed("ask", name, "", proposal["replacedBy"] or proposal["id"]))
     await deeds.note_deadline(street, peer)
+    if street.model.deadline_s() < proposal["deadlineMs"] / 1000:
+        street.faults.append("6: the proposal was asked again with an earlier deadline")
