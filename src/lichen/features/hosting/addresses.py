@@ -14,7 +14,7 @@ from contextlib import suppress
 from starlette.types import ASGIApp
 
 from lichen.features.hosting import FOLDER
-from lichen.features.hosting.records import FORMER
+from lichen.features.hosting.records import FORMER, REACHED_FILE
 from lichen.features.hosting.wifi import WifiSite
 from lichen.features.https.address import check_address, parse_domain
 from lichen.features.https.api import SiteAddress, SiteStatus
@@ -27,8 +27,6 @@ from lichen.words import N_
 
 ARRIVAL = "/arrive"
 """The path to which the host's other addresses send a form, to carry a browser over."""
-REACHED_FILE = "reached"
-"""Names the last public origin at which a request has arrived."""
 
 
 class Addresses:

@@ -40,6 +40,8 @@ from lichen.words import N_
 
 FORMER = "former-"
 """How the names of the former addresses' files begin."""
+REACHED_FILE = "reached"
+"""Names the last public origin at which a request has arrived."""
 HOLD_FILE = f"{FOLDER}/hold.json"
 _INCOMPLETE = "incomplete-"
 _is_id = re.compile("[0-9a-f]{12}").fullmatch

@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from lichen.features.hosting import FOLDER
+from lichen.features.hosting.records import REACHED_FILE
 from lichen.features.hosting.saved import SavedFile, SavedMove
 from lichen.feed.canonical import JsonValue
 from lichen.node.runtime.devices import SUBSCRIPTION_SUFFIX, SUFFIX
@@ -20,6 +21,8 @@ _PATTERNS = (
     *(f"{folder}/*{suffix}" for folder in _SESSIONS for suffix in (SUFFIX, SUBSCRIPTION_SUFFIX)),
 )
 """The listener for devices on the local network stays behind, with the computer's address."""
+_REACHED = f"{FOLDER}/site/{REACHED_FILE}"
+"""It stays behind too: the new computer may lack the proxy or the forwarded port."""
 _CERTIFICATE_FIELDS = ("certificate", "key")
 
 
@@ -29,6 +32,7 @@ def read_files(directory: Path) -> dict[str, SavedFile]:
     return {
         file.relative_to(directory).as_posix(): SavedFile(file.read_bytes(), file.stat().st_mtime)
         for file in found
+        if file != directory / _REACHED
     }
 
 
