@@ -3,10 +3,14 @@
 import datetime as dt
 from collections.abc import Callable
 
-from circle_scenes import answer, ask, found_circle, poll, text_of, until, verdict
+import pytest
+from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until, verdict
 
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import poll_path
+from lichen.gossip.exchange.uptime import Uptime
+from lichen.node.interface import replication
+from lichen.sdk import Peer
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
@@ -63,3 +67,25 @@ def test_a_question_that_moves_keeps_a_later_deadline(trio: list[RunningPeer]) -
         assert poll(ben, ben.call(request).id).deadline_ms < long_ms
     day = dt.datetime.fromtimestamp(long_ms / 1000).astimezone().date()
     assert f'value="{day}"' in ben.get(f"/questions/new?again={segment_of(long)}").text
+
+
+def test_a_host_counts_once_it_has_called_but_stops_no_script(
+    trio: list[RunningPeer], skip_days: Callable[[float], None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy, is_private=True)
+    told = {cy.id: Uptime(0)}
+    monkeypatch.setattr(Peer, "hosts", lambda _: {cy.id: ben.id})
+    monkeypatch.setattr(replication, "read_uptime", lambda _, host: told.get(host))
+    first, key = (ask(ana, circle, "proposal", until=each) for each in ("1d", "4d"))
+    answer(ben, key, "agree")
+    skip_days(3)
+    assert verdict(ana, first)[0] == "rejected"
+    told[ben.id] = Uptime(0)
+    skip_days(3)
+    until(lambda: "No " not in text_of(ana.get(f"{poll_path(key)}/close")))
+    with refused("Extend it first"):
+        ana.call(api.Replace(circle, person=cy.id, old=ben.id))
+    assert poll(ana, key).state == "open"
+    ana.run("poll", "close", key)
+    assert poll(ana, key).state == "checked"

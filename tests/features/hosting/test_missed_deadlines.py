@@ -1,5 +1,6 @@
 """A question closes by itself only if the hosted members could answer it."""
 
+import asyncio
 import time
 from pathlib import Path
 from typing import Any
@@ -7,6 +8,7 @@ from typing import Any
 import pytest
 from hosts import Phone, Street, open_street, reopen_street, text_of
 from msgspec.structs import replace
+from terminals import on_terminal
 
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import api, duties
@@ -88,6 +90,13 @@ async def test_only_a_close_that_asks_for_it_is_refused(days: Days, street: Stre
     assert not await closes(street, bea, keys[0]), "one day was left after the return"
     with pytest.raises(ApiError, match=AWAY):
         await street.ask(api.ClosePoll(keys[0], await_absent=True))
+
+    def decline() -> None:
+        with on_terminal(street.service.home.directory, "poll", "close", keys[0]) as terminal:
+            terminal.wait_for(r"(?s)out\s+of\s+reach.*Close anyway")
+            terminal.type("n")
+
+    await asyncio.to_thread(decline)
     assert (await street.ask(api.ClosePoll(keys[0]))).messages
     assert (await street.ask(api.ClosePoll(keys[1], strict=True))).messages
 
