@@ -62,7 +62,10 @@ def test_all_promised_commands_are_there() -> None:
         *(("devices", name) for name in ("pair", "confirm", "list", "remove", "address", "site")),
         *(("host", name) for name in ("agree", "delete", "end", "invite", "members", "remove")),
         *(("host", name) for name in ("close", "restore", "setup", "sign-in", "start", "status")),
-        *(("host", name) for name in ("answer", "move", "take-over", "words")),
+        *(
+            ("host", name)
+            for name in ("answer", "move", "sites", "take-over", "trust-wifi", "words")
+        ),
         *(("mirror", name) for name in ("add", "copies", "list", "publish", "quota", "remove")),
         *(("group", name) for name in ("accept", "decline", "invite", "leave", "list", "create")),
         *(("group", name) for name in ("show", "write", "write-anyway")),

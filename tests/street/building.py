@@ -22,14 +22,16 @@ class Plan:
     steward: str = FIRST_HOST
     deputy: str = "dan"
     host_dials: bool = False
+    second_site: str = ""
+    """The standby, if they have offered a site."""
     has_second_backup: bool = True
     """Otherwise the only one is from before the circle, as in the guide."""
 
 
 PLANS = {
-    "usual": Plan(),
+    "usual": Plan(second_site="dan"),
     "one_computer": Plan(owners=(), deputy="bea", has_second_backup=False),
-    "dan_leads": Plan(steward="dan", deputy="eve", host_dials=True),
+    "dan_leads": Plan(steward="dan", deputy="eve", host_dials=True, second_site="dan"),
     "bea_leads": Plan(founder="eve", steward="bea", host_dials=True),
 }
 
@@ -37,7 +39,7 @@ PLANS = {
 async def build(street: Street, plan: Plan) -> None:
     for name in (FIRST_HOST, *plan.owners):
         await _set_up_computer(street, name)
-    await deeds.open_site(street, street.host)
+    street.host.origin = await deeds.open_site(street, street.host)
     for each in street.running():
         await deeds.back_up(street, each)
     await _connect_owners(street, plan)
@@ -50,6 +52,8 @@ async def build(street: Street, plan: Plan) -> None:
         await deeds.hand_over(street, plan.steward)
         await street.settle()
     await deeds.name_deputy(street, plan.deputy)
+    if plan.second_site:
+        await deeds.offer_site(street, street.computers[plan.second_site])
     await _fill_circle(street)
     for each in street.running() if plan.has_second_backup else ():
         await deeds.back_up(street, each)

@@ -72,6 +72,8 @@ class Computer:
     _running: AsyncExitStack = field(default_factory=AsyncExitStack)
     dialled_by: "Computer | None" = None
     """The one computer that was given its address, if it was given none itself."""
+    offer: str = ""
+    """The message with which its owner has offered a site as the standby."""
 
     @property
     def is_host(self) -> bool:
@@ -80,7 +82,9 @@ class Computer:
     async def start(self) -> None:
         if self.service is not None:
             return
-        settings = Settings(port=self.port, host="127.0.0.1", has_lan=False, has_pubs=False)
+        settings = Settings(
+            port=self.port, host="127.0.0.1", has_lan=False, has_pubs=False, allows_loopback=True
+        )
         service = Service(Home(self.folder), settings, all_apps(), LOCAL_API)
         await service.open(is_online=True)
         self._running.push_async_callback(service.close)

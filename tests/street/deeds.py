@@ -13,7 +13,7 @@ from computers import Computer, Person, call
 from model import Deed
 from phones import open_phone
 from public_sites import own_address
-from state import Poster, Refused, Street
+from state import Poster, Refused, Street, newest_key
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting.api import StartHosting
@@ -169,13 +169,22 @@ async def follow(peer: Service, feed: str) -> None:
     await peer.publish([{"type": "contact", "contact": feed, "following": True}])
 
 
-async def open_site(street: Street, computer: Computer) -> None:
+async def open_site(street: Street, computer: Computer) -> str:
+    """Return the origin of a computer's site, which it opens unless it has one."""
     peer = computer.service
     if not await own_name(peer):  # they have moved out from a host
         await call(peer, "social.setName", id=peer.keyring.id, name=computer.owner.title())
-    address = own_address(street.folder, f"{computer.owner}.test", next(street.ports))
+    name = f"{computer.owner}.localhost"
+    address = None if peer.home.is_host else own_address(street.folder, name, next(street.ports))
     started = await StartHosting(address).call(OfflineClient(computer.service))
-    computer.origin = started.site.origin
+    return started.site.origin
+
+
+async def offer_site(street: Street, computer: Computer) -> None:
+    peer = computer.service
+    await open_site(street, computer)
+    await call(peer, "lichen.hostPoster", circle=street.circle)
+    computer.offer = newest_key(peer)
 
 
 async def hang_poster(street: Street) -> None:

@@ -193,17 +193,21 @@ def may_lack_account(model: Model, name: str) -> bool:
 
 
 def must_type_address(street: Street, standby: Computer) -> list[Computer]:
-    """Return the computers that may have met the standby only through the lost host."""
-    return [each for each in street.computers.values() if each is not standby]
+    """Return the computers that know no site of the standby, and so may not find it."""
+    others = [each for each in street.computers.values() if each is not standby]
+    return [each for each in others if standby.offer not in each.holdings()]
 
 
 def has_lost_only_caller(street: Street, computer: Computer) -> bool:
-    """A computer that knows no address is found only by the one that was given its own.
+    """A computer that knows no address and no site waits for the one that was given its own.
 
     That one may have been replaced, or its owner removed for good.
     """
     caller = computer.dialled_by
-    if caller is None:
+    offers = [
+        key for key, each in street.posters.items() if each.link.startswith(street.host.origin)
+    ]
+    if caller is None or not computer.holdings().isdisjoint([street.host.offer, *offers]):
         return False
     is_removed = any(each.about == caller.owner for each in street.model.of_kind("remove_for_good"))
     return is_removed or street.computers.get(caller.owner) is not caller

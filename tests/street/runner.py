@@ -36,6 +36,7 @@ from dataclasses import asdict
 from typing import Any
 
 import lives
+import pytest
 import reuse
 import structlog
 from building import PLANS, build
@@ -43,14 +44,15 @@ from clock import Clock
 from deeds import DAY_S
 from lives import Outcome, line_of, parse_line
 from ports import reserve_port
+from public_sites import resolve_sites
 from sizes import SLICE
 from state import Street
 
 from lichen.store.origin import forget_origin
 
 STEPS = 6
-PORTS = 12
-"""For the first site, three computers, and what six events and the ending can add."""
+PORTS = 13
+"""For two sites, three computers, and what six events and the ending can add."""
 LIFE_S_MAX = 200
 """In real time. Only a life that hangs takes so long."""
 Steps = Callable[[Street], Iterator[str]]
@@ -212,6 +214,7 @@ def main() -> None:
         if reuse.FOLDER not in os.environ:
             os.environ[reuse.FOLDER] = str(root)
         reuse.install()
+        resolve_sites(pytest.MonkeyPatch(), root)
         runner = Runner(root, stack, shortens=not options.no_shortening)
         if options.campaign:
             seeds = range(SLICE * options.campaign, (SLICE + 1) * options.campaign)

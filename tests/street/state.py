@@ -128,7 +128,7 @@ class Street:
     ) -> None:
         """Tell the model that a peer's newest message is a deed of its owner."""
         actor = self.name_of(peer.keyring.id)
-        self.model.deeds.append(Deed(kind, actor, about, _newest_key(peer), hidden_from))
+        self.model.deeds.append(Deed(kind, actor, about, newest_key(peer), hidden_from))
 
     async def remove(self, steward: Service, kind: str, name: str) -> str:
         """Publish one of ``REMOVALS``, and return the id of its message."""
@@ -137,7 +137,7 @@ class Street:
             done = await call(steward, "circles.remove", **asked)
         else:
             done = await call(steward, "circles.removeForGood", anyway=True, **asked)
-        return done["messages"][0] if done["messages"] else _newest_key(steward)
+        return done["messages"][0] if done["messages"] else newest_key(steward)
 
     def set_clock_error(self, error_s: float) -> None:
         self.clock.set(time.time() - self.clock_error_s + error_s)
@@ -176,6 +176,6 @@ class Street:
             self.host.disk.promised |= self.host.holdings()
 
 
-def _newest_key(peer: Service) -> str:
+def newest_key(peer: Service) -> str:
     feed = peer.keyring.id
     return peer.store.log.at(feed, peer.store.log.received(feed)).key

@@ -59,16 +59,15 @@ def own_address(folder: Path, host: str, port: int, **validity: Any) -> SiteAddr
 
 def resolve_sites(patches: pytest.MonkeyPatch, folder: Path) -> None:
     """Let the peers of this process find ``NAME.localhost``, and trust ``own_address``."""
-    real = route._getaddrinfo
 
-    def look_up(host: str, port: int) -> Any:
+    async def look_up(host: str, port: int) -> Any:
         if not (is_ip(host) or host.endswith("localhost")):
             raise socket.gaierror(socket.EAI_NONAME, "tests ask no name server")
-        return real(host if is_ip(host) else HOST, port)
+        return route._getaddrinfo(host if is_ip(host) else HOST, port)
 
     AUTHORITY.cert_pem.write_to_path(folder / "authority.pem")
     patches.setenv("SSL_CERT_FILE", str(folder / "authority.pem"))
-    patches.setattr(route, "_getaddrinfo", look_up)
+    patches.setattr(route, "_look_up", look_up)
 
 
 def trusting(certificate: Path) -> str:

@@ -110,7 +110,7 @@ async def take_over(street: Street, name: str) -> None:
     excuses.forget_losses(street)
     for each in excuses.must_type_address(street, person.computer):
         each.to_dial.append(name)
-    await deeds.open_site(street, person.computer)
+    person.computer.origin = await deeds.open_site(street, person.computer)
     await call(peer, "host.takeOver", circle=street.circle, days=deeds.POSTER_DAYS)
     if person is not street.steward:
         await _note_continuation(street, peer)

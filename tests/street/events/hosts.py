@@ -34,6 +34,7 @@ async def move_out(street: Street, name: str) -> None:
     unpacked = street.folder / street.unique("download")
     zipfile.ZipFile(io.BytesIO(download.content)).extractall(unpacked)
     new = new_computer(street, name, next(street.ports))
+    new.to_dial = []  # the backup names the sites
     await restore_folder(person, unpacked, new.folder)
     await move_in(street, new, [person])
 

@@ -61,7 +61,8 @@ async def restore(street: Street, name: str) -> None:
     new = Computer(name, street.folder / street.unique(name), old.port, old.disk, old.origin)
     # The backup may be older than the addresses that were typed.
     new.to_dial = old.to_dial
-    if street.lost_host is not None and name != street.host_name:
+    new.offer = old.offer
+    if street.lost_host is not None and name != street.host_name and not street.host.offer:
         new.to_dial.append(street.host_name)
     await restore_folder(street.people[name], old.disk.folder, new.folder)
     await _replace(street, old, new)
