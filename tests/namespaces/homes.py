@@ -168,6 +168,15 @@ class Router:
         """Empty the table of connections."""
         _run(self._name, debian.program("conntrack"), "-F")
 
+    def forward(self, mapping: Mapping) -> None:
+        """Forward a TCP port, as the owner does in the router's settings."""
+        outer_port, host, port = mapping
+        self.nft(
+            f'add rule inet router mapped_in iifname "wan" tcp dport {outer_port}'
+            f" dnat ip to {host}:{port}\n"
+            f"add rule inet router mapped ip daddr {host} tcp dport {port} accept"
+        )
+
     def mappings(self) -> list[Mapping]:
         """Return the forwarded IPv4 ports."""
         rules = self.nft("list chain inet router mapped_in")

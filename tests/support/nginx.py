@@ -19,9 +19,17 @@ TEMPORARY = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
 
 
 @contextmanager
-def run_nginx(folder: Path, site: str = SITE, prefix: Sequence[str] = ()) -> Iterator[None]:
-    """Run nginx with a certificate that nobody trusts. ``prefix`` enters a network namespace."""
-    pem = trustme.CA().issue_cert(NAME).private_key_and_cert_chain_pem
+def run_nginx(
+    folder: Path,
+    site: str = SITE,
+    prefix: Sequence[str] = (),
+    certificate: trustme.LeafCert | None = None,
+) -> Iterator[None]:
+    """Run nginx, by default with a certificate that nobody trusts.
+
+    ``prefix`` enters a network namespace.
+    """
+    pem = (certificate or trustme.CA().issue_cert(NAME)).private_key_and_cert_chain_pem
     pem.write_to_path(folder / "all.pem")
     site = re.sub(r"/etc/\S+\.pem", str(folder / "all.pem"), site)
     paths = "".join(f"{kind}_temp_path {folder}/{kind};" for kind in TEMPORARY)
