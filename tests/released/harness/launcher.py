@@ -49,6 +49,16 @@ def use_loopback_as_wifi() -> None:
     networks.find_networks = lambda: [networks.LocalNetwork("127.0.0.1", "aa:aa:aa:aa:aa:01")]
 
 
+def resolve_local_names() -> None:
+    """Let ``NAME.localhost`` lead to loopback. Some systems would ask a name server."""
+    real = socket.getaddrinfo
+
+    def look_up(host: Any, *args: Any, **named: Any) -> Any:
+        return real("127.0.0.1" if str(host).endswith(".localhost") else host, *args, **named)
+
+    socket.getaddrinfo = look_up
+
+
 def withhold_update() -> None:
     """Keep the peer from telling circles that it has updated, which would shift every sequence."""
     if find_spec("lichen.apps.circles") and find_spec("lichen.apps.circles.membership"):
@@ -153,6 +163,8 @@ if __name__ == "__main__":
         replace_port(SITE_PORT, int(os.environ["RELEASED_SITE_PORT"]))
     if "RELEASED_WIFI" in os.environ:
         use_loopback_as_wifi()
+    if "RELEASED_LOCAL_NAMES" in os.environ:
+        resolve_local_names()
     if "RELEASED_NO_REPOSITORIES" in os.environ:
         withhold_repositories()
     if "RELEASED_NO_ADDITIONS" in os.environ:

@@ -45,6 +45,12 @@ PROGRAM = (
     *(f":!src/lichen/{name}" for name in ("demo", "lab", "library", "research", "rooms")),
     ":!src/lichen/apps/*/pages/*",
 )
+SITE = (
+    "src/lichen/apps/*/pages/*.py",
+    *("src/lichen/web/templates", "src/lichen/web/static"),
+    *("src/lichen/features/*/templates/*", "src/lichen/features/*/static/*"),
+)
+"""What a host needs besides ``PROGRAM`` to answer a visitor who is not signed in."""
 
 
 def save(name: str, value: Any) -> None:
@@ -212,12 +218,11 @@ def record_examples() -> None:
 
 
 def record_program() -> None:
-    """Save the code that a peer without the web app needs, exactly as it was committed."""
-    if RELEASE not in since("d883760c"):
-        return
-    command = ["git", "archive", COMMIT, "--", *PROGRAM]
-    archive = subprocess.check_output(command, cwd=SOURCE)
-    (RELEASE.folder / "program.tar.xz").write_bytes(lzma.compress(archive))
+    """Save the code of a peer without the web app, and of a site, exactly as it was committed."""
+    for name, paths, first in ("program", PROGRAM, "d883760c"), ("site", SITE, "a7f43747"):
+        if RELEASE in since(first):
+            archive = subprocess.check_output(["git", "archive", COMMIT, "--", *paths], cwd=SOURCE)
+            (RELEASE.folder / f"{name}.tar.xz").write_bytes(lzma.compress(archive))
 
 
 STEPS = {
