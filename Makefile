@@ -148,6 +148,8 @@ NEAREST += text apps/social/test_pages_files.py \
 NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands output terminal tree)
 # h11, socksio, wsproto; pillow, pillow-heif; segno
 NEAREST += node/net/transports node/attachments features/invites/test_qr.py
+# uvicorn and wsproto together
+NEAREST += features/sites/test_site_refusals.py
 # mnemonic, shamir-mnemonic
 NEAREST += features/recovery/test_words.py features/recovery/test_slip39.py
 # acme, cryptography, josepy, requests; webpush

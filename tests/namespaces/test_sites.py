@@ -165,6 +165,7 @@ def test_members_chat_through_the_standby_after_the_host_is_killed(street: Stree
     with pytest.raises(PeerError, match="error 502"):
         dan.call("invite.preview", street.link)
     assert not dan.call("host.checkTakeOver", {"circle": "mill"})["hostAnswers"]
+    wait_until(lambda: "website-down" in eve.failures())
     for writer, reader, text in (eve, fay, "Is the host off?"), (fay, eve, "Yes, since noon."):
         writer.run("group", "write", "Mill Lane", text)
         reader.wait_for_chat(text)

@@ -25,12 +25,13 @@ from lichen.node.invites.pending_circles import STATES, Refusal
 from lichen.node.neighbours.sites import caller_headers
 from lichen.node.net.http import HttpClient, HttpResponse
 from lichen.node.runtime.service import Service
-from lichen.words import N_
+from lichen.words import N_, Phrase
 
 SCHEME = "Lichen"
 """The header ``Authorization`` of a call. It tells the call from a browser's form."""
 GREETING = b"Members connect here with Lichen. This address has no page.\n"
 """The answer to a request for ``/ssb`` that is no WebSocket. Computers know a site by it."""
+_AT_HOSTS_HOME = N_("If you share the host's Wi-Fi, ask them for a personal link for that Wi-Fi.")
 _ASK_FOR_NEW = N_("Ask a member for a new poster.")
 
 
@@ -105,9 +106,7 @@ async def open_site(service: Service, link: SiteLink) -> FriendLink | PeerAddres
     """Return the poster of a link, or for a member the site's address. Raises ApiError."""
     if service.settings.hosted:
         raise flaw_error(Flaw.FOR_BROWSER)
-    # A mistyped name must not learn who calls.
-    if not await is_site(service.http_client, link.website):
-        raise flaw_error(Flaw.FOR_BROWSER if link.secret else Flaw.UNKNOWN)
+    await _require_site(service, link)
     reply = await _call(service, link)
     if reply.host is None:
         raise _why_not(link, reply)
@@ -116,6 +115,18 @@ async def open_site(service: Service, link: SiteLink) -> FriendLink | PeerAddres
         return host
     terms = LinkedPoster(poster.until_ms, (host.peer,), "", poster.id)
     return FriendLink(host, b"", circle=poster.circle, poster=terms)
+
+
+async def _require_site(service: Service, link: SiteLink) -> None:
+    """Raise ApiError unless a link leads to a site. A mistyped name must not learn who calls."""
+    try:
+        is_found = await is_site(service.http_client, link.website)
+    except ApiError as error:
+        # Not every router lets its own network use its public address.
+        error.hint = Phrase("{first} {second}", {"first": error.hint, "second": _AT_HOSTS_HOME})
+        raise
+    if not is_found:
+        raise flaw_error(Flaw.FOR_BROWSER if link.secret else Flaw.UNKNOWN)
 
 
 def _why_not(link: SiteLink, reply: SiteReply) -> ApiError:

@@ -32,6 +32,7 @@ FAILURES = {
     "proxy-failed": N_("the proxy could not reach it"),
     "proxy-changed": N_("you changed the proxy"),
     "no-websocket": N_("it does not accept WebSocket connections"),
+    "website-down": N_("the computer behind the website is off or busy"),
     "tls-certificate": N_("its certificate is expired, not trusted, or for another name"),
     "tls-failed": N_("no TLS connection could be established"),
     "not-supported": N_("this kind of address is not supported yet; use net:HOST:PORT~shs:KEY"),

@@ -96,6 +96,7 @@ class HostSite:
         visit = SiteVisit(self._host, self._tickets, origin, Request(scope, receive))
         member = visit.session.member if visit.session else None
         await links.repair(scope, self._host, self._attempts, has_session=bool(member))
+        self._host.addresses.note_visit(origin)
         if is_from_computer(visit.request):
             with suppress(ClientDisconnect):
                 if response := await self._computers.answer(origin, visit.request):
@@ -108,7 +109,6 @@ class HostSite:
         if member and member.record.former_host and origin == self._host.addresses.origin:
             with suppress(ApiError):
                 member.change(former_host="")
-        self._host.addresses.note_visit(origin)
         if member:
             self._host.collector.note_request(scope["path"])
             await self._host.hold.check(is_visited=True)

@@ -6,6 +6,7 @@ ends the connection. Compression is never negotiated, since the bytes are encryp
 
 import asyncio
 from collections.abc import Mapping
+from http import HTTPStatus
 from typing import cast
 
 from wsproto import ConnectionType, WSConnection, events
@@ -146,6 +147,8 @@ class ClientFrames(_Frames):
         super().__init__(ConnectionType.CLIENT)
         self._authority = authority
         self._path = path
+        self._status = 0
+        """That of an HTTP response which rejects the upgrade."""
         self._headers = [(name.encode(), text.encode()) for name, text in (headers or {}).items()]
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -157,6 +160,8 @@ class ClientFrames(_Frames):
             self.abort()
 
     def _handle(self, event: events.Event, data: bytearray) -> bool:
+        if isinstance(event, events.RejectConnection):
+            self._status = event.status_code
         refusal = _REFUSALS.get(event.code) if isinstance(event, events.CloseConnection) else None
         if refusal and isinstance(self._protocol, Link):
             self._protocol.abort(refusal)
@@ -166,7 +171,8 @@ class ClientFrames(_Frames):
         """Wait until the server has agreed. Raises OSError if it does not."""
         await self._decided.wait()
         if not self._is_open:
-            raise OSError("no-websocket")
+            is_down = self._status >= HTTPStatus.INTERNAL_SERVER_ERROR
+            raise OSError("website-down" if is_down else "no-websocket")
 
 
 class ServerFrames(_Frames):
