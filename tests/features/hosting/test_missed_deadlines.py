@@ -12,9 +12,11 @@ from terminals import on_terminal
 
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import api, duties
+from lichen.apps.circles.commands.poll_output import next_commands
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.features.hosting import records
 from lichen.node.errors import ApiError
+from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.uptimes import read_uptime, save_uptime
 from lichen.web.phone_time import BROWSER_TIME
 
@@ -77,6 +79,8 @@ async def test_the_closer_learns_who_is_missing_and_extends(days: Days, street: 
         warning = text_of(await browser.get(f"{path}/close"))
         assert all(each in warning for each in (f"{AWAY}. Bea", "Extend the", "Close anyway"))
         assert "missing from" not in await bea.reads("/")
+        assert "if the deadline is extended" in await bea.reads(path)
+        assert next_commands(await street.ask(api.GetPoll(key)))[0].startswith("poll change")
         await browser.post(f"{path}/change", data={"until": "12h"})
         assert "missing from" not in text_of(await browser.get("/"))
     await days.skip(street, 0.6)
@@ -148,3 +152,34 @@ async def test_a_restart_is_an_absence_only_after_a_day(
     days.passed = gap
     async with reopen_street(open_peer, old, "Ana") as new:
         assert bool(read_uptime(new.service.store.local).absences) == (gap > 1)
+
+
+async def test_changes_of_members_while_a_question_waits_are_explained(
+    days: Days, street: Street
+) -> None:
+    bea, cy = await street.join("Bea"), await street.join("Cy")
+    key = await ask(street)
+    await street.until(lambda: cy.service.store.log.get(key))
+    await api.AnswerPoll(key, ["disagree"]).call(OfflineClient(cy.service))
+    voter = cy.member.record.feed
+    await street.until(
+        lambda: street.service.store.log.received(voter) == cy.service.store.log.received(voter)
+    )
+    await days.skip(street, 6)
+    async with street.browser() as browser:
+        page = await browser.get(f"{circle_path(street.circle)}/members/{segment_of(voter)}")
+    assert "closed before the removal" in text_of(page)
+    assert voter in (await street.ask(api.GetCircle(street.circle))).overdue_voters
+
+    again = (await street.join("Beatrice")).member.record.feed
+    await street.ask(api.Replace(street.circle, again, bea.member.record.feed))
+    assert (await street.ask(api.GetPoll(key))).unanswered == [again]
+
+    await street.call("polls.change", {"id": key, "until": "3d"})
+    victim = await street.join("Cyrus")
+    await street.ask(api.Replace(street.circle, victim.member.record.feed, voter, for_good=True))
+
+    async def is_warned() -> bool:
+        return "may have changed them" in await victim.reads("/")
+
+    await street.until(is_warned)

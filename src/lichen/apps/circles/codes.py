@@ -44,6 +44,7 @@ Caution = Literal[
 
 PollNote = Literal[
     "also-closed",
+    "answers-missing",
     "arrived-early",
     "asked-again",
     "asker-left",
@@ -108,6 +109,7 @@ CircleNote = Literal[
     "old-copy",
     "old-heir",
     "others-ahead",
+    "overdue-answer",
     "own-host-blocked",
     "paused",
     "pin-edited",

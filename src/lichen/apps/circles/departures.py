@@ -21,6 +21,15 @@ def admitted_after(circle: Circle | None, at_ms: float | None) -> set[FeedId]:
     return set()
 
 
+def new_people_after(circle: Circle | None, at_ms: float | None) -> set[FeedId]:
+    """Return those admitted after a time, except in the place of somebody who came before it."""
+    later = admitted_after(circle, at_ms)
+    if circle is None or not circle.replaced:
+        return later
+    earlier = circle.ever_members - later
+    return {feed for feed in later if earlier.isdisjoint(circle.earlier_keys(feed))}
+
+
 def is_after(statement: Statement, deadline_ms: int | None) -> bool:
     """Return whether a message was both dated and received after a deadline."""
     at_ms = min(statement.claimed_ms, statement.received_ms)

@@ -485,6 +485,11 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
         "also-closed": N_("{people} closed another version of this question.", people=who),
         "outsider": N_("{people} asked this without being a member of the circle.", people=who),
         "waiting": N_("Waiting for {people} to close it.", people=who),
+        "answers-missing": N_(
+            "Answers that could change the result are missing from: {people}. They can still "
+            "answer if the deadline is extended.",
+            people=who,
+        ),
         "running": N_("This stays a running count unless {people} closes it.", people=who),
         "unchecked": N_many(
             "{n} counted answer is not here, so the result cannot be checked yet.",

@@ -82,6 +82,8 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """The owner hosts a member, or offers to."""
     signed_up: list[FeedId] | None = None
     """The members who would lose a shift or a slot by leaving. Null in the JSON of pages."""
+    overdue_voters: list[FeedId] | None = None
+    """Those whose removal would drop an answer to an overdue poll. Null in the JSON of pages."""
 
 
 class Person(Result, frozen=True):

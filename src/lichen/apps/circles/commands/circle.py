@@ -348,6 +348,7 @@ async def remove_command(
         feeds = await resolve_people(client, people, FEED)
         await _warn_of_reports(session.out, client, circle, feeds, is_sure=yes)
         await _warn_of_slots(session.out, client, circle, feeds, is_sure=yes or for_good)
+        await _warn_of_answers(session.out, client, circle, feeds, is_sure=yes or for_good)
         if for_good:
             session.out.alert(_FOR_GOOD)
             await _warn_of_hosts(session.out, client, circle, feeds, is_sure=yes)
@@ -570,6 +571,16 @@ async def _warn_of_slots(
     one = await api.GetCircle(circle).call(client)
     if holders := [feed for feed in one.signed_up or () if feed in people]:
         await _warn(out, client, api.Note("signed-up", holders), is_sure=is_sure)
+
+
+async def _warn_of_answers(
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
+) -> None:
+    """Ask before a removal drops an answer that was given in time. A script is only warned."""
+    one = await api.GetCircle(circle).call(client)
+    if voters := [feed for feed in one.overdue_voters or () if feed in people]:
+        note = api.Note("overdue-answer", voters)
+        await _warn(out, client, note, is_sure=is_sure or not out.can_ask())
 
 
 async def _warn_of_moves(

@@ -109,10 +109,17 @@ def outcome_line(say: Wording, poll: api.PollDetails, outcome: api.OutcomeRow) -
     return joined(say.people([outcome.author]), *said)
 
 
+def missing_answers(poll: api.PollDetails) -> api.Note | None:
+    """Return the note that names who could not answer, if that could change the result."""
+    return next((each for each in poll.notes if each.code == "answers-missing"), None)
+
+
 def next_commands(poll: api.PollDetails) -> list[str]:
     """Return the commands that the owner is likely to need next."""
     if poll.offers_gathering:
         return ["gathering create --poll ID"]
+    if poll.duty == "close" and missing_answers(poll):
+        return ["poll change ID --until 3d", "poll close ID"]
     if poll.duty in ("close", "pass-down", "take-over"):
         return [f"poll {poll.duty} ID"]
     if poll.replaced_by:

@@ -154,7 +154,7 @@ def _has_doubts(peer: Peer, tally: Tally, old: FeedId) -> bool:
 async def _close_overdue(peer: Peer, circle: Circle, old: FeedId, *, anyway: bool) -> list[MsgId]:
     """Close what the new key could not answer again. Raises ApiError."""
     if not anyway and (doubts := await hesitations(peer, circle, old)):
-        hint = N_("Wait until it is closed, or add --anyway to close it now.")
+        hint = N_("To close it now all the same, add: --anyway")
         raise ApiError("refused", doubts[0], hint)
     made = []
     for each in await _overdue(peer, circle, old):

@@ -141,6 +141,14 @@ def signed_up(peer: Peer, circle: Circle) -> list[FeedId]:
     return sorted({feed for each in tallies for feed in rota.holders(each, now_ms)})
 
 
+def overdue_voters(peer: Peer, circle: Circle) -> list[FeedId]:
+    """Return whose answer counts in a poll that is past its deadline, but not closed yet."""
+    now_ms = time.time() * 1000
+    tallies = (e for e in queries.in_circle(peer, circle, now_ms) if queries.is_open(e, now_ms))
+    counts = (each.count for each in tallies if queries.is_overdue(each.poll, now_ms))
+    return sorted({each.author for count in counts for each in count.answers})
+
+
 def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return the applicants of a circle, except blocked ones who are new to its members."""
     old = peer.circles.get(circle.continues) if circle.continues else None

@@ -37,7 +37,11 @@ async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
     if circle.pin:
         await notices.folded(peer, circle)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
-    return replace(details, signed_up=await asyncio.to_thread(results.signed_up, peer, circle))
+    return replace(
+        details,
+        signed_up=await asyncio.to_thread(results.signed_up, peer, circle),
+        overdue_voters=await asyncio.to_thread(results.overdue_voters, peer, circle),
+    )
 
 
 async def _minutes(peer: Peer, request: api.Minutes) -> AsyncIterator[api.MinutesRow]:

@@ -91,6 +91,11 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             people=who,
         ),
         "counted-former": N_("Counted, but no longer in the circle: {people}", people=who),
+        "overdue-answer": N_(
+            "{people} answered a question whose deadline has passed. That answer counts only if "
+            "the question is closed before the removal.",
+            people=who,
+        ),
         "signed-up": N_(
             "Still signed up for a shift or a slot, which would become free: {people}", people=who
         ),
@@ -266,7 +271,9 @@ def replacement_cautions(*, was_removed: bool, leaves_balance: bool) -> list[Phr
 
 def closed_first(title: str) -> Phrase:
     """Return that a question is closed before a replacement."""
-    return N_("“{title}” is closed first, so that the old answer counts.", title=title)
+    return N_(
+        "If you go ahead, “{title}” is closed first, so that the old answer counts.", title=title
+    )
 
 
 def joined(sentences: Iterable[Phrase]) -> Phrase:

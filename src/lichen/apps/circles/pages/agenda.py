@@ -16,6 +16,7 @@ from lichen.apps.circles.polls.moves import is_answered_again, is_filled_again, 
 from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import reused
+from lichen.feed.stolen_keys import stolen_in
 from lichen.sdk import BLOCKS, AgendaItem, Circle, MsgId, Peer
 from lichen.sdk.web import Visit, agenda_of
 from lichen.text.chat import chat_text, chat_words
@@ -47,6 +48,8 @@ class Agenda(msgspec.Struct, frozen=True):
     """A poster waits for the owner to agree to it."""
     to_keep: Sequence[str]
     """The earlier answers that the owner can repeat, each after the title of its question."""
+    was_stolen: bool
+    """Somebody else may have given those answers."""
 
     def __bool__(self) -> bool:
         has_task = self.request_count or self.needs_new_poster or self.awaits_host
@@ -97,6 +100,8 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
         needs_new_poster=results.needs_new_poster(visit.peer, circle),
         awaits_host=results.awaits_host(visit.peer, circle),
         to_keep=[_describe(visit, each) for each in repeats],
+        was_stolen=bool(repeats)
+        and not stolen_in(circle).isdisjoint(circle.earlier_keys(visit.peer.id)),
     )
 
 

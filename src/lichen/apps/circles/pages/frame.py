@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from lichen.apps.circles import api
 from lichen.apps.circles.input import check_quorum
 from lichen.apps.circles.membership.delegation import removal_notes
-from lichen.apps.circles.membership.results import reporters_of, signed_up
+from lichen.apps.circles.membership.results import overdue_voters, reporters_of, signed_up
 from lichen.apps.circles.membership.stewardship import steward_notes
 from lichen.apps.circles.view import folded, version_of
 from lichen.apps.circles.wording import Wording
@@ -108,6 +108,8 @@ async def report_warnings(peer: Peer, circle: Circle, feed: FeedId) -> list[api.
             found.append(api.Note("signed-up", [feed]))
         if feed == peer.id:
             return found
+        if feed in overdue_voters(peer, circle):
+            found.append(api.Note("overdue-answer", [feed]))
         notes = steward_notes(peer, circle)
         if any(each.code == "undo" and feed in each.people for each in notes):
             found += [api.Note("undo", [feed]), *(e for e in notes if e.code == "undo-left")]

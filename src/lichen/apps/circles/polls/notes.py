@@ -21,7 +21,7 @@ from lichen.apps.circles.membership.results import (
     fork_notes,
 )
 from lichen.apps.circles.membership.stewardship import vacancy_notes
-from lichen.apps.circles.polls import deadlines, moves, seats
+from lichen.apps.circles.polls import absences, deadlines, moves, seats
 from lichen.apps.circles.polls.change_results import change_notes
 from lichen.apps.circles.rules import CHECKED, INVALID, MET, OPEN, REPORTED, Tally
 from lichen.apps.circles.tallies import read_beside
@@ -69,6 +69,9 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         yield from vacancy
     elif tally.state == OPEN and not tally.verdict and closer and queries.is_overdue(poll, now_ms):
         yield Note("waiting" if poll.circle else "running", closer)
+        missing = absences.missing(peer, tally, now_ms) if corrections.is_extendable(poll) else []
+        if missing:
+            yield Note("answers-missing", [feed for each in missing for feed in each.people])
     if tally.state == REPORTED and close is not None:
         yield Note("unchecked", count=len(close.marks) - len(tally.count.answers))
     if tally.problem:

@@ -21,7 +21,7 @@ from lichen.apps.circles.content import (
     SignedAnswer,
     Vote,
 )
-from lichen.apps.circles.departures import admitted_after, unrecorded_leaves
+from lichen.apps.circles.departures import new_people_after, unrecorded_leaves
 from lichen.apps.circles.membership.results import (
     circle_summary,
     name_of,
@@ -111,7 +111,7 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
         answered.update(tally.circle.newest_key(each.author) for each in dropped)
     # A counted answer that is missing here could be anybody's.
     knows_unanswered = not poll.kind.traits.is_on_board and tally.state != REPORTED
-    unasked = admitted_after(tally.circle, poll.deadline_ms)
+    unasked = new_people_after(tally.circle, poll.deadline_ms)
     if tally.state == OPEN:
         unasked.update(unrecorded_leaves(tally.circle))
     child = queries.passes_to(peer, tally, now_ms)
