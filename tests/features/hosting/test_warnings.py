@@ -175,3 +175,22 @@ async def test_a_restored_host_can_give_up(open_peer: Any, until: Any, stick: Pa
             assert "host restore" in text_of(await browser.get(paths.HOSTING))
             await browser.post(paths.HOSTING, data={"act": "end", "days": "30"})
         assert not await reported(street, "were not restored")
+
+
+async def test_a_full_host_gives_the_true_reasons(street: Street) -> None:
+    await street.ask(api.StartHosting(members_max=1))
+    late = await street.phone()
+    await late.sends(street.link, name="Cy")
+    feed = late.member.record.feed
+    await street.call("poster.decline", street.circle, [feed])
+    await street.until(lambda: late.member.record.ask.is_refused)
+    await street.join("Bea")
+    await street.call("poster.admit", street.circle, [feed], {"shareHistory": True})
+    await street.until(lambda: late.member.lacks_seat)
+    assert "has no room" in await late.reads("/wait")
+    assert "let in after all" in str(await street.call("lichen.health"))
+
+    await street.call("poster.make", street.circle)
+    assert "no longer valid" in await (await street.phone()).reads(street.link)
+    await street.ask(api.StartHosting(members_max=2))
+    await street.until(lambda: late.member.record.state == "active")

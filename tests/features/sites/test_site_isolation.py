@@ -34,7 +34,7 @@ async def test_the_steward_sees_a_site_fail_while_its_owner_is_connected(
     path = f"/circles/{segment_of(ana.circle)}"
     phone = await ana.join("Bea")
     assert "Who offers a site" in await phone.reads(f"{path}/minutes")
-    assert "Ask the standby" in await phone.reads(f"{path}/sites")
+    assert "A second member" in await phone.reads(f"{path}/sites")
     dan = await laptops.join("Dan")
     await laptops.open_site(dan)
 
@@ -47,7 +47,7 @@ async def test_the_steward_sees_a_site_fail_while_its_owner_is_connected(
     assert is_connected(ana, dan)
     page = await phone.reads(f"{path}/sites")
     assert re.search(f"own site.*{dan.origin} Last reached: .* The connection failed", page)
-    assert "Ask the standby" not in page
+    assert "A second member" not in page
 
 
 async def test_a_member_is_warned_after_a_day_alone(
@@ -95,3 +95,24 @@ async def test_a_standby_is_asked_for_a_site_and_told_that_the_host_answers(
     assert not is_connected(dan, ana)
     await laptops.stop(ana)
     assert not (await dan.ask(api.CheckTakeOver(dan.circle))).host_answers
+
+
+async def test_a_steward_with_a_second_site_is_still_offered_to_take_over(
+    laptops: Laptops, until: Any
+) -> None:
+    ana = laptops.ana
+    await ana.join("Bea")
+    dan = await laptops.join("Dan")
+    await laptops.open_site(dan)
+    await ana.call("poster.make", ana.circle)
+    await until(lambda: circle_at(dan).poster_hosts() == [feed_of(ana)])
+    printed = circle_at(dan).hosts[feed_of(dan)].link
+    assert "only if the host's computer is gone" in await (await dan.phone()).reads(printed)
+
+    await ana.ask(circles.HandOver(ana.circle, feed_of(dan)))
+    await until(lambda: circle_at(dan).steward == feed_of(dan))
+    await laptops.stop(ana)
+    await until(lambda: not is_connected(dan, ana))
+    assert "take the street over" in await home(dan)
+    await dan.ask(api.TakeOver(dan.circle))
+    assert "take the street over" not in await home(dan)

@@ -11,6 +11,7 @@ from ports import reserve_port
 from public_sites import own_address
 
 from lichen.apps.circles import api as circles
+from lichen.features.hosting import api
 from lichen.feed.sites import site_address
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
@@ -112,3 +113,20 @@ async def test_a_large_file_passes(laptops: Laptops, until: Any) -> None:
         [{"type": "post", "text": blob, "mentions": [{"link": blob}]}]
     )
     await until(lambda: dan.service.blobs.want(blob))
+
+
+async def test_a_member_follows_a_deputy_by_the_new_poster(
+    laptops: Laptops, until: Any, tmp_path: Path
+) -> None:
+    ana = laptops.ana
+    dan = await laptops.join("Dan")
+    eve = await laptops.join("Eve")
+    await ana.ask(circles.NameDeputy(ana.circle, feed_of(dan)))
+    await until(lambda: circle_at(dan).deputy and has_all_of(dan, eve))
+    await laptops.stop(ana)
+    with reserve_port() as port:
+        taken = await dan.ask(
+            api.TakeOver(dan.circle, own_address(tmp_path, "dan.localhost", port))
+        )
+        assert (await eve.call("lichen.join", taken.link))["kind"] == "site"
+        await until(lambda: has_all_of(eve, dan))

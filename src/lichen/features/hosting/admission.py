@@ -25,6 +25,7 @@ from lichen.feed.circles import Circle, Poster
 from lichen.feed.identity import Identity
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import FeedId
+from lichen.feed.standby import hosts_in_use
 from lichen.feed.stolen_keys import stolen_in
 from lichen.node.errors import ApiError
 from lichen.node.invites.pending_circles import STATES, Refusal, note_with_place
@@ -121,7 +122,7 @@ class Admission:
     async def _why_closed(self, circle: Circle, poster: Poster) -> ApiError | None:
         own, *earlier = self._service.keyring.own_ids
         if poster != circle.poster:
-            return _refusal("revoked")
+            return _standby_refusal(circle, own, poster) or _refusal("revoked")
         if await self.has_moved(circle):
             return _refusal("moved")
         is_open = await asyncio.to_thread(self._circles.is_open, circle)
@@ -261,7 +262,9 @@ class Admission:
             answered = replace(ask, state=state)
             is_new = member.record.state == "asking"
             if is_new and ask.is_refused and not answered.is_refused:
+                member.lacks_seat = state == "admitted"
                 self._require_seat()
+            member.lacks_seat = False
             if is_new and state == "admitted":
                 member.change(ask=answered, state="active")
                 self._roster.follow()
@@ -328,6 +331,15 @@ def _new_ask(
     note = note_with_place(place, note)
     request = sign_request(identity, circle.poster.id, name, note, was_here=was_here)
     return Ask(circle.id, request, place=place)
+
+
+def _standby_refusal(circle: Circle, own: FeedId, poster: Poster) -> ApiError | None:
+    """Explain the link of a standby, which later posters name too."""
+    is_offered = own in circle.hosts and circle.hosts[own].poster == poster.id
+    if not (is_offered and circle.poster_hosts()) or own in hosts_in_use(circle):
+        return None
+    words = N_("This link takes requests only if the host's computer is gone for good.")
+    return ApiError("refused", words, N_("Scan the code on the newest poster."))
 
 
 def _refusal(state: str) -> ApiError:

@@ -121,6 +121,8 @@ class Member(Source):
         self.fault: ApiError | None = None
         """Why the peer has stopped although it should run. Only for the host to read."""
         self.is_steward = False
+        self.lacks_seat = False
+        """The steward has admitted them after a refusal, which had freed their seat."""
         self.progress = Progress()
         """How far the peer is with the messages of the circle that it enters."""
         self.on_stop = ExitStack()

@@ -55,10 +55,16 @@ def _expiry(left_s: float, *, is_steward: bool) -> ApiError:
 
 
 def seats_warning(host: Host) -> ApiError | None:
-    """Return a warning if no seat is free, and requests hold some. Anybody can send those."""
+    """Return a warning if no seat is free, and requests hold or need some."""
     taken = host.roster.seats_taken()
     waiting = taken - sum(each.record.state == "active" for each in host.roster.members.values())
-    if taken < host.terms.members_max or waiting <= 0 or host.terms.ends_s is not None:
+    if taken < host.terms.members_max or host.terms.ends_s is not None:
+        return None
+    more = N_("To allow more people: lichen host start --members NUMBER")
+    if any(each.lacks_seat for each in host.roster.all()):
+        words = N_("Your computer has no room for somebody whom the steward has let in after all.")
+        return ApiError("limit", words, more)
+    if waiting <= 0:
         return None
     words = N_(
         "Your computer has no room for more people. Places held by requests to join: {number}.",
@@ -69,6 +75,5 @@ def seats_warning(host: Host) -> ApiError | None:
         "lichen host delete NAME."
     )
     if taken < limits.MEMBERS_MAX:
-        more = N_("To allow more people: lichen host start --members NUMBER")
         hint = Phrase("{first} {second}", {"first": hint, "second": more})
     return ApiError("limit", words, hint)

@@ -12,6 +12,7 @@ from lichen.features.https.address import LOOPBACK
 from lichen.features.recovery.backup_failure import NOT_BACKED_UP, BackupFailure
 from lichen.node.errors import ApiError
 from lichen.node.runtime.feature_hooks import Finding
+from lichen.node.runtime.home import retirement_of
 from lichen.node.runtime.service import Service
 from lichen.node.signing.status import publishing_of
 from lichen.store.maintenance.report import RESTORED
@@ -55,6 +56,9 @@ def findings(service: Service) -> Iterator[Finding]:
 
 
 def _problems(host: Host) -> Iterator[Problem]:
+    if moved := retirement_of(host.service.home):  # any other advice would be to go on here
+        yield Problem.of("publishing", moved)
+        return
     yield from _address_problems(host)
     if not host.has_disk_space():
         yield Problem.of("disk", ApiError("limit", DISK_FULL, N_("Free up disk space.")))

@@ -155,7 +155,7 @@ def members_wait(question: Question | None, host: str, *, is_affirmed: bool) -> 
         hint = N_("Ask {host} for a sign-in link.", host=host)
     elif question == "elsewhere":
         words = N_(
-            "{host}'s computer was away. Nothing is sent until {host} has answered a question.",
+            "Nothing is sent until {host} has answered a question on their computer.",
             host=host,
         )
     elif is_affirmed:

@@ -33,6 +33,6 @@ def advice(sites: Sequence[SiteRow]) -> str:
     if not sites or sum(each.state in ("own", "dialled") for each in sites) > 1:
         return ""
     return N_(
-        "While the host is off, members' computers have no site at which to meet. Ask the standby "
-        "to open one."
+        "While the host is off, members' computers have no site at which to meet. A second member "
+        "can offer one, ideally the standby."
     )

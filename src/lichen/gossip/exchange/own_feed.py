@@ -12,7 +12,8 @@ user when the guard is lifted.
 Peers of one host are restored together, so the claim of one counts only while it is ahead.
 
 Members find each other through a circle's sites without anybody choosing them, and the newest own
-message may have reached only the circle's host. So they count once that host has answered.
+message may have reached only the circle's host. So they count once that host has answered, and
+never for a host itself.
 """
 
 from collections.abc import Iterable
@@ -50,7 +51,7 @@ class OwnFeed:
         self.through_sites: dict[FeedId, None] = {}
         """The peers with a claim that were found only through a site."""
         self.circle_hosts: frozenset[FeedId] = frozenset()
-        """The other computers that host the owner's circles."""
+        """The hosts of the owner's circles. If this peer is one, it waits for itself in vain."""
         self._newest = 0
         self._same_host: frozenset[FeedId] = frozenset()
         self._gone: dict[FeedId, float] = {}

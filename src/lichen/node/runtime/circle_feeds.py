@@ -286,9 +286,10 @@ class CircleFeeds:
         self._delivered = needs
 
     def _sites_changed(self, needs: Needs) -> SitesChanged:
-        own = self._context.keyring.id
-        hosts = {needs.named_hosts.get(own, own)}.union(*(each.hosts for each in needs.streets))
-        return SitesChanged(needs.sites if self._is_online else {}, frozenset(hosts - {own}))
+        hosts = {host for each in needs.streets for host in each.hosts}
+        if last_host := needs.named_hosts.get(self._context.keyring.id):
+            hosts.add(last_host)
+        return SitesChanged(needs.sites if self._is_online else {}, frozenset(hosts))
 
 
 def _fellows_changed(needs: Needs) -> FellowsChanged:

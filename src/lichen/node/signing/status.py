@@ -54,8 +54,10 @@ def guard_progress(context: Context) -> Phrase:
     if len(guard.counted_holders) >= GUARD_PEERS_MIN:
         return N_("Two have confirmed it. Keep Lichen running for a few more seconds.")
     if guard.holders != guard.counted_holders:
-        if context.home.is_host and not guard.circle_hosts:
-            return N_("Computers that came through a site do not count on a host.")
+        if context.keyring.id in guard.circle_hosts:
+            return N_(
+                "Computers that came through a site do not count on a host, so decide yourself."
+            )
         return N_("Your neighbours' computers count only once your circle's host has answered.")
     if guard.holders:
         return N_("One has confirmed it.")

@@ -151,7 +151,7 @@ async def requests_command(session: Session, circle: str, *, declined: bool) -> 
         header=(_("NUMBER"), _("NAME"), _("RECEIVED"), _("CAUTION"), _("NOTE")),
         cells=_request_cells,
         person=lambda row: row.host,
-        empty=_("No requests here. Only the steward gets them."),
+        empty=_("There are no requests on this computer. They go to the steward."),
         is_shown=lambda row: row.is_declined == declined,
     )
 

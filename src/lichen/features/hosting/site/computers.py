@@ -5,6 +5,7 @@ POST /ssb             whether the caller is a member, and then the host's id
 POST /join/SECRET     the same, the poster, and the state of the caller's request
 """
 
+import asyncio
 import time
 from http import HTTPStatus
 
@@ -23,6 +24,7 @@ from lichen.features.invites.posters.helper import Helper, HelperReply
 from lichen.features.invites.site_calls import GREETING, SCHEME, SiteCall, SitePoster, SiteReply
 from lichen.feed import sites
 from lichen.feed.circles import Circle, Poster
+from lichen.feed.message import FeedId
 from lichen.feed.posters import parse_request
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import is_signed
@@ -91,13 +93,21 @@ class Computers:
         circle, poster = found
         if call.request is not None:
             return replace(reply, request=await self._take(call, circle, poster, request))
-        if call.feed in circle.remaining():
-            if circle.has_joined(call.feed):
-                return reply
-        elif closed := await self._host.admission.closed_as(circle, poster):
+        if await asyncio.to_thread(self._is_member, circle, call.feed):
+            return reply
+        closed = await self._host.admission.closed_as(circle, poster)
+        if closed and call.feed not in circle.remaining():
             return replace(reply, closed=closed)
         linked = await CircleLinks.of(self._service).linked(circle)
         return replace(reply, host=own, poster=SitePoster(poster.id, poster.until_ms, linked))
+
+    def _is_member(self, circle: Circle, feed: FeedId) -> bool:
+        """Return whether somebody has joined a circle, or will follow a deputy into it. Blocks."""
+        peer = self._service.peer_for("")
+        for each in (circle, *circle.predecessors(peer.circles.get, peer.id)):
+            if feed in each.ever_members or feed in each.refused:
+                return feed in each.remaining() and each.has_joined(feed)
+        return False
 
     async def _find_poster(self, request: Request) -> tuple[Circle, Poster] | None:
         path: str = request.scope["path"]

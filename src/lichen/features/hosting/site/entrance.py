@@ -55,7 +55,7 @@ class Joining:
             return visit.show("whose", title=circle.name, path=path)
         ask = record.ask if record and record.ask and record.ask.circle == circle.id else None
         try:
-            if record is None:
+            if record is None and refusal is None:
                 visit.host.require_seat()
         except ApiError as error:
             refusal = error

@@ -72,6 +72,9 @@ async def show_wait(visit: SiteVisit) -> Answer:
     if stage == "asking" and (ask := record.ask) is not None:
         state = {"new": "door", "waiting": "steward"}.get(ask.state, ask.state)
         data = {"sentence": STATES[state], "poster": await _poster_path(visit, ask.circle)}
+        if visit.member.lacks_seat:
+            host = visit.host.name
+            data["sentence"] = N_("{host}'s computer has no room for more people.", host=host)
     if stage == "starting" and visit.member.is_entering:
         data["progress"] = describe_progress(visit.member.progress, visit.words)
     data["refreshes"] = stage == "starting" and visit.request.method == "GET"

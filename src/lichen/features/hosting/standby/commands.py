@@ -18,6 +18,7 @@ from lichen.features.https.api import SiteAddress
 from lichen.features.https.commands import site_options
 from lichen.features.invites.api import ShowPoster
 from lichen.features.invites.commands.invites import qr_option, svg_option
+from lichen.feed.hosts import local_host
 
 
 @command(
@@ -61,3 +62,5 @@ async def take_over_command(
     taken = await session.ask(api.TakeOver(plan.circle, chosen, place))
     await print_poster(session, await session.ask(ShowPoster(taken.circle)), qr=qr, svg=svg)
     out.info(WORDS.translate(wording.NEXT))
+    if not local_host(taken.link):
+        out.info(WORDS.translate(wording.NEXT_FOR_COMPUTERS))

@@ -22,11 +22,14 @@ from lichen.feed.sites import dialled_sites
 from lichen.node.errors import store_errors
 from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.service import Service
 from lichen.store.errors import StoreError
 from lichen.words import N_, Phrase
 
 SETTING = "standby-notices"
 """The keys of the notices that are put away."""
+TAKEN_OVER = "taken-over"
+"""The setting that says, with a circle's id, that the owner has taken it over."""
 
 
 class _Notice(NamedTuple):
@@ -56,6 +59,11 @@ async def put_away(visit: OwnVisit, key: str) -> None:
     with store_errors():
         keys: list[JsonValue] = [each.key for each in _on_home(visit) if each.key in hidden]
         await asyncio.wrap_future(visit.service.store.local.set_setting(SETTING, keys))
+
+
+def note_taken_over(service: Service, circle: str) -> None:
+    """Record a take-over. A steward's looks like the offer of a second site in the minutes."""
+    service.store.local.set_setting(f"{TAKEN_OVER} {circle}", True)
 
 
 def streets_to_take(visit: OwnVisit) -> list[Circle]:
@@ -143,6 +151,9 @@ def _open_site(visit: OwnVisit, circle: Circle) -> _Notice:
         "You are your street's standby. Offer a site of your own, so that your neighbours' "
         "computers can meet there while the host is off."
     )
+    if circle.steward == visit.peer.id:
+        more = N_("Since you are the steward, your posters then lead to your computer.")
+        text = Phrase("{first} {second}", {"first": text, "second": more})
     segment = segment_of(circle.id)
     is_host = visit.service.home.is_host
     path = f"/circles/{segment}/poster" if is_host else f"{paths.ANYWHERE}?circle={segment}"
@@ -175,7 +186,9 @@ def _other_hosts(visit: OwnVisit, circle: Circle) -> list[FeedId]:
     if new is not None and new.founder != own:
         return []
     street = new or circle
-    is_here = street.steward == own and own in street.host_offers
+    is_noted = visit.service.store.local.setting(f"{TAKEN_OVER} {circle.id}")
+    is_taken = new is not None or is_noted or own in standby.hosts_in_use(circle)
+    is_here = is_taken and street.steward == own and own in street.host_offers
     return [] if is_here or (new is not None and new.steward != own) else hosts
 
 

@@ -6,6 +6,7 @@ import msgspec
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting import api
+from lichen.features.hosting.standby.notices import note_taken_over
 from lichen.features.hosting.standby.old_host import host_answers
 from lichen.features.invites.api import MakePoster, ShowPoster
 from lichen.features.invites.rendezvous import check_days
@@ -66,6 +67,7 @@ async def take_over(service: Service, request: api.TakeOver) -> api.HostedPoster
         poster = await api.HostPoster(key).call(client)
         if (old := await _continued_by_owner(service, key)) and service.keyring.id in old.hosts:
             await api.HostPoster(old.id, agrees=False).call(client)
+        note_taken_over(service, key)
         return poster
 
 

@@ -18,6 +18,10 @@ NEXT = N_(
     "Show this poster to your neighbours. Each chooses “I was here before”, and you admit them in "
     "place of their old identity."
 )
+NEXT_FOR_COMPUTERS = N_(
+    "Neighbours with their own computer keep their identity. If it does not connect by itself, "
+    "they enter the poster's link in Lichen."
+)
 _LOST = (
     N_("Your neighbours lose their private chats and their other circles."),
     N_("New identities do not see their running loans, and have to make their offers again."),

@@ -251,7 +251,7 @@ async def status_command(session: Session) -> None:
 def _answer_of(peer: str, back: api.IdentityStatus) -> str:
     if back.holders is not UNSET:
         if peer in back.holders:
-            return _("has your newest message")
+            return _("has as many of your messages as this computer")
         if back.is_guarded and back.newest:
             return _("lacks your newest message")
     return _("has answered")
