@@ -59,6 +59,9 @@ def test_the_street_outlives_its_host(
 
     laptop = open_window(dan, viewport=NARROW).page
     wait_until(lambda: not dan.connected())
+    laptop.goto(f"{dan.origin}/circles/{segment_of(old)}/sites")
+    sees(laptop, old_site, new_site)
+    audit(laptop)
     laptop.goto(f"{dan.origin}/circles/{segment_of(old)}")
     laptop.get_by_role("link", name="take the street over").click()
     sees(laptop, "lose their private chats", new_site)
