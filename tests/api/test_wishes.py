@@ -27,24 +27,23 @@ gossip.changes gossip.connect gossip.disable gossip.disconnect gossip.enable gos
 gossip.reconnect gossip.remove groups.invitations groups.isHost groups.list groups.members
 groups.messages groups.threads groups.unsettled groups.writeAnyway host.checkTakeOver invite.preview
 invite.refuse invite.revoke lichen.addRadio lichen.allowPrivateLink lichen.answerHostQuestion
-lichen.backUpNow lichen.backup lichen.checkHostMove lichen.closeHostAddress lichen.compact
-lichen.confirmOnlyCopy lichen.continueBranch lichen.createToken lichen.deleteMember
+lichen.backUpNow lichen.backup lichen.checkHostMove lichen.circleSites lichen.closeHostAddress
+lichen.compact lichen.confirmOnlyCopy lichen.continueBranch lichen.createToken lichen.deleteMember
 lichen.endHosting lichen.feedLimit lichen.fsck lichen.hear lichen.hostOnWifi lichen.hostPoster
 lichen.hostQuestion lichen.hostedMembers lichen.hosting lichen.identityStatus lichen.importFile
 lichen.importIdentity lichen.inviteMember lichen.lan lichen.lastMove lichen.liftGuard
 lichen.makeBundle lichen.makeClock lichen.metered lichen.moveHost lichen.noteMemberWords
-lichen.noteWordsChecked lichen.previewMove lichen.proxy lichen.pubs lichen.readBundle lichen.rebuild
-lichen.removeMember lichen.removeRadio lichen.restoreMembers lichen.revokeDevice lichen.revokeToken
-lichen.saveSetting lichen.setBackups lichen.setHops lichen.setReach lichen.shares
-lichen.signInMember lichen.startHosting lichen.stepAside lichen.stop lichen.storage lichen.sync
-lichen.tellStrangers lichen.trust lichen.trustWifi
-links2.read market.accounts.list market.accounts.statement
-market.deal market.export market.mine market.thing mirror.add mirror.copies mirror.list mirror.quota
-mirror.remove moderation.hidden moderation.preview moderation.previewBlock moderation.previewRemoval
-moderation.settings polls.get polls.list poster.cancel poster.requests poster.show
-private.conversations private.markRead private.messages private.read query.read rebuild
-replicate.block replicate.changes replicate.request rooms.attendants rooms.signIn rooms.signOut
-social.channels social.hasPublicNetwork social.home social.undoTime
+lichen.noteMovedOut lichen.noteWordsChecked lichen.previewMove lichen.proxy lichen.pubs
+lichen.readBundle lichen.rebuild lichen.removeMember lichen.removeRadio lichen.restoreMembers
+lichen.revokeDevice lichen.revokeToken lichen.saveSetting lichen.setBackups lichen.setHops
+lichen.setReach lichen.shares lichen.signInMember lichen.startHosting lichen.stepAside lichen.stop
+lichen.storage lichen.sync lichen.tellStrangers lichen.trust lichen.trustWifi links2.read
+market.accounts.list market.accounts.statement market.deal market.export market.mine market.thing
+mirror.add mirror.copies mirror.list mirror.quota mirror.remove moderation.hidden moderation.preview
+moderation.previewBlock moderation.previewRemoval moderation.settings polls.get polls.list
+poster.cancel poster.requests poster.show private.conversations private.markRead private.messages
+private.read query.read rebuild replicate.block replicate.changes replicate.request rooms.attendants
+rooms.signIn rooms.signOut social.channels social.hasPublicNetwork social.home social.undoTime
 """
 """The methods that are not read-only, and publish never, or only when they are given a change."""
 POST: Any = {"type": "post", "text": "door code"}

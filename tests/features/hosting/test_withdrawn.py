@@ -94,10 +94,11 @@ async def test_a_steward_who_has_not_heard_locks_nobody_out(
     async def lose_report(*_arguments: object) -> None:
         pass
 
+    # First, since a report that is already under way would include the request.
+    monkeypatch.setattr(admission, "report_deleted", lose_report)
     phone, old, link = await ask_again(street)
     new = phone.member
     steward = await hand_over(street)
-    monkeypatch.setattr(admission, "report_deleted", lose_report)
     await phone.sends(link, **IT_WAS_ME)
     assert new.is_withdrawn
     await Replace(street.circle, new.record.feed, old.record.feed, is_stolen).call(steward)

@@ -110,6 +110,9 @@ class MemoryStatements:
     def has_feed(self, feed: FeedId) -> bool:
         return True
 
+    def has_private(self) -> bool:
+        return True
+
     def is_complete(self) -> bool:
         return True
 
@@ -190,6 +193,9 @@ class MemoryReplication:
 
     def feeds_here(self, *, only_running: bool = False) -> set[FeedId]:
         return {self._own}
+
+    def cut_off(self, hosts: dict[FeedId, FeedId], from_s: float, to_s: float) -> set[FeedId]:
+        return set()
 
     def paused(self, feeds: Iterable[FeedId]) -> list[FeedId]:
         return []
