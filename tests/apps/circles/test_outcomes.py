@@ -265,6 +265,14 @@ def a_new_key_does_not_keep_its_answer(scene: Scene) -> None:
     _ben_must_close_by_hand(scene)
 
 
+def the_village_decides_without_a_missing_answer(scene: Scene) -> None:
+    scene.asks("Flo", VILLAGE, "choice")
+    scene.answers("Eve", MILL, 1)
+    scene.joins("Dee", MILL)
+    scene.do("Ana", api.Replace(MILL, DEE, EVE))
+    scene.do("Flo", api.ClosePoll(scene.poll(VILLAGE), anyway=True))
+
+
 def the_heir_has_left(scene: Scene) -> None:
     scene.asks("Cy", OAK, "proposal")
     scene.cut_off("Dee")
@@ -314,6 +322,7 @@ def a_tie_is_settled(scene: Scene) -> None:
         a_voter_leaves_while_the_steward_is_away,
         a_leave_waits_only_two_days,
         a_new_key_does_not_keep_its_answer,
+        the_village_decides_without_a_missing_answer,
         the_heir_has_left,
         two_wait_for_the_same_companion,
         a_pledge_comes_late,

@@ -42,7 +42,8 @@ def could_change(tally: Tally, people: Collection[FeedId]) -> bool:
     if not people:
         return False
     if poll.origin is not None:
-        return True  # a wider circle adds up the totals, so any answer may decide
+        # A wider circle adds up the totals, so any answer may matter until it has decided.
+        return tally.verdict is None
     electorate = tally.electorate
     if electorate is not None:  # a continuation lists only those who are back
         members = dict.fromkeys((*electorate.members, *people))
