@@ -5,6 +5,7 @@ import time
 from typing import Any
 
 import pytest
+from host_reports import run_lichen
 from hosts import Street, text_of
 from laptops import Laptops, circle_at, failures, feed_of, is_connected
 
@@ -85,6 +86,9 @@ async def test_a_standby_is_asked_for_a_site_and_told_that_the_host_answers(
     assert "Offer a site of your own" in await home(dan)
     await laptops.open_site(dan)
     assert "Offer a site of your own" not in await home(dan)
+    await until(lambda: feed_of(dan) in circle_at(ana).hosts)
+    poster = await run_lichen(ana.service, "poster", "show", ana.circle)
+    assert f"gone for good: {dan.origin}/join/" in poster.stderr
 
     await until(ana.service.store.local.addresses)
     ana.service.shell.deliver(events.PeerDismissed(feed_of(dan)))

@@ -260,10 +260,12 @@ class PosterRow(Record, Hidden, WithSecrets, frozen=True, kw_only=True, rename=N
     """Only a private circle can have a host."""
     awaited_hosts: list[FeedId] = []
     """The hosts of whom one has to agree to it before phones can use it."""
+    standby_link: str = ""
+    """The page of a standby, for when the host's computer is gone for good."""
 
     def secret_members(self) -> tuple[str, ...]:
-        """Return the links. An empty ``host_link`` stays, since it says that there is no host."""
-        return ("link", "host_link") if self.host_link else ("link",)
+        """Return the links. An empty link to a site stays, since it says that there is none."""
+        return ("link", *(name for name in ("host_link", "standby_link") if getattr(self, name)))
 
 
 class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):

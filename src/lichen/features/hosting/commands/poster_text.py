@@ -43,15 +43,17 @@ async def _print_people_of(session: Session, poster: PosterRow) -> None:
         out.warning(WORDS.translate(wording.awaits_host(name)))
     elif poster.needs_host:
         out.warning(WORDS.translate(wording.NEEDS_HOST))
+    if poster.host and not (poster.link or local_host(poster.host_link)):
+        out.info(_("The same link works in Lichen on your own computer."))
     if poster.host:
         words = _("The code leads to the computer of {name}, who hosts people with a phone.")
         out.info(words.format(name=names.name(poster.host)))
     if local_host(poster.host_link):
         out.info(_("Phones must be on the same Wi-Fi as that computer."))
         out.info(WORDS.translate(wording.BROWSER_WARNING))
+    if poster.standby_link:
+        out.info(_("Only if that computer is gone for good:") + " " + poster.standby_link)
     if poster.host and poster.link:
         out.info(_("With Lichen on your own computer:") + " " + poster.link)
-    elif poster.host and not local_host(poster.host_link):
-        out.info(_("The same link works in Lichen on your own computer."))
     if poster.link or not (poster.host or poster.needs_host):
         out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))

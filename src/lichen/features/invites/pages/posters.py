@@ -11,7 +11,6 @@ from lichen.features.invites.posters import wording
 from lichen.features.invites.posters.service import can_have_host, is_hosting
 from lichen.features.invites.qr import qr_svg
 from lichen.feed.hosts import local_host
-from lichen.feed.standby import standby_link
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Sent, Shown
 from lichen.system.features import RUNS_SERVERS
@@ -76,14 +75,13 @@ async def show_sheet(visit: OwnVisit) -> Answer:
     if not link or poster.state != "open" or visit.is_twin:
         return Moved(f"{path}/poster")
     address, _, secret = poster.link.removeprefix("https://").partition("#")
-    circle = await visit.peer.circles.find(poster.circle)
     data = {
         "title": poster.name,
         "path": path,
         "host": poster.host,
         "host_link": poster.host_link,  # with its scheme, since nothing answers on port 80
         "faces": await visit.peer.faces(filter(None, [poster.host])),
-        "standby_link": standby_link(circle, poster.host) if poster.host else "",
+        "standby_link": poster.standby_link,
         "address": address,
         "warning": wording.BROWSER_WARNING if local_host(poster.host_link) else None,
         "groups": wrap(secret, GROUP_CHARACTERS),

@@ -26,6 +26,7 @@ from lichen.feed.invites import (
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import REQUESTS_MAX, count_forwarded, full_helpers, is_full, takers
 from lichen.feed.rooms import tunnel_address
+from lichen.feed.standby import standby_link
 from lichen.feed.statements import Statement
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.errors import ApiError, store_errors
@@ -181,6 +182,7 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         warning=_warning(service, circle, full) if state == "open" else None,
         is_private=circle.group is not None,
         awaited_hosts=awaited if state == "open" else [],
+        standby_link=standby_link(circle, host) if host else "",
     )
 
 
