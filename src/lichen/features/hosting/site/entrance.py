@@ -55,7 +55,8 @@ class Joining:
             return visit.show("whose", title=circle.name, path=path)
         ask = record.ask if record and record.ask and record.ask.circle == circle.id else None
         try:
-            if record is None and refusal is None:
+            # A closed poster is the better reason, unless a new one would not help either.
+            if record is None and (refusal is None or visit.host.terms.ends_s is not None):
                 visit.host.require_seat()
         except ApiError as error:
             refusal = error
