@@ -347,6 +347,7 @@ class Backups(Part):
         self._is_required = False
         self._room_bytes = None
         self._note_parts()
+        await self._wait_for_settings()
         await _cancel(self._additions)
         try:
             folder = await self.locate(schedule)
@@ -369,6 +370,11 @@ class Backups(Part):
         if fault is not None and fault.slug == "limit":
             self._room_bytes = await asyncio.to_thread(backup_folder.free_bytes, folder)
         return fault
+
+    async def _wait_for_settings(self) -> None:
+        """Let queued settings reach the file that is copied. A failed write stops no backup."""
+        written = asyncio.wrap_future(self._context.store.local.save_again())
+        await asyncio.gather(written, return_exceptions=True)
 
     def _savers(self, folder: Path, schedule: Schedule) -> list["BackupSaver"]:
         directory = self._context.home.directory
