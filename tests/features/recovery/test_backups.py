@@ -19,6 +19,7 @@ from lichen.features.recovery.backups import Backups
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.recovery.checked_words import CHECKED
+from lichen.store.local import Local
 from lichen.store.maintenance import parts
 from lichen.store.maintenance.encrypted import EncryptedRestore, Verification, find_backups
 
@@ -137,6 +138,30 @@ def test_a_log_that_lacks_own_messages_pushes_out_no_fuller_backup(play: Any, st
     play(before)
     play(after, "new laptop")
     assert days_of(stick) == [0, 3, 4, 5]
+
+
+def test_a_setting_that_waits_for_a_slow_disk_is_saved_too(
+    play: Any, stick: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write_all = Local._write_all
+
+    def write_slowly(local: Local, **options: bool) -> None:
+        monkeypatch.setattr(Local, "_write_all", write_all)
+        time.sleep(0.5)
+        write_all(local, **options)
+
+    async def before(owner: Owner) -> None:
+        await owner.post()
+        monkeypatch.setattr(Local, "_write_all", write_slowly)
+        owner.service.store.local.set_setting("colour", "green")
+        assert await owner.tick(0)
+
+    async def after(owner: Owner) -> None:
+        assert owner.service.store.local.setting("colour") == "green"
+
+    play(before)
+    list(EncryptedRestore(stick, tmp_path / "restored", OWN).run())
+    play(after, "restored")
 
 
 def test_a_restored_peer_waits_for_its_feed(play: Any, stick: Path, tmp_path: Path) -> None:

@@ -47,9 +47,7 @@ ADDRESSES_MAX = 10_000  # addresses whose attempts are counted
 CALLER_CHECK_S = 20.0  # between checks of a computer at the site; proxies end idle ones after 60
 CALLER_GRACE_S = 5.0  # for a removed member's computer to fetch the news of it
 CALLS_MAX = 600  # of computers at one address in a period: each that waits makes about 30
-REQUESTS_PER_ADDRESS_MAX = (
-    10  # new ones of computers in a period: the host signs a message for each
-)
+REQUESTS_PER_ADDRESS_MAX = 10  # of computers in a period: the host signs a message for each
 JOURNAL_PAUSE_S = 1.0  # between two writes, so that a burst of messages costs one flush
 JOURNAL_CHECK_S = 5.0  # between looks at the backup disk and for new pictures, if nobody writes
 JOURNAL_SLOW_S = 30.0  # for one round of writing, before the host is told that the disk is slow
