@@ -17,6 +17,7 @@ from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.features.hosting import records
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
+from lichen.node.interface.replication import Replication
 from lichen.node.runtime.uptimes import read_uptime, save_uptime
 from lichen.web.phone_time import BROWSER_TIME
 
@@ -85,6 +86,20 @@ async def test_the_closer_learns_who_is_missing_and_extends(days: Days, street: 
         assert "missing from" not in text_of(await browser.get("/"))
     await days.skip(street, 0.6)
     assert await closes(street, bea, key), "Bea has had the time that the closer chose"
+
+
+async def test_the_closer_learns_whose_answer_may_be_on_its_way(
+    days: Days, street: Street, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bea = await street.join("Bea")
+    key = await ask(street)
+    monkeypatch.setattr(Replication, "unheard", lambda *_: [bea.service.keyring.id])
+    await days.skip(street, *[0.9] * 6)
+    async with street.browser() as browser:
+        for place in "/", circle_path(street.circle), poll_path(key):
+            page = text_of(await browser.get(place))
+            assert "Answers may still be on their way from: Bea." in page
+            assert "missing from" not in page
 
 
 async def test_only_a_close_that_asks_for_it_is_refused(days: Days, street: Street) -> None:

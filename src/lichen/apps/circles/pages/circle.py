@@ -14,7 +14,7 @@ from lichen.apps.circles.pages.members import by_name
 from lichen.apps.circles.pages.overview import FACES_MAX, summaries
 from lichen.apps.circles.pages.switcher import Other, chosen_circle, others_of, switcher
 from lichen.apps.circles.polls import moves
-from lichen.apps.circles.polls.cards import Card, card_of
+from lichen.apps.circles.polls.cards import Card, card_of, with_unheard
 from lichen.apps.circles.read_marks import mark_read
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId
@@ -92,6 +92,8 @@ async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
     is_open = await asyncio.to_thread(peer.circles.is_open, circle)
     is_member = is_open and details.role in ("steward", "member")
     polls = await asyncio.to_thread(_polls, peer, circle, visit.now * 1000, is_member=is_member)
+    cards = [await with_unheard(peer, each, visit.now * 1000) for each in polls.open_cards]
+    polls = replace(polls, open_cards=cards)
     mark_read(peer, circle.minutes[0].statement)
     parts = await circle_parts(visit, circle)
     places = ["circle", "private circle"] if circle.group else ["circle"]

@@ -7,6 +7,7 @@ from functools import partial
 from typing import NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.circles import api, board, queries
@@ -15,7 +16,7 @@ from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.results import circle_summary
 from lichen.apps.circles.membership.stewardship import current_circles, earlier_circles
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
-from lichen.apps.circles.polls.cards import Card, card_of
+from lichen.apps.circles.polls.cards import Card, card_of, with_unheard
 from lichen.apps.circles.polls.moves import shown_in
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
@@ -63,7 +64,9 @@ async def show_part(visit: Visit) -> Shown | None:
         agenda = await read_agenda(visit, circle) if circle else None
         polls = listed.get(circle.id if circle else None, [])
         if agenda or polls:
-            sections.append(await asyncio.to_thread(_section, visit, circle, agenda, polls))
+            section = await asyncio.to_thread(_section, visit, circle, agenda, polls)
+            cards = [await with_unheard(peer, each, visit.now * 1000) for each in section.cards]
+            sections.append(replace(section, cards=cards))
     sections = [each for each in sections if each.agenda or each.cards]
     pending = peer.circles.pending()
     removed = await asyncio.to_thread(_removed_from, peer, visit.now * 1000)
@@ -78,7 +81,7 @@ async def show_part(visit: Visit) -> Shown | None:
     places = [*(each.id for each in shown), None]
     keys = [each.tally.first_key for key in places for each in listed.get(key, ())]
     agendas = [each.agenda.news for each in sections if each.agenda is not None]
-    missing = [card.missing for each in sections for card in each.cards if card.missing]
+    missing = [[*card.missing, *card.unheard] for each in sections for card in each.cards]
     named = [each.inviter for each in pending] + [each.steward for each in taken]
     data = {
         "sections": sections,

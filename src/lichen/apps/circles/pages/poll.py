@@ -13,7 +13,7 @@ from lichen.apps.circles.pages.grid import grid_of
 from lichen.apps.circles.pages.links import links_to
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, changes, closes, moves, results, slots
-from lichen.apps.circles.polls.cards import card_of, hiding_cause
+from lichen.apps.circles.polls.cards import card_of, hiding_cause, with_unheard
 from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import DATES_CHANGED, caution
@@ -93,12 +93,13 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     mine = _own_answers(details, peer.id)
     cause = hiding_cause(peer, tally)
     traits = poll.kind.traits
+    own_card = await asyncio.to_thread(card_of, peer, tally, now_ms)
     data = {
         "version": version,
         "reasons_to_wait": _reasons_to_wait(peer, tally, details, now_ms),
         "poll": details,
         "rows": rows,
-        "card": await asyncio.to_thread(card_of, peer, tally, now_ms),
+        "card": await with_unheard(peer, own_card, now_ms),
         "grid": grid_of(details, rows, peer.id, typed, visit.words) if traits.has_dates else None,
         "free_slots": sorted(queries.open_slots(tally, now_ms)) if traits.has_slots else [],
         **mine,

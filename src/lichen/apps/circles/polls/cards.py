@@ -1,8 +1,14 @@
-"""The card of a poll: its options with their totals, and the owner's answer. Thread-safe."""
+"""The card of a poll: its options with their totals, and the owner's answer.
 
+All but ``with_unheard`` is thread-safe.
+"""
+
+import asyncio
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import assert_never
+
+from msgspec.structs import replace
 
 from lichen.appkit.member_names import member_names
 from lichen.apps.circles import api, board, queries, rota, rules
@@ -10,7 +16,7 @@ from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import Vote
 from lichen.apps.circles.corrections import is_extendable
 from lichen.apps.circles.kinds import Kind
-from lichen.apps.circles.polls import absences, moves, seats
+from lichen.apps.circles.polls import absences, closes, moves, seats
 from lichen.apps.circles.polls.change_results import change_notes
 from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.rules import DISAGREE, VETO, Tally
@@ -80,6 +86,8 @@ class Card(Hidden, frozen=True, kw_only=True):
     """For the closer of an overdue poll: who could not answer, and could change the result."""
     is_extendable: bool
     names: Mapping[FeedId, str]
+    unheard: Sequence[FeedId] = ()
+    """For the same closer: whose answer may be on its way. ``with_unheard`` fills this in."""
 
     @property
     def stamp(self) -> str:
@@ -146,6 +154,18 @@ def read_title(peer: Peer, key: MsgId) -> str:
     """Return the title on the card of a corrected poll, and nothing for any other."""
     tally = None if peer.circles.is_catching_up() else queries.tally_of(peer, key)
     return tally.text.title if tally and tally.correction else ""
+
+
+async def with_unheard(peer: Peer, card: Card, now_ms: float) -> Card:
+    """Add what only the event loop knows to the card of a poll that the owner has to close."""
+    if card.poll.duty != queries.CLOSE:
+        return card
+    if (tally := await asyncio.to_thread(queries.tally_of, peer, card.poll.id)) is None:
+        return card
+    people = closes.unheard_from(peer, tally, now_ms).people
+    unheard = [feed for feed in people if feed not in card.missing]
+    names = await asyncio.to_thread(member_names, peer, {*card.names, *unheard}, tally.circle)
+    return replace(card, unheard=unheard, names=names)
 
 
 def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:

@@ -88,18 +88,14 @@ def check_closer(tally: Tally, own: FeedId, now: float) -> None:
 def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
     """Return the reasons not to close a poll yet. Call it in the event loop."""
     poll = tally.poll
-    people = moves.awaited(peer, tally) or [*{each.author for each in tally.count.answers}]
-    since_ms = min(poll.deadline_ms or now, now - RECENT_MS)
-    if queries.is_overdue(poll, now):
-        since_ms = poll.deadline_ms or now
     blocked = stopped_by_block(peer, queries.electors(tally))
-    unheard = list(peer.replication.unheard(people, since_ms / 1000))
+    unheard = unheard_from(peer, tally, now)
     found = []
     if blocked:
         found.append(Note("closer-blocks", blocked))
-    if unheard:
-        found.append(Note("unheard", unheard, len(people)))
-    if tally.circle and tally.circle.deputy in unheard and poll.origin is None:
+    if unheard.people:
+        found.append(unheard)
+    if tally.circle and tally.circle.deputy in unheard.people and poll.origin is None:
         found.append(Note("deputy-unheard"))
     if delegates := seats.unreported(peer, tally, now):
         found.append(Note("unreported", delegates))
@@ -116,6 +112,16 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
     elif deadlines.is_contradicted(peer, tally):
         found.append(Note("clock"))
     return found
+
+
+def unheard_from(peer: Peer, tally: Tally, now: float) -> Note:
+    """Return whose answers may still be on their way, if any. Call it in the event loop."""
+    poll = tally.poll
+    people = moves.awaited(peer, tally) or [*{each.author for each in tally.count.answers}]
+    since_ms = min(poll.deadline_ms or now, now - RECENT_MS)
+    if queries.is_overdue(poll, now):
+        since_ms = poll.deadline_ms or now
+    return Note("unheard", list(peer.replication.unheard(people, since_ms / 1000)), len(people))
 
 
 def with_remarks(peer: Peer, tally: Tally, doubts: list[Note]) -> list[Note]:
