@@ -315,8 +315,8 @@ def replace_the_computer(street: HostedStreet, phone: WebKit) -> None:
     assert "Bea" in street.follow_guide("host answer")
     street.ana.command("host answer removals no")
     street.ana.command("allow-publishing", ONLY_HERE)
+    phone.sees("Nothing is sent until")  # without a reload
     phone.go(street.origin)
-    phone.sees("Nothing is sent until")
     phone.follow("#must-confirm a")
     phone.sees("Is this the last thing that you published?")
     phone.tap("[name=sure]")

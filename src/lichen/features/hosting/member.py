@@ -251,6 +251,7 @@ class Member(Source):
         """Tell waiting pages and background work that the member's right to sign has changed."""
         if self.service is not None:
             self.service.hub.log_grew()
+            self.service.hub.notify("signing")  # open pages follow notices
             self._notify()
 
     def _set_record(self, record: MemberRecord) -> None:

@@ -23,8 +23,9 @@ from lichen.features.hosting.site.pairing_notices import unseen
 from lichen.features.hosting.site.sessions import COOKIE
 from lichen.features.hosting.standby.notices import notices_at
 from lichen.features.hosting.standby.successors import Replacement, find_replacement
+from lichen.feed.canonical import JsonValue
 from lichen.node.interface.app import App
-from lichen.node.interface.page import Answer, OwnVisit, Page, Shown
+from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, Watch, everyday
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.devices import Device
 from lichen.node.runtime.service import Service
@@ -93,7 +94,9 @@ class MemberPages(PageServer):
         self._host = host
         self._member = member
         self._service = service
-        apps = served_apps(host.service)
+        own, *others = served_apps(host.service)
+        watches = [*own.watches, *everyday(Watch("web.member_refusal", self._watch_refusal))]
+        apps = [replace(own, watches=watches), *others]
         live = Live(service, apps)
         frames = FrameBuilder(service, Places(apps, live))
         super().__init__(Site(apps, frames, renderer.for_peer(service.peer_for), live))
@@ -105,6 +108,11 @@ class MemberPages(PageServer):
     async def show(self, answer: Answer, request: Request) -> Response:
         """Show one of the site's own pages with the member's menu, language and appearance."""
         return await self._show(answer, self._visit(request), request)
+
+    async def _watch_refusal(self, visit: OwnVisit) -> JsonValue:
+        """Return why the member cannot write, or null once they can."""
+        refusal = self._member.notice()
+        return {"text": " ".join(refusal.translate(visit.words))} if refusal else None
 
     def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[BaseRoute]:
         offline = replace(OFFLINE_PAGE, function=partial(show_offline, self._host, self._member))
