@@ -1,12 +1,13 @@
 """Records when this computer last reached each site, and any computer of each circle.
 
 Two peers have one connection, so a site is not dialled while its owner is connected in another
-way. It could then be broken unnoticed until it is needed. So the steward's computer also tries it.
+way. It could then be broken unnoticed until it is needed, or seem long dead. So it is tried too.
 """
 
 import asyncio
 import time
 from contextlib import suppress
+from itertools import starmap
 
 import msgspec
 
@@ -26,7 +27,9 @@ from lichen.words.words import HOUR_S
 
 SETTING = "circle-contacts"
 CHECK_S = 600.0
-"""Between looks at the open connections, and between attempts at a site that has failed."""
+"""Between looks at the open connections, and at most between attempts at a failing site."""
+RETRY_S = 20.0
+"""Before the second attempt at a site, which its owner may still be setting up. It doubles."""
 RENEW_S = HOUR_S
 """Between records of a lasting connection, and between attempts at a site that works."""
 RENEW_S_MIN = 60.0
@@ -55,6 +58,8 @@ class Contacts(Part):
         self._feeds = service.circle_feeds
         self._connected: dict[FeedId, str] = {}
         self._tried_at: dict[str, float] = {}
+        self._retry_s: dict[FeedId, float] = {}
+        """The pause for each failing site. It begins anew when the site's owner connects."""
         service.hub.listen(self._on_notice)
 
     async def start(self) -> None:
@@ -65,12 +70,17 @@ class Contacts(Part):
         while True:
             changed = self._feeds.next_change()
             self._note_connected(RENEW_S)
-            await asyncio.gather(*map(self._try_site, self._due_sites()))
-            await wait_at_most(CHECK_S if self._feeds.needs.streets else None, changed.wait())
+            watched = self._watched_sites()
+            due = [each for each in watched if self._is_due(*each)]
+            await asyncio.gather(*starmap(self._try_site, due))
+            has_failure = any(self._saved(address).failure for address, _ in watched)
+            pause_s = RETRY_S if has_failure else CHECK_S
+            await wait_at_most(pause_s if self._feeds.needs.streets else None, changed.wait())
 
     def _on_notice(self, notice: Notice) -> None:
         if notice.topic == "connected" and notice.peer:
             self._connected[notice.peer] = notice.detail or ""
+            self._retry_s.pop(notice.peer, None)
             self._note_connected(RENEW_S_MIN)
         elif notice.topic == "disconnected" and notice.peer:
             if notice.detail not in (NO_ANSWER, "idle"):  # such a one has long been dead
@@ -91,26 +101,30 @@ class Contacts(Part):
                 if owner == needs.named_hosts.get(self._context.keyring.id):
                     sites.note_moved_out(self._context)
 
-    def _due_sites(self) -> set[str]:
+    def _watched_sites(self) -> set[tuple[str, FeedId]]:
+        """Return the address and owner of each site to try. For a steward, that is all of them."""
         own = self._context.keyring.id
-        addresses = {
-            site_address(origin, owner)
+        return {
+            (site_address(origin, owner), owner)
             for street in self._feeds.needs.streets
             for owner, origin in street.sites.items()
-            if street.steward == own and owner != own
+            if owner != own and (street.steward == own or owner in self._connected)
         }
-        return {*filter(self._is_due, addresses.difference(self._connected.values()))}
 
-    def _is_due(self, address: str) -> bool:
+    def _is_due(self, address: str, owner: FeedId) -> bool:
+        if self._connected.get(owner) == address:
+            return False
         tried_at = self._tried_at.get(address)
-        pause_s = CHECK_S if self._saved(address).failure else RENEW_S
+        pause_s = self._retry_s.get(owner, 0) if self._saved(address).failure else RENEW_S
         return tried_at is None or time.monotonic() >= tried_at + pause_s
 
-    async def _try_site(self, address: str) -> None:
+    async def _try_site(self, address: str, owner: FeedId) -> None:
         self._tried_at[address] = time.monotonic()
         if failure := await sites.try_site(self._context, address):
+            self._retry_s[owner] = min(2 * self._retry_s.get(owner, 0) or RETRY_S, CHECK_S)
             self._save(address, Contact(self._saved(address).at_s, failure))
         else:
+            self._retry_s.pop(owner, None)
             self._note_reached(address, RENEW_S_MIN)
 
     def _note_reached(self, key: str, age_s_max: float) -> None:

@@ -1,5 +1,6 @@
 """The method that lists the sites of a circle."""
 
+import asyncio
 import time
 
 from lichen.api.call import own_methods
@@ -15,13 +16,18 @@ from lichen.node.runtime.shell import Shell
 
 async def list_sites(service: Service, request: api.ListSites) -> list[api.SiteRow]:
     """Return the sites of a circle. For a hosted member, this computer is the host's."""
-    circle = await service.peer_for("").circles.find(request.circle)
+    peer = service.peer_for("")
+    circle = await peer.circles.find(request.circle)
+    later = await asyncio.to_thread(peer.circles.successors, circle)
+    # A member dials the sites of a deputy's continuation even before following the deputy.
+    circles = filter(None, (circle, circle.continuation(later, peer.id)))
+    offers = {feed: (each, origin) for each in circles for feed, origin in each.sites().items()}
     shell = service.shell.host or service.shell
     contacts = _contacts(shell)
     rows = []
-    for feed, origin in circle.sites().items():
+    for feed, (named_by, origin) in offers.items():
         contact = contacts.get(site_address(origin, feed), Contact())
-        state = _state(circle, feed, origin, shell.keyring.id)
+        state = _state(named_by, feed, origin, shell.keyring.id)
         rows.append(api.SiteRow(feed, origin, state, contact.at_s, contact.failure))
     return rows
 
