@@ -16,7 +16,7 @@ pytestmark = pytest.mark.anyio
 async def test_a_feature_warns_although_it_is_not_in_use(open_peer: Any) -> None:
     found: list[Finding] = []
     check = Check("battery", "Battery", "data", lambda _service: found)
-    feature = Feature("power", "Power", {}, {}, is_used=lambda _service: False, warnings=[check])
+    feature = Feature("power", "Power", {}, {}, is_used=lambda _: False, health_checks=[check])
     async with open_peer("ana", has_lan=False, has_pubs=False) as service:
         service.features = (*service.features, feature)
         assert json.loads((await run_lichen(service, "health", "--json")).stdout) == {

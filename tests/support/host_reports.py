@@ -26,7 +26,7 @@ async def reported(street: Street, words: str, remedy: str = "") -> set[str]:
     """Return the places that report a problem with its remedy. Home has a link instead of that."""
     health = await street.ask(GetHealth())
     reports = {
-        "health": [*(health.hosting or ()), *(health.warnings or ())],
+        "health": [*(health.hosting or ()), *(health.problems or ())],
         "doctor": await examine(street.service, is_thorough=False),
         "status": (await street.ask(GetHosting())).problems,
     }

@@ -59,13 +59,13 @@ async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding
 
 def titles_of(service: Service) -> dict[str, str]:
     """Return the title of each check."""
-    checks = (check for each in service.features for check in (*each.checks, *each.warnings))
+    checks = (check for each in service.features for check in (*each.checks, *each.health_checks))
     return TITLES | {check.name: check.title for check in checks}
 
 
 def _of_features(service: Service, topic: str) -> Iterator[Finding]:
     checks = [check for feature in used_features(service) for check in feature.checks]
-    checks += [check for feature in service.features for check in feature.warnings]
+    checks += [check for feature in service.features for check in feature.health_checks]
     for check in checks:
         if check.topic == topic:
             yield from check.run(service)

@@ -53,11 +53,15 @@ def _problems_by_feature(service: Service) -> dict[str, Any]:
     }
 
 
-def _warnings(service: Service) -> tuple[Problem, ...]:
+def _other_problems(service: Service) -> tuple[Problem, ...]:
     return tuple(
-        Problem.of(each.check, ApiError("failed", each.words, each.remedy), is_failure=False)
+        Problem.of(
+            each.check,
+            ApiError("failed", each.words, each.remedy),
+            is_failure=each.verdict == "fail",
+        )
         for feature in service.features
-        for check in feature.warnings
+        for check in feature.health_checks
         for each in check.run(service)
     )
 
@@ -69,6 +73,8 @@ async def get_health(service: Service, request: GetHealth) -> Health:
     problems = _problems_by_feature(service)
     if failures := service.context.loops.problems():
         problems["tasks"] = tuple(Problem.of("tasks", each.error) for each in failures)
+    if others := _other_problems(service):
+        problems["problems"] = others
     has_failure = any(each.is_failure for found in problems.values() for each in found)
     return Health(
         status="failing" if has_failure and status != "paused" else status,
@@ -77,7 +83,6 @@ async def get_health(service: Service, request: GetHealth) -> Health:
         is_replaced=is_replaced() if request.version else UNSET,
         backlog=backlog_of(service) or UNSET,
         disk=_disk_problem(service.store) or UNSET,
-        warnings=_warnings(service) or UNSET,
         **problems,
     )
 

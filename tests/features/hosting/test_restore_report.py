@@ -43,9 +43,10 @@ def test_a_damaged_address_is_reported(saved: SavedHost, at: Any) -> None:
 
 def test_without_the_members_folder_the_site_is_missed_too(saved: SavedHost, at: Any) -> None:
     shutil.rmtree(saved.place_of(saved.bea).parent)
-    told = at(saved.new, "restore", saved.stick).err
-    assert "brings back your site" in told
-    assert "host answer" not in told
+    result = at(saved.new, "restore", saved.stick)
+    assert result.code == Exit.PARTLY_DONE
+    assert "brings back your site" in result.err
+    assert "host answer" not in result.err
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
 """Hosting on a Wi-Fi whose router's hardware address cannot be read."""
 
 import asyncio
+from unittest.mock import Mock
 
 import pytest
 from host_reports import EVERYWHERE, reported, run_lichen
@@ -11,6 +12,7 @@ from terminals import on_terminal
 from lichen.cli.exits import Exit
 from lichen.features.hosting import api, paths
 from lichen.features.hosting.networks import LocalNetwork
+from lichen.features.hosting.wifi import WifiSite
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
@@ -27,6 +29,12 @@ def networks(networks: list[LocalNetwork]) -> list[LocalNetwork]:
 async def state_after_restart(wifi: Street) -> str:
     await wifi.restart()
     return wifi.host.addresses.wifi.state
+
+
+async def test_nothing_is_said_of_the_network_before_it_is_checked(wifi: Street) -> None:
+    starting = WifiSite(wifi.service, wifi.service.home.directory / "hosting" / "wifi", Mock())
+    assert starting.origin == wifi.origin
+    assert starting.status().error is None
 
 
 async def test_trust_in_the_browser(wifi: Street) -> None:

@@ -143,6 +143,8 @@ async def test_a_restore_without_the_proxy(open_peer: Any, until: Any, stick: Pa
             await old.ask(
                 api.StartHosting(SiteAddress("ana.room.test", port=port, is_proxied=True))
             )
+            assert await reported(old, "Nobody has reached", f"127.0.0.1:{port}") == EVERYWHERE
+            old.host.addresses.note_visit("https://ana.room.test")
             assert not await reported(old, "Nobody has reached")
             await back_up(old, stick)
         await restore(old, stick)
@@ -159,6 +161,7 @@ async def test_a_restore_without_the_members(open_peer: Any, until: Any, stick: 
     async with reopen_street(open_peer, old, "new") as street:
         assert await reported(street, "were not restored", "host restore") == EVERYWHERE
         assert "host restore" in (await run_lichen(street.service, "host", "status")).stderr
+        assert (await run_lichen(street.service, "health")).stdout == "failing\n"
         await street.ask(api.RestoreMembers(str(stick)))
         assert street.host.addresses.origin == old.origin
         assert not await reported(street, "were not restored")

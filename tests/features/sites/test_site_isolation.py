@@ -5,11 +5,12 @@ import time
 from typing import Any
 
 import pytest
-from host_reports import run_lichen
+from host_reports import reported, run_lichen
 from hosts import Street, text_of
-from laptops import Laptops, circle_at, failures, feed_of, is_connected
+from laptops import Laptops, circle_at, failures, feed_of, has_all_of, is_connected
 
 from lichen.apps.circles import api as circles
+from lichen.apps.circles import duties
 from lichen.features.hosting import api
 from lichen.features.sites import contacts, isolation
 from lichen.features.sites.api import ListSites
@@ -31,6 +32,7 @@ async def test_the_steward_sees_a_site_fail_while_its_owner_is_connected(
 ) -> None:
     monkeypatch.setattr(contacts, "CHECK_S", 0.1)
     monkeypatch.setattr(contacts, "RENEW_S", 0.1)
+    monkeypatch.setattr(contacts, "RETRY_S", 0.1)
     ana = laptops.ana
     path = f"/circles/{segment_of(ana.circle)}"
     phone = await ana.join("Bea")
@@ -67,7 +69,7 @@ async def test_a_member_is_warned_after_a_day_alone(
     await until(lambda: isolation.isolations(dan.service))
     assert f"{CUT_OFF} for 1 day" in await home(dan)
     health = await dan.call("lichen.health")
-    assert (health["status"], health["warnings"][0]["check"]) == ("ok", "circles")
+    assert (health["status"], health["problems"][0]["check"]) == ("ok", "circles")
 
     ana = await laptops.start("Ana")
     assert not isolation.isolations(ana.service)
@@ -120,3 +122,58 @@ async def test_a_steward_with_a_second_site_is_still_offered_to_take_over(
     assert "take the street over" in await home(dan)
     await dan.ask(api.TakeOver(dan.circle))
     assert "take the street over" not in await home(dan)
+
+
+async def test_a_site_that_failed_is_soon_tried_again(
+    laptops: Laptops, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(contacts, "RETRY_S", 0.1)
+    try_site = contacts.sites.try_site
+    attempts: list[str] = []
+
+    async def fail_twice(context: Any, address: str) -> str:
+        attempts.append(address)
+        return "refused" if attempts.count(address) <= 2 else await try_site(context, address)
+
+    monkeypatch.setattr(contacts.sites, "try_site", fail_twice)
+    dan = await laptops.join("Dan")
+    await laptops.open_site(dan)
+
+    async def is_reached() -> bool:
+        row = (await laptops.ana.ask(ListSites(dan.circle)))[1]
+        return bool(row.reached_at and not row.failure)
+
+    await until(is_reached)
+
+
+async def test_a_take_over_keeps_printed_links_and_asks_for_other_sites(
+    laptops: Laptops, until: Any
+) -> None:
+    ana = laptops.ana
+    dan = await laptops.join("Dan")
+    eve = await laptops.join("Eve")
+    await ana.ask(circles.NameDeputy(ana.circle, feed_of(dan)))
+    for each in dan, eve:
+        await laptops.open_site(each)
+    printed = (await ana.call("poster.make", ana.circle))["standby_link"]
+    await until(lambda: len(circle_at(dan).posters) == 2 and circle_at(dan).poster_hosts())
+    assert not await reported(dan, "until you agree")
+    assert (await dan.ask(api.HostPoster(dan.circle))).link != printed
+    phone = await dan.phone()
+    assert "only if the host's computer is gone" in await phone.reads(printed)
+
+    await until(lambda: has_all_of(dan, eve) and has_all_of(dan, ana))
+    await laptops.stop(ana)
+    await dan.ask(api.TakeOver(dan.circle))
+    assert "Ask to join" in await phone.reads(printed)
+
+    async def lists_new_site() -> bool:
+        return dan.origin in [each.origin for each in await eve.ask(ListSites(eve.circle))]
+
+    async def is_asked() -> bool:
+        await duties.perform(eve.service.peer_for("circles"))
+        return "no longer names your site" in await home(eve)
+
+    await until(lambda: has_all_of(eve, dan))
+    await until(lists_new_site)
+    await until(is_asked)

@@ -80,7 +80,7 @@ async def test_every_site_tells_a_hosted_key_to_move_out(laptops: Laptops, until
 
     await laptops.start("Ana")  # which knows better
     await until(lambda: "site-hosted-here" in failures(bea))
-    [warning] = (await bea.call("lichen.health"))["warnings"]
+    [warning] = (await bea.call("lichen.health"))["problems"]
     assert "Move out there first" in warning["words"]
 
 

@@ -72,7 +72,7 @@ class Problem(Record, frozen=True):
     check: str
     """``certificate`` for the main address, ``address`` for another, ``untried`` for a new
     one, ``wifi``, ``disk``, ``backups``, ``clock``, ``poster``, ``seats``, ``standby``,
-    ``publishing``, ``members``, ``indexing`` or ``tasks``. In ``warnings``, the name of a check
+    ``publishing``, ``members``, ``indexing`` or ``tasks``. In ``problems``, the name of a check
     of ``doctor``."""
     is_failure: bool
     """Members are affected already."""
@@ -112,8 +112,8 @@ class Health(Record, frozen=True):
     """Only if the peer's data is damaged or cannot be written. The status is then ``failing``."""
     tasks: tuple[Problem, ...] | UnsetType = UNSET
     """Only if background work keeps failing, also a hosted member's. That counts as ``failing``."""
-    warnings: tuple[Problem, ...] | UnsetType = UNSET
-    """Only if there are any, apart from those in ``hosting``. They never change the status."""
+    problems: tuple[Problem, ...] | UnsetType = UNSET
+    """Only if there are other problems. A failure among them makes the status ``failing``."""
 
 
 class GetHealth(OwnRequest[Health]):

@@ -50,7 +50,7 @@ FEATURE = Feature(
             "hosting", N_("Hosting"), "network", later("lichen.features.hosting.problems:findings")
         ),
     ),
-    warnings=(
+    health_checks=(
         Check(
             "hosting",
             N_("Hosting"),

@@ -44,10 +44,8 @@ class Admission:
     """Takes requests, and starts a member's peer once the steward has admitted them."""
 
     def __init__(self, service: Service, roster: Roster, require_seat: Callable[[], None]) -> None:
-        self.has_new_poster = False
-        """Whether a poster waited for this host at the last call of ``agreed``."""
         self.is_outside = False
-        """Whether the host then shared no circle with any of the people whom it hosts."""
+        """Whether the host shared no circle with its members at the last call of ``agreed``."""
         self._service = service
         self._circles = service.peer_for("").circles
         self._roster = roster
@@ -71,12 +69,6 @@ class Admission:
     async def agreed(self) -> list[Circle]:
         """Return the circles with a poster that leads here, and has not expired."""
         joined = await asyncio.to_thread(self._circles.joined)
-        own = self._service.keyring.id
-        self.has_new_poster = any(
-            own in each.hosts and not each.poster_hosts()
-            for each in joined
-            if each.poster and time.time() * 1000 < each.poster.until_ms
-        )
         self.is_outside = await self._is_outside(joined)
         return [each for each in joined if self._poster_state(each) == "open"]
 
@@ -122,7 +114,7 @@ class Admission:
     async def _why_closed(self, circle: Circle, poster: Poster) -> ApiError | None:
         own, *earlier = self._service.keyring.own_ids
         if poster != circle.poster:
-            return _standby_refusal(circle, own, poster) or _refusal("revoked")
+            return _standby_refusal(circle, own) or _refusal("revoked")
         if await self.has_moved(circle):
             return _refusal("moved")
         is_open = await asyncio.to_thread(self._circles.is_open, circle)
@@ -141,6 +133,10 @@ class Admission:
         if circle.poster is None or self._service.keyring.id not in circle.poster_hosts():
             return "revoked"
         return "open" if time.time() * 1000 < circle.poster.until_ms else "expired"
+
+    def secrets_for(self, circle: Circle) -> list[str]:
+        """Return the secrets of all links that this host may have offered to a circle."""
+        return [*map(self._secret_of, (circle.id, *(each.id for each in circle.posters)))]
 
     def _secret_of(self, poster: str) -> str:
         return _secret(poster, self._service.keyring.derive_keys(b"hosting")[0])
@@ -333,10 +329,10 @@ def _new_ask(
     return Ask(circle.id, request, place=place)
 
 
-def _standby_refusal(circle: Circle, own: FeedId, poster: Poster) -> ApiError | None:
-    """Explain the link of a standby, which later posters name too."""
-    is_offered = own in circle.hosts and circle.hosts[own].poster == poster.id
-    if not (is_offered and circle.poster_hosts()) or own in hosts_in_use(circle):
+def _standby_refusal(circle: Circle, own: FeedId) -> ApiError | None:
+    """Explain an earlier link of a standby, which the present poster may name."""
+    hosts = circle.poster_hosts()
+    if own not in circle.hosts or not hosts or own in (hosts[0], *hosts_in_use(circle)):
         return None
     words = N_("This link takes requests only if the host's computer is gone for good.")
     return ApiError("refused", words, N_("Scan the code on the newest poster."))

@@ -1,4 +1,4 @@
-"""Warns a host that was restored without its members' backups, which also hold the site.
+"""Tells a host that it was restored without its members' backups, which also hold the site.
 
 Hosting is off on such a peer, so it reports no other problem of a host. Every peer imports this
 module, which therefore loads little.
@@ -38,25 +38,25 @@ def _lacked_members(service: Service) -> bool:
 
 
 def dismiss(service: Service) -> None:
-    """End the warning for good, since the owner wants hosting to be off."""
+    """End the report for good, since the owner wants hosting to be off."""
     if _lacked_members(service):
         service.store.local.set_setting(RESTORED, None)
 
 
 def problems(service: Service) -> Iterator[Problem]:
-    """Yield the warning for ``host status``."""
+    """Yield the problem for ``host status``."""
     if is_missing(service):
-        yield Problem.of("members", ApiError("not-found", _WORDS, _REMEDY), is_failure=False)
+        yield Problem.of("members", ApiError("not-found", _WORDS, _REMEDY))
 
 
 def findings(service: Service) -> Iterator[Finding]:
-    """Yield the warning for ``health`` and ``doctor``."""
+    """Yield the problem for ``health`` and ``doctor``."""
     if is_missing(service):
-        yield Finding("hosting", "warn", _WORDS, _REMEDY)
+        yield Finding("hosting", "fail", _WORDS, _REMEDY)
 
 
 def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
-    """Return the warning for Home."""
+    """Return the notice for Home."""
     if path != "/" or not is_missing(visit.service):
         return {}
     text = visit.words.translate(_WORDS)

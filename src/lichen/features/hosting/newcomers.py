@@ -1,4 +1,4 @@
-"""Why newcomers cannot ask to join, now or soon: a poster expires, or requests fill the seats.
+"""Why newcomers cannot ask to join, now or soon: the state of a poster, or a lack of seats.
 
 The texts name no circle or person, since reports are shared and browsers cache Home.
 """
@@ -19,6 +19,21 @@ from lichen.words.words import DAY_S
 
 POSTER_WARNING_S = 5 * DAY_S
 """Before and after a poster expires. One that is made for a week does not begin with a warning."""
+
+
+def new_poster_warning(host: Host) -> ApiError | None:
+    """Return a warning if no host has agreed to a poster, and this one did to an earlier one."""
+    if host.terms.ends_s is not None:
+        return None
+    own = host.service.keyring.id
+    with suppress(StoreError):  # the views are being rebuilt
+        for circle in host.service.peer_for("").circles.joined():
+            is_open = circle.poster and time.time() * 1000 < circle.poster.until_ms
+            if is_open and own in circle.hosts and not circle.poster_hosts():
+                words = N_("No phone can use the new poster until you agree to it.")
+                hint = N_("To let a poster lead here: lichen host agree CIRCLE")
+                return ApiError("refused", words, hint)
+    return None
 
 
 def poster_warnings(host: Host) -> Iterator[tuple[MsgId, ApiError]]:

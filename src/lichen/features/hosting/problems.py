@@ -7,7 +7,7 @@ from lichen.api.requests.health import Problem
 from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
-from lichen.features.hosting.newcomers import poster_warnings, seats_warning
+from lichen.features.hosting.newcomers import new_poster_warning, poster_warnings, seats_warning
 from lichen.features.https.address import LOOPBACK
 from lichen.features.recovery.backup_failure import NOT_BACKED_UP, BackupFailure
 from lichen.node.errors import ApiError
@@ -98,10 +98,8 @@ def _problems(host: Host) -> Iterator[Problem]:
 
 def _newcomer_problems(host: Host) -> Iterator[Problem]:
     """Yield what keeps newcomers out. Members are not affected, so none is a failure."""
-    if host.admission.has_new_poster and host.terms.ends_s is None:
-        words = N_("No phone can use the new poster until you agree to it.")
-        hint = N_("To let a poster lead here: lichen host agree CIRCLE")
-        yield Problem.of("poster", ApiError("refused", words, hint), is_failure=False)
+    if warning := new_poster_warning(host):
+        yield Problem.of("poster", warning, is_failure=False)
     for _circle, expiry in poster_warnings(host):
         yield Problem.of("poster", expiry, is_failure=False)
     if warning := seats_warning(host):
@@ -160,15 +158,14 @@ def _address_problems(host: Host) -> Iterator[Problem]:
 
 
 def untried_warning(host: Host) -> ApiError | None:
-    """Return a warning if nobody has reached the public address since a change or a restore."""
+    """Return a warning if nobody has reached a public address that may well not work."""
     addresses = host.addresses
     if not addresses.is_untried:
         return None
     if not addresses.others():
-        is_restored = host.service.store.local.setting(RESTORED) is not None
-        return _untried_since_restore(host) if is_restored and addresses.is_usable else None
+        return _only_site_untried(host) if addresses.is_usable else None
     words = N_(
-        "Nobody has reached {origin} yet, so phones stay at the former address.",
+        "Nobody has reached {origin} yet, so Lichen sends no phones there.",
         origin=addresses.origin,
     )
     hint = N_("Open the new address once, to check that it leads here.")
@@ -180,15 +177,22 @@ def untried_warning(host: Host) -> ApiError | None:
     return ApiError("unreachable", words, hint)
 
 
-def _untried_since_restore(host: Host) -> ApiError:
+def _only_site_untried(host: Host) -> ApiError | None:
     site = host.website
+    address = f"{LOOPBACK}:{site.address.port}"
+    if host.service.store.local.setting(RESTORED) is None:
+        words = N_("Nobody has reached {origin} yet.", origin=site.origin)
+        hint = N_(
+            "Set up your proxy to forward to {address}, and open the site once.", address=address
+        )
+        return ApiError("unreachable", words, hint) if site.address.is_proxied else None
     words = N_("Nobody has reached {origin} since the restore.", origin=site.origin)
     hint = N_("Check that the name leads to this computer, and open the address once.")
     if site.address.is_proxied:
         hint = N_(
             "Backups do not include your proxy. Set it up to forward to {address}, and open the "
             "site once.",
-            address=f"{LOOPBACK}:{site.address.port}",
+            address=address,
         )
     return ApiError("unreachable", words, hint)
 

@@ -93,7 +93,8 @@ class Roster:
         if not found:
             raise ApiError("not-found", N_("You host nobody with this name."), hint)
         if len(found) > 1:
-            raise ApiError("usage", N_("Several members have this name. Give the id."), hint)
+            ask_for_id = N_("Several members or requests have this name. Give the id.")
+            raise ApiError("usage", ask_for_id, hint)
         return found[0]
 
     def usual_zone(self) -> Zone | None:

@@ -94,6 +94,7 @@ async def get_hosting(service: Service, _request: api.GetHosting) -> api.Hosting
             is_on=False, site=SiteStatus(), address=SiteAddress(), problems=found
         )
     host = _running(service)
+    await host.addresses.wifi.wait_for_first_check()
     own = service.keyring.id
     posters = [
         api.HostedPoster(

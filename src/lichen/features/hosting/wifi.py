@@ -94,6 +94,8 @@ class WifiSite:
         self._site: Site | None = None
         self._error: ApiError | None = None
         self._has_stayed = False
+        self._is_checked = False
+        """Until then, ``state`` says nothing about the network."""
         self._route = ""
         """That of the network on which the computer had the site's address at the last check."""
         self._changed = asyncio.Event()
@@ -131,7 +133,7 @@ class WifiSite:
     def status(self) -> SiteStatus:
         """Return the state of the site."""
         problem = self._error
-        if self._saved and self.state in PROBLEMS:
+        if self._saved and self._is_checked and self.state in PROBLEMS:
             words, hint = PROBLEMS[self.state]
             can_trust = self.state == "unknown" and self.route_to_trust
             problem = ApiError("unreachable", words, _HOW_TO_TRUST if can_trust else hint)
@@ -201,6 +203,12 @@ class WifiSite:
         async with self._lock:
             await self._check()
 
+    async def wait_for_first_check(self) -> None:
+        """Return once the check has ended with which the site starts, if that is under way."""
+        if not self._is_checked:
+            async with self._lock:
+                pass
+
     async def _watch(self) -> None:
         while True:
             await wait_at_most(limits.NETWORK_CHECK_S, self._changed.wait())
@@ -228,6 +236,7 @@ class WifiSite:
                 self._error = error
                 state = "failed"
         self.state = state
+        self._is_checked = True
 
     def _choose(self, found: Sequence[LocalNetwork], interface: str) -> LocalNetwork:
         """Return the network with an address, or else the one that is known, or the first."""

@@ -190,7 +190,8 @@ async def ask(
     name = clean_line(name, ASKED_NAME_CHARACTERS_MAX)
     name = name or await own_name(service, is_public=is_public)
     if not name:
-        raise ApiError("usage", N_("Give your name, so that the steward knows who asks."))
+        words = N_("Give your name, so that the steward knows who asks.")
+        raise ApiError("usage", words, N_("On the command line, add: --name NAME"))
     await CircleLinks.of(service).check(link.circle)
     await _check_pasted(service, room)
     poster = link.poster.id or service.keyring.for_invite(link.seed).id

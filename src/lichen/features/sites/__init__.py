@@ -12,7 +12,7 @@ FEATURE = Feature(
     pages=later("lichen.features.sites.pages:PAGES"),
     private_pages=("/circles/{circle}/sites",),
     parts=(later("lichen.features.sites.contacts:Contacts"),),
-    warnings=(
+    health_checks=(
         Check(
             "circles", N_("Circles"), "network", later("lichen.features.sites.isolation:findings")
         ),

@@ -134,9 +134,9 @@ class Feature(NamedTuple):
     """Decides whether to hold publishing and backups back; see ``Service.check_holds``."""
     first_warning: Callable[["Service"], Awaitable[Sequence[str]]] | None = None
     """Returns the phrases that a person must read before their first message after a return."""
-    warnings: Sequence[Check] = ()
-    """Checks whose findings ``health`` also prints, without failing. They run whatever ``is_used``
-    says, and before every command, so they must be quick. They yield nothing if all is well."""
+    health_checks: Sequence[Check] = ()
+    """Checks whose findings ``health`` reports too. They run whatever ``is_used`` says, and before
+    every command, so they must be quick. They yield nothing if all is well."""
 
     def only_views(self) -> "Feature":
         """Return a declaration with the views alone, for a peer on which the feature is off."""

@@ -39,7 +39,7 @@ async def health_command(session: Session, ready: bool) -> int:
     if health.backlog:
         session.out.info(BACKLOG)
     problems = [health.disk] if isinstance(health.disk, Problem) else []
-    for found in (health.tasks, health.hosting, health.warnings):
+    for found in (health.tasks, health.hosting, health.problems):
         problems += found or ()
     for each in problems:
         session.out.warning(" ".join(each.error.translate(WORDS)).strip())

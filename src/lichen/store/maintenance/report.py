@@ -185,7 +185,7 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
         """Whether anything could not be read."""
         journal = self.journal
         has_gaps = journal is not None and (journal.is_damaged or journal.pictures_unread > 0)
-        has_lost_site = self.site_lacks == "settings"
+        has_lost_site = self.are_missing or self.site_lacks == "settings"
         return bool(self.empty or self.lost or self.pictures_unread or has_gaps or has_lost_site)
 
     @property

@@ -43,7 +43,9 @@ async def repair(scope: Scope, host: Host, attempts: Attempts, *, has_session: b
             typed = path.removeprefix(_JOIN)
             secret = await _choose_reading(typed, host.admission, attempts, address)
             peer = host.service.peer_for("")
-            onward = await asyncio.to_thread(continued_secret, peer.circles, peer.id, secret)
+            onward = await asyncio.to_thread(
+                continued_secret, peer.circles, peer.id, secret, host.admission.secrets_for
+            )
             set_path(scope, _JOIN + (onward or secret))
 
 

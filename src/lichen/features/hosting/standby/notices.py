@@ -104,6 +104,8 @@ def _on_home(visit: OwnVisit) -> Iterator[_Notice]:
     for circle in visit.peer.circles.joined():
         if _lacks_site(visit, circle):
             yield _open_site(visit, circle)
+        elif _was_site_left_behind(visit, circle):
+            yield _offer_again(visit, circle)
         if len(circle.members) > 1 and _is_at_risk(visit, circle):
             yield _one_computer(circle)._replace(key=_key(visit, circle.id, circle.deputy))
         for host in _absent_hosts(visit, circle):
@@ -157,6 +159,24 @@ def _open_site(visit: OwnVisit, circle: Circle) -> _Notice:
     segment = segment_of(circle.id)
     is_host = visit.service.home.is_host
     path = f"/circles/{segment}/poster" if is_host else f"{paths.ANYWHERE}?circle={segment}"
+    return _Notice(text, N_("Offer a site"), path, _key(visit, circle.id, "site"))
+
+
+def _was_site_left_behind(visit: OwnVisit, circle: Circle) -> bool:
+    """Return whether the owner's public site is known only to the circle that this continues."""
+    own = visit.peer.id
+    if not (circle.continues and visit.service.home.is_host) or own in circle.host_offers:
+        return False
+    old = visit.peer.circles.get(circle.continues)
+    return old is not None and own != circle.founder and own in dialled_sites(old)
+
+
+def _offer_again(visit: OwnVisit, circle: Circle) -> _Notice:
+    text = N_(
+        "Your circle has moved, and no longer names your site. Offer it again, so that your "
+        "neighbours' computers can meet there."
+    )
+    path = f"/circles/{segment_of(circle.id)}/poster"
     return _Notice(text, N_("Offer a site"), path, _key(visit, circle.id, "site"))
 
 

@@ -1,6 +1,7 @@
 """Leads phones to where their street goes on. Both functions block."""
 
 import hmac
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from lichen.feed.circles import Circle
@@ -41,19 +42,22 @@ def _site_of(circles: Circles, circle: Circle, feed: FeedId) -> str:
     return ""
 
 
-def continued_secret(circles: Circles, own: FeedId, typed: str) -> str | None:
+def continued_secret(
+    circles: Circles, own: FeedId, typed: str, secrets_for: Callable[[Circle], Iterable[str]]
+) -> str | None:
     """Return the secret of the poster to which the link of a former standby leads now.
 
-    Old sheets name the link that the standby offered. It leads to the continuation's first poster
-    only, so that replacing a poster still ends all printed copies.
+    An old sheet names the link that the standby had offered when it was printed, which need not be
+    their last one. Each leads to the continuation's first poster only, so that replacing that
+    poster still ends all printed copies.
     """
     secret = "".join(filter(str.isalnum, typed.casefold())).encode("utf-8", "replace")
     for new in circles.joined():
         old = circles.get(new.continues) if new.continues and new.founder == own else None
         if old is None or own not in old.host_offers or len(new.posters) != 1:
             continue
-        offered = _secret_in(old.host_offers[own].link)
-        if offered != "none" and hmac.compare_digest(secret, offered.encode()):
+        offered = {_secret_in(old.host_offers[own].link), *secrets_for(old)} - {"none"}
+        if any(hmac.compare_digest(secret, each.encode()) for each in offered):
             return _secret_in(new.hosts[own].link) if own in new.poster_hosts() else None
     return None
 

@@ -130,6 +130,7 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
     earlier = Applications.of(visit.service).get(link.circle.id)
     data = {
         "text": short.text,
+        "website": short.website.removeprefix("https://"),
         "earlier": join.application_row(earlier) if earlier else None,
         "was_here": bool(earlier and earlier.request.was_here),
         "back": back_of(visit),

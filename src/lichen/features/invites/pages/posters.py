@@ -38,6 +38,7 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "can_have_host": can_have_host(visit.service, circle),
         "is_hosting": is_hosting(visit.service),
         "has_offered": visit.peer.id in circle.hosts,
+        "has_sites": len(circle.sites()) > 1,
         "hosts": circle.poster_hosts(),
         "needs_host": wording.NEEDS_HOST if poster.needs_host else None,
         "request_count": len(await asyncio.to_thread(visit.peer.circles.poster_requests, circle)),

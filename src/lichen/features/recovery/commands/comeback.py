@@ -271,6 +271,7 @@ def _advice(back: api.IdentityStatus, *, is_running: bool) -> list[str]:
     if not is_running:
         advice.append(_("Next: lichen start, then lichen connect ADDRESS"))
     advice.append(_("To use a friend's link or a pub's invite: lichen join LINK"))
+    advice.append(_("If your circle has a host, its poster or the name of its site works too."))
     advice += [f"  lichen connect '{safe_line(address)}'" for address in back.pubs.values()]
     return advice
 
