@@ -1,6 +1,7 @@
 """Computers at a host's site, in circles where somebody still runs the release a7f43747."""
 
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -125,7 +126,8 @@ def test_the_removal_of_a_stolen_key_is_read_like_any_other(machine: Machine) ->
         assert ({*seen.members}, seen.notes) == ({steward.id, reader.id}, [])
         key = reader.publish({"type": "post", "text": "After the removal", "recps": [seen.group]})
         street.sync()
-        assert steward.content(key)["text"] == "After the removal"
+        # The steward's own keys come from an index, which may be behind the reader's.
+        assert until(partial(steward.content, key))["text"] == "After the removal"
         assert not removed.content(key)
         assert events(reader, circle)[-2:] == ["excluded", "key"]
 
