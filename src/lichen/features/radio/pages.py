@@ -24,6 +24,7 @@ def summary(visit: OwnVisit) -> list[tuple[str, str, str]]:
 
 async def show_radio(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the modems and the consent."""
+    version = await _version(visit)  # first, or a change in between would never be shown
     radios = radios_of(visit.service)
     status = await radios.status()
     has_call = any(modem.call and modem.duty for modem in status.modems)
@@ -34,7 +35,7 @@ async def show_radio(visit: OwnVisit, error: ApiError | None) -> Answer:
         "faces": await visit.peer.faces(
             {each.feed for modem in status.modems for each in modem.outgoing + modem.incoming}
         ),
-        "version": await _version(visit),
+        "version": version,
         "fault": error,
         "typed": visit.form if visit.form.get("act") == "add" else {},
     }

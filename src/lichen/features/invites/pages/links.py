@@ -70,6 +70,7 @@ async def invite_friend(visit: OwnVisit) -> Answer:
 
 async def show_link(visit: OwnVisit) -> Answer:
     """Show a friend link, or what became of it."""
+    version = await _link_version(visit)  # first, or a change in between would never be shown
     given = _given(visit)
     circle = await asyncio.to_thread(visit.peer.circles.get, given.circle) if given.circle else None
     rows = [each for each in requests_of(visit.service) if each.link == given.id]
@@ -83,7 +84,7 @@ async def show_link(visit: OwnVisit) -> Answer:
         "rooms": rendezvous.best_rooms(visit.service),
         "faces": await visit.peer.faces(filter(None, (given.used_by, given.in_place_of))),
     }
-    return Shown("web/invites/invite.html", data | {"version": await _link_version(visit)})
+    return Shown("web/invites/invite.html", data | {"version": version})
 
 
 async def watch_link(visit: OwnVisit) -> JsonValue:
