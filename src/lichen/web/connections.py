@@ -37,8 +37,10 @@ class Connection:
 class ConnectionPool:
     """Runs ``serve`` for each connection, and cancels it if the connection must give way."""
 
-    def __init__(self, serve: Serve) -> None:
+    def __init__(self, serve: Serve, *, is_proxied: bool = False) -> None:
+        """With ``is_proxied``, all limits are higher, because a proxy may speak HTTP/2."""
         self.serve = serve
+        self._factor = limits.PROXY_FACTOR if is_proxied else 1
         self._strangers: dict[Connection, str] = {}
         """With the network of each, the oldest first."""
         self._known: dict[Connection, str] = {}
@@ -51,7 +53,7 @@ class ConnectionPool:
         connection = Connection(self, accepted, ip)
         connection.task.add_done_callback(lambda _task: self._release(connection))
         self._strangers[connection] = network
-        if len(self._strangers) > limits.CONNECTIONS_MAX:
+        if len(self._strangers) > limits.CONNECTIONS_MAX * self._factor:
             _close_one(self._strangers)
 
     def _release(self, connection: Connection) -> None:
@@ -65,12 +67,13 @@ class ConnectionPool:
             self._strangers.pop(connection, None)
             self._known.pop(connection, None)
             self._known[connection] = who
-            has_too_many = countOf(self._known.values(), who) > limits.CONNECTIONS_EACH_MAX
-            if has_too_many or len(self._known) > limits.CONNECTIONS_KNOWN_MAX:
+            own = countOf(self._known.values(), who)
+            has_too_many = own > limits.CONNECTIONS_EACH_MAX * self._factor
+            if has_too_many or len(self._known) > limits.CONNECTIONS_KNOWN_MAX * self._factor:
                 _close_one(self._known)
         request = asyncio.current_task()
         if request is not None and request not in self._requests:
-            if countOf(self._requests.values(), who) >= limits.REQUESTS_EACH_MAX:
+            if countOf(self._requests.values(), who) >= limits.REQUESTS_EACH_MAX * self._factor:
                 return False
             self._requests[request] = who
             request.add_done_callback(self._requests.pop)
@@ -78,7 +81,7 @@ class ConnectionPool:
 
     async def wait_for_space(self) -> None:
         """Return when a stranger's connection is free. One that has had its time is closed."""
-        while len(self._strangers) >= limits.CONNECTIONS_MAX:
+        while len(self._strangers) >= limits.CONNECTIONS_MAX * self._factor:
             oldest = next(iter(self._strangers))
             if monotonic() - oldest.since_s > limits.CROWDED_S_MAX:
                 oldest.task.cancel()

@@ -36,8 +36,10 @@ FILES_WATCHED_MAX = 300  # files that one open page waits for
 CONNECTIONS_MAX = 192  # of strangers, at a listener for the network
 CONNECTIONS_USUAL = 8  # a browser opens six, and a few more for its service worker
 CONNECTIONS_KNOWN_MAX = 400  # of those who are signed in: 50 phones at once
-CONNECTIONS_EACH_MAX = 64  # of one of them: a reverse proxy opens one for each picture of a page
+CONNECTIONS_EACH_MAX = 64  # of one of them, with several browsers
 REQUESTS_EACH_MAX = 96  # running for one of them: a request can outlive its connection
+# With HTTP/2 a browser asks for up to 256 pictures at once, and the proxy connects for each.
+PROXY_FACTOR = 5  # of the limits on connections and requests, behind a reverse proxy
 TLS_BUFFER_BYTES = 17 * 1024  # of each connection: one record, where asyncio takes 256 KiB
 SITE_IDLE_S_MAX = 30  # of a connection to a public site: a new one through a room is slow
 BACKLOG_MAX = 1024  # further connections, which wait in the system

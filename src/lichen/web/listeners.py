@@ -245,12 +245,13 @@ class WebListener:
         trusts_proxy: bool = True,
         queues: bool = True,
         loops: Loops | None = None,
+        is_proxied: bool = False,
     ) -> None:
-        """See ``HttpServer`` for ``trusts_proxy``, and ``accept_all`` for ``queues``."""
+        """See ``HttpServer``, ``accept_all`` and ``ConnectionPool`` for the options."""
         self.origin = ""
         self._certificate = certificate
         self._http = HttpServer(app, trusts_proxy=trusts_proxy)
-        self._pool = ConnectionPool(self._serve)
+        self._pool = ConnectionPool(self._serve, is_proxied=is_proxied)
         self._loops = Loops(loops)
         if listener is not None:
             host, port = listener.getsockname()[:2]

@@ -169,14 +169,17 @@ async def test_two_names_behind_one_proxy(wifi: Street) -> None:
     with reserve_port() as port:
         async with wifi.browser() as browser:
             page = text_of(await browser.get(paths.ANYWHERE))
-            assert re.search("A domain.*dynamic DNS.*from a room.*A proxy or tunnel", page)
+            assert re.search(
+                "Tailscale.*from a room.*A domain.*dynamic DNS.*A proxy or tunnel", page
+            )
             form = {"way": "proxy", "site-port": "many", "circle": segment_of(wifi.circle)}
             assert "A port is a number" in text_of(await browser.post(paths.ANYWHERE, data=form))
             for name in "old.test", "new.test":
                 form |= {"site-domain": name, "site-port": str(port)}
-                assert (
-                    f"https://{name}/join/" in (await browser.post(paths.ANYWHERE, data=form)).text
-                )
+                proof = await browser.post(paths.ANYWHERE, data=form)
+                assert f"https://{name}{paths.PROOF}" in proof.text
+                (poster,) = re.findall(r'href="([^"]+/poster)"', proof.text)
+                assert f"https://{name}/join/" in (await browser.get(poster)).text
         path = httpx.URL(wifi.link).path
         async with visitor(f"http://{HOST}:{port}") as proxy:
             assert (await wifi.ask(api.GetHosting())).problems[0].check == "untried"

@@ -144,13 +144,13 @@ async def test_a_restore_without_the_proxy(open_peer: Any, until: Any, stick: Pa
                 api.StartHosting(SiteAddress("ana.room.test", port=port, is_proxied=True))
             )
             assert await reported(old, "Nobody has reached", f"127.0.0.1:{port}") == EVERYWHERE
-            old.host.addresses.note_visit("https://ana.room.test")
+            await old.host.note_visit("https://ana.room.test", {})
             assert not await reported(old, "Nobody has reached")
             await back_up(old, stick)
         await restore(old, stick)
         async with reopen_street(open_peer, old, "new") as street:
             assert await reported(street, "since the restore", f"127.0.0.1:{port}") == EVERYWHERE
-            street.host.addresses.note_visit("https://ana.room.test")
+            await street.host.note_visit("https://ana.room.test", {})
             assert not await reported(street, "Nobody has reached")
 
 

@@ -40,6 +40,7 @@ FEATURE = Feature(
     },
     pages=later("lichen.features.hosting.pages:PAGES"),
     private_pages=later("lichen.features.hosting.pages:PRIVATE_PAGES"),
+    watches=later("lichen.features.hosting.pages:WATCHES"),
     parts=(later("lichen.features.hosting.host:Host"),),
     check_hold=later("lichen.features.hosting.hold:check_hold"),
     on_poster=later("lichen.features.hosting.service:agree_to_own_poster"),

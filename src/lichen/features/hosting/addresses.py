@@ -4,16 +4,17 @@
     wifi     the computer's private address, alone or beside the public one
     former   earlier public names, until the host closes them
 
-Posters and links lead to the main address: the public one, or without it the Wi-Fi's.
+Posters and links lead to the main address: the public one, or without it the Wi-Fi's. A name from
+Tailscale Funnel can stay unknown for hours, so it becomes the main one at its first outside visit.
 """
 
 import hashlib
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 
 from starlette.types import ASGIApp
 
-from lichen.features.hosting import FOLDER
+from lichen.features.hosting import FOLDER, funnel
 from lichen.features.hosting.records import FORMER, REACHED_FILE
 from lichen.features.hosting.wifi import WifiSite
 from lichen.features.https.address import check_address, parse_domain
@@ -40,6 +41,8 @@ class Addresses:
         self.public = Website(service, self._sites, make_app, foreign_form=ARRIVAL)
         self.wifi = WifiSite(service, folder / "wifi", make_app)
         self.former: list[Website] = []
+        self.proved: tuple[str, float] = ("", 0)
+        """The origin whose proof was last opened from the internet, and when. It is not saved."""
         self._reached = ""
         with suppress(OSError):
             self._reached = (self._sites / REACHED_FILE).read_text("latin-1")
@@ -47,11 +50,18 @@ class Addresses:
     @property
     def origin(self) -> str:
         """Return the main origin, or "" if there is none."""
-        return self.public.origin or self.wifi.origin
+        return self._interim_origin() or self.public.origin or self.wifi.origin
+
+    def _interim_origin(self) -> str:
+        """Return the origin that stays the main one while a name from Funnel is untried, or ""."""
+        if not (funnel.is_funnel_name(self.public.host) and self.is_untried):
+            return ""
+        is_kept = any(each.origin == self._reached for each in self.former)
+        return self._reached if is_kept else self.wifi.origin
 
     def status(self) -> SiteStatus:
-        """Return the state of the main site."""
-        return self.wifi.status() if self._has_only_wifi else self.public.status()
+        """Return the state of the public site, or without it of the Wi-Fi's."""
+        return self.wifi.status() if self.has_only_wifi else self.public.status()
 
     @property
     def is_usable(self) -> bool:
@@ -59,11 +69,12 @@ class Addresses:
         return self.status().is_open and not self.public.has_wrong_name
 
     @property
-    def _has_only_wifi(self) -> bool:
+    def has_only_wifi(self) -> bool:
+        """Return whether phones must be on the host's Wi-Fi."""
         return bool(self.wifi.origin) and not self.public.origin
 
     def others(self) -> list[Website | WifiSite]:
-        """Return the sites beside the main one."""
+        """Return the sites beside the public one."""
         has_both = self.wifi.origin and self.public.origin
         return [self.wifi, *self.former] if has_both else [*self.former]
 
@@ -84,12 +95,16 @@ class Addresses:
         """Return whether neither an authority nor a visitor has reached the public address."""
         return not self.public.address.uses_authority and self._reached != self.public.origin
 
-    def note_visit(self, origin: str) -> None:
-        """Note that a request has arrived at an address."""
-        if origin == self.public.origin and self.is_untried:
-            self._reached = origin
-            with suppress(ApiError):  # then the first visit after a restart counts
-                save(self._sites / REACHED_FILE, origin.encode())
+    def is_first_visit(self, origin: str, headers: Mapping[str, str]) -> bool:
+        """Return whether a request is the first to show that the public address leads here."""
+        is_awaited = origin == self.public.origin and self.is_untried
+        return is_awaited and not funnel.is_from_own_account(self.public.host, headers)
+
+    def note_reached(self) -> None:
+        """Note that the public address leads here."""
+        self._reached = self.public.origin
+        with suppress(ApiError):  # then the first visit after a restart counts
+            save(self._sites / REACHED_FILE, self._reached.encode())
 
     async def start(self) -> None:
         """Open all sites."""
@@ -115,6 +130,8 @@ class Addresses:
             words = N_("{host} is an address on your own network.", host=address.domain.strip())
             raise ApiError("usage", words, N_("To host there: lichen host start --wifi"))
         check_address(address)
+        if self.public.is_open and self.public.address.uses_authority:
+            self.note_reached()  # by the authority
         digest = hashlib.sha256(self.public.host.encode()).hexdigest()
         self.public.copy_settings(FORMER + digest[:16])
         await self._close_former()  # the new address may need the name or the port of one
@@ -126,7 +143,8 @@ class Addresses:
     async def close(self, typed: str) -> None:
         """Close one address for good. Raises ApiError."""
         site = self.find(typed)
-        if site.origin == self.origin and not (site is self.public and self.wifi.origin):
+        is_main = site.origin == self.origin or site is self.public
+        if is_main and not (site is self.public and self.wifi.origin):
             words = N_("Posters lead to this address. Choose another one first.")
             raise ApiError("refused", words, N_("To stop hosting: lichen host end"))
         await site.forget()

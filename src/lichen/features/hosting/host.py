@@ -3,7 +3,7 @@
 import asyncio
 import contextvars
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import cached_property, partial
 from itertools import count
@@ -87,6 +87,11 @@ class Host(Part):
     def website(self) -> Website:
         """The site at the public address."""
         return self.addresses.public
+
+    @property
+    def needs_public_address(self) -> bool:
+        """Whether hosting goes on, but only on the Wi-Fi."""
+        return self.addresses.has_only_wifi and self.terms.ends_s is None
 
     def on_network_change(self) -> None:
         """Check whether this is still the neighbours' Wi-Fi."""
@@ -186,6 +191,17 @@ class Host(Part):
         await self.start()
         with self._context.postponed.attempt("renew-links"):  # each check tries again
             await self._renew_links()
+
+    async def note_visit(self, origin: str, headers: Mapping[str, str]) -> None:
+        """Note that a request has arrived. It can make its address the main one."""
+        if not self.addresses.is_first_visit(origin, headers):
+            return
+        before = host_of(self.addresses.origin)
+        self.addresses.note_reached()
+        if before != host_of(self.addresses.origin):
+            with self._context.postponed.attempt("renew-links"), automatic():
+                self._note_new_address(before)
+                await self._renew_links()
 
     def _note_new_address(self, before: str) -> None:
         """Begin the time in which phones come along, and note which address they know."""

@@ -63,7 +63,7 @@ def notices_for(service: Service) -> Iterator[Notice]:
     elif site.error and not host.addresses.is_usable and site.origin != wifi.origin:
         yield Notice(site.error.message, N_("Hosting"), paths.HOSTING)
     if warning := untried_warning(host):
-        yield Notice(warning.message, N_("Hosting"), paths.HOSTING)
+        yield Notice(warning.message, N_("Try the address"), f"{paths.ANYWHERE}#proof")
     if (error := wifi.status().error) and (site.origin == wifi.origin or wifi.state != "away"):
         yield Notice(error.message, _WIFI_LABELS.get(wifi.state, N_("Hosting")), paths.WIFI)
     if warning := wifi.warning():

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from lichen.api.health import backlog_of
 from lichen.api.requests.health import Problem
+from lichen.features.hosting import funnel
 from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
@@ -162,11 +163,15 @@ def untried_warning(host: Host) -> ApiError | None:
     addresses = host.addresses
     if not addresses.is_untried:
         return None
+    if funnel.is_funnel_name(addresses.public.host):
+        words = N_("Nobody has reached {origin} from outside yet.", origin=addresses.public.origin)
+        hint = N_("Open it on a phone whose Wi-Fi and Tailscale are off.")
+        return ApiError("unreachable", words, hint)
     if not addresses.others():
         return _only_site_untried(host) if addresses.is_usable else None
     words = N_(
         "Nobody has reached {origin} yet, so Lichen sends no phones there.",
-        origin=addresses.origin,
+        origin=addresses.public.origin,
     )
     hint = N_("Open the new address once, to check that it leads here.")
     has_port = any(each.address.domain and not each.address.is_proxied for each in addresses.former)

@@ -1,5 +1,6 @@
 """The texts that the host's pages, commands and members share."""
 
+from lichen.features.hosting import funnel
 from lichen.features.hosting.api import HostQuestion, MemberLink, MemberRow, Question
 from lichen.node.errors import ApiError
 from lichen.node.signing.rules import Reason
@@ -37,6 +38,16 @@ AFTER_A_LOSS = N_(
     "disk is known to be destroyed. If it came back, their messages would split for good."
 )
 WAYS = {
+    "funnel": (
+        N_("A name from Tailscale"),
+        N_("You need a Tailscale account and a quarter of an hour. Your router stays as it is."),
+        N_("You trust that company, which controls the name and could pose as this computer."),
+    ),
+    "room": (
+        N_("A name from a room"),
+        N_("You need an invite from somebody who runs a Lichen room. Your router stays as it is."),
+        N_("You trust the room's operator, who could pose as this computer."),
+    ),
     "domain": (
         N_("A domain"),
         N_(
@@ -45,21 +56,46 @@ WAYS = {
         ),
         N_("You trust whoever manages the name: they could pose as this computer."),
     ),
-    "room": (
-        N_("A name from a room"),
-        N_("You need an invite from somebody who runs a Lichen room. Your router stays as it is."),
-        N_("You trust the room's operator, who could pose as this computer."),
-    ),
     "proxy": (
         N_("A proxy or tunnel"),
         N_(
             "You need a program on this computer that provides HTTPS under a lasting name, such as "
-            "nginx, Caddy or Tailscale Funnel."
+            "nginx or Caddy."
         ),
         N_("You trust that program, and the company that gives you the name."),
     ),
 }
-"""The ways to a public address, the easiest first: its title, what it needs, whom it trusts."""
+"""The ways to a public address: title, what it needs, whom it trusts. The first two need no
+settings in the router."""
+FUNNEL_UNTRIED = N_(
+    "This uses Tailscale Funnel. The steps follow its manual. We have not tried the real service."
+)
+FUNNEL_STEPS = (
+    (N_("Install Tailscale on this computer, from tailscale.com/download, and sign in."), ""),
+    (
+        N_(
+            "In a terminal, give this computer a name for your street. The name will be public. "
+            "On Linux, put sudo before each command."
+        ),
+        "tailscale set --hostname=mill-lane",
+    ),
+    (
+        N_(
+            "Turn Funnel on. The first time, approve it at the link that the command prints, and "
+            "repeat the command. Whatever else you share with “tailscale serve” becomes public too."
+        ),
+        f"tailscale funnel --bg {funnel.PORT}",
+    ),
+    (
+        N_(
+            "On Tailscale's website, open Machines, and choose “Disable key expiry” for this "
+            "computer. Otherwise the address stops working after 180 days."
+        ),
+        "",
+    ),
+)
+"""Each with its command, if it has one."""
+FUNNEL_NAME = N_("The address that the command has printed")
 STATES = {
     "asking": N_("Waits for the steward"),
     "refused": N_("Not admitted"),

@@ -68,7 +68,7 @@ class _Entrance:
         if is_plain:
             http = HttpServer(self._route, trusts_proxy=True, idle_s_max=limits.SITE_IDLE_S_MAX)
             self.stack.push_async_callback(http.aclose)
-            self.pool = ConnectionPool(lambda connection: http.serve(connection, None))
+            self.pool = ConnectionPool(partial(http.serve, context=None), is_proxied=True)
         else:
             self.pool = ConnectionPool(self._serve)
         self.stack.push_async_callback(self.pool.aclose)

@@ -156,6 +156,7 @@ class DeviceServer:
                 trusts_proxy=False,
                 queues=False,
                 loops=self._service.context.loops,
+                is_proxied=address.is_proxied,
             )
             await stack.enter_async_context(aclosing(web))
             self._address, self._listener = address, stack.pop_all()

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from lichen.cli.command import usage_error
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.features.hosting import api, wording
+from lichen.features.hosting import api, funnel, wording
 from lichen.features.hosting.commands.terms import host_on_wifi
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.commands import ask_about_terms
@@ -43,6 +43,11 @@ async def join_room(session: Session, invite: str) -> None:
 
 async def _address_for(session: Session, way: str) -> SiteAddress:
     out = session.out
+    if way == "funnel":
+        out.warning(WORDS.translate(wording.FUNNEL_UNTRIED))
+        for text, command in wording.FUNNEL_STEPS:
+            out.warning(f"- {WORDS.translate(text)}\n    {command}".rstrip())
+        return funnel.parse_address(out.ask(WORDS.translate(wording.FUNNEL_NAME)))
     if way == "room":
         if invite := out.ask(_("The room's invite, unless you have joined it")):
             await join_room(session, invite)

@@ -5,6 +5,7 @@ from lichen.features.hosting import paths
 from lichen.features.hosting.pages import addresses, phones, question, settings, words
 from lichen.features.hosting.relocation import pages as relocation
 from lichen.features.hosting.standby import pages as standby
+from lichen.node.interface.page import Watch
 
 PATH = paths.HOSTING
 PAGES = (
@@ -18,3 +19,4 @@ PAGES = (
     *standby.PAGES,
 )
 PRIVATE_PAGES = tuple(dict.fromkeys(page.path for page in PAGES))
+WATCHES = (Watch("web.proof", addresses.watch_proof, is_polled=True),)

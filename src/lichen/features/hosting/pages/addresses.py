@@ -1,23 +1,36 @@
 """The two answers to where the neighbours are: on this Wi-Fi, or anywhere.
 
-With ``circle`` in its query or form, either page leads on to a poster for that circle.
+With ``circle`` in its query or form, either page leads on to a poster for that circle. A public
+address is tried first, on a phone.
 """
 
+import asyncio
 import socket
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
-from lichen.features.hosting import api, paths, wording
+from lichen.features.hosting import api, funnel, paths, wording
 from lichen.features.hosting.pages.settings import require_tick
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.pages import read_site_form
 from lichen.features.invites.api import MakePoster, ShowPoster
 from lichen.features.invites.pages.network import circle_named, circle_path
+from lichen.features.invites.qr import qr_outline
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit
+from lichen.node.interface.paths import segment_of
+from lichen.node.later import later
 from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.features.hosting.host import Host
+else:  # most peers host nobody
+    Host = later("lichen.features.hosting.host:Host")
 
 HTTPS_PORT = 443
 HIGH_PORT = 8443
@@ -58,13 +71,22 @@ async def _turn_on_wifi(visit: OwnVisit) -> Answer:
     before = await api.GetHosting().call(client)
     after = await api.HostOnWifi().call(client)
     is_lost = before.is_on and before.site.origin != after.site.origin
-    return await _go_on(visit, paths.PHONES if is_lost else paths.HOSTING)
+    if circle := await _lead_poster_here(visit):
+        return Moved(f"{circle_path(circle)}/poster")
+    return Moved(paths.PHONES if is_lost else paths.HOSTING)
 
 
 async def show_anywhere(visit: OwnVisit, error: ApiError | None) -> Answer:
-    """Show the ways to a public address."""
+    """Show the ways to a public address, and the code with which a phone tries it."""
+    proved_s = _proved_s(visit)
     status = await api.GetHosting().call(OfflineClient(visit.service))
+    has_public = bool(status.address.domain or status.address.name)
+    proof = status.site.origin + paths.PROOF if has_public else ""
     data = {
+        "proof": proof,
+        "code": proof and await asyncio.to_thread(qr_outline, proof),
+        "proved_s": proved_s,
+        "is_funnel": funnel.is_funnel_name(status.address.domain.partition(":")[0]),
         "status": status,
         "circle": circle_named(visit),
         "has_joined": visit.query.get("joined") == "room",
@@ -76,16 +98,38 @@ async def show_anywhere(visit: OwnVisit, error: ApiError | None) -> Answer:
     return shown_form(visit, "web/hosting/anywhere.html", data, error)
 
 
+async def watch_proof(visit: OwnVisit) -> JsonValue:
+    """Return the version of the page's last section."""
+    return {"version": str(_proved_s(visit))}
+
+
+def _proved_s(visit: OwnVisit) -> int:
+    """Return when a phone last tried the public address from the internet, or 0."""
+    if not visit.service.home.is_host:
+        return 0
+    addresses = Host.of(visit.service).addresses
+    origin, at_s = addresses.proved
+    return int(at_s) if origin == addresses.public.origin else 0
+
+
 async def set_public(visit: OwnVisit) -> Answer:
-    """Host at the address in one of the page's three forms."""
+    """Host at the address in one of the page's forms, and go on to try it."""
     client = OfflineClient(visit.service)
     saved = (await api.GetHosting().call(client)).address
+    await api.StartHosting(_typed_address(visit, saved)).call(client)
+    circle = await _lead_poster_here(visit)
+    query = f"?circle={segment_of(circle)}" if circle else ""
+    return Moved(f"{paths.ANYWHERE}{query}#proof")
+
+
+def _typed_address(visit: OwnVisit, saved: SiteAddress) -> SiteAddress:
+    way = visit.form.get("way")
+    if way == "funnel":
+        return funnel.parse_address(visit.form.get("site-domain", ""))
     address = read_site_form(visit, SiteAddress(authority=saved.authority, email=saved.email))
-    if not address.name:
-        is_proxied = visit.form.get("way") == "proxy"
-        address = replace(address, port=_typed_port(visit), is_proxied=is_proxied)
-    await api.StartHosting(address).call(client)
-    return await _go_on(visit, paths.HOSTING)
+    if address.name:
+        return address
+    return replace(address, port=_typed_port(visit), is_proxied=way == "proxy")
 
 
 def _typed_port(visit: OwnVisit) -> int:
@@ -104,14 +148,14 @@ def _may_listen_on(port: int) -> bool:
     return True
 
 
-async def _go_on(visit: OwnVisit, otherwise: str) -> Answer:
-    """Lead to a poster of the chosen circle that leads here, if a circle is chosen."""
+async def _lead_poster_here(visit: OwnVisit) -> MsgId | None:
+    """Give the chosen circle a poster that leads here. Return the circle, if one is chosen."""
     if (circle := circle_named(visit)) is None:
-        return Moved(otherwise)
+        return None
     client = OfflineClient(visit.service)
     is_steward = (await visit.peer.circles.find(circle)).steward == visit.peer.id
     if is_steward and (await ShowPoster(circle).call(client)).state != "open":
         await MakePoster(circle).call(client)
     else:
         await api.HostPoster(circle).call(client)
-    return Moved(f"{circle_path(circle)}/poster")
+    return circle

@@ -33,6 +33,7 @@ from lichen.features.hosting.site import (
     links,
     pairing,
     progress,
+    proof,
     request_link,
     wifi_arrival,
 )
@@ -65,6 +66,7 @@ PAGES = (
     *forwarding.PAGES,
     *pairing.PAGES,
     *request_link.PAGES,
+    proof.PAGE,
     wifi_arrival.PAGE,
 )
 FIRST_TEMPLATES = ("social/home.html", "circles/home.html")
@@ -96,7 +98,7 @@ class HostSite:
         visit = SiteVisit(self._host, self._tickets, origin, Request(scope, receive))
         member = visit.session.member if visit.session else None
         await links.repair(scope, self._host, self._attempts, has_session=bool(member))
-        self._host.addresses.note_visit(origin)
+        await self._host.note_visit(origin, visit.request.headers)
         if is_from_computer(visit.request):
             with suppress(ClientDisconnect):
                 if response := await self._computers.answer(origin, visit.request):

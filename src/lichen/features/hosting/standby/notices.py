@@ -1,7 +1,7 @@
 """The notices about a street's computers.
 
 A steward is told that everything lies on one computer, a standby that they lack a site or that the
-host is silent, and any member that they are cut off.
+host is silent, and any member that they are cut off. A host is told that the Wi-Fi is not enough.
 
 Home says each once, until it is put away, and names nobody, since browsers cache it.
 """
@@ -9,7 +9,7 @@ Home says each once, until it is put away, and names nobody, since browsers cach
 import asyncio
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import urlencode
 
 from lichen.features.hosting import limits, paths
@@ -22,9 +22,15 @@ from lichen.feed.sites import dialled_sites
 from lichen.node.errors import store_errors
 from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import segment_of
+from lichen.node.later import later
 from lichen.node.runtime.service import Service
 from lichen.store.errors import StoreError
 from lichen.words import N_, Phrase
+
+if TYPE_CHECKING:
+    from lichen.features.hosting.host import Host
+else:  # most peers host nobody
+    Host = later("lichen.features.hosting.host:Host")
 
 SETTING = "standby-notices"
 """The keys of the notices that are put away."""
@@ -101,6 +107,8 @@ def _cut_off(visit: OwnVisit) -> Iterator[_Notice]:
 
 def _on_home(visit: OwnVisit) -> Iterator[_Notice]:
     yield from _cut_off(visit)
+    if visit.service.home.is_host and Host.of(visit.service).needs_public_address:
+        yield _first_evening(visit)
     for circle in visit.peer.circles.joined():
         if _lacks_site(visit, circle):
             yield _open_site(visit, circle)
@@ -127,6 +135,12 @@ def _in_circle(visit: OwnVisit, path: str) -> Iterator[_Notice]:
         # Naming a deputy leads to the list of members.
         if path == f"{own_path}/minutes" and circle.deputy and _is_at_risk(visit, circle):
             yield _one_computer(circle)._replace(path="")
+
+
+def _first_evening(visit: OwnVisit) -> _Notice:
+    text = N_("The Wi-Fi address is for the first evening. From home, neighbours cannot reach it.")
+    label = N_("Get an address that works anywhere")
+    return _Notice(text, label, paths.ANYWHERE, _key(visit, "wifi"))
 
 
 def _one_computer(circle: Circle) -> _Notice:
