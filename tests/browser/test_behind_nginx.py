@@ -28,6 +28,12 @@ NAME = "anna.localhost"
 PHOTOS = 100
 URL_CHARACTERS_MAX = 300
 NOTE_ABSENCE = 'document.addEventListener("peer", () => (window.wasAway = true))'
+COUNT_LOADED = """async (picture, number) => {
+  const load = (_, at) => fetch(`${picture.src}${picture.src.includes("?") ? "&" : "?"}copy=${at}`);
+  const outcomes = await Promise.allSettled(Array.from({ length: number }, load));
+  return outcomes.filter((each) => each.value?.ok).length;
+}"""
+"""Requests copies of a picture all at once."""
 
 
 class Site(NamedTuple):
@@ -180,6 +186,23 @@ def test_a_large_photo_and_a_hundred_missing_ones(
     site.friend.add_blob(boxes[-1])
     expect(missing).to_have_count(PHOTOS - 1)
     assert polls(requests) == 0
+
+
+@pytest.mark.parametrize("kind", ["device", "member"])
+def test_pictures_over_http2(
+    request: pytest.FixtureRequest, open_chat: OpenChat, kind: str
+) -> None:
+    site: Site = request.getfixturevalue(kind)
+    config = site.config.replace(" ssl;", " ssl http2; http2_max_concurrent_streams 250;")
+    page, _requests = open_chat(site, config)
+    photo = io.BytesIO()
+    Image.new("RGB", (80, 80), "red").save(photo, "PNG")
+    file: Any = {"name": "door.png", "mimeType": "image/png", "buffer": photo.getvalue()}
+    page.locator("input[type=file]").first.set_input_files(file)
+    page.get_by_role("button", name="Send encrypted").click()
+    picture = page.locator("#chat-lines .mine .photo img").last
+    expect(picture).to_have_js_property("naturalWidth", 80)
+    assert picture.evaluate(COUNT_LOADED, 2 * PHOTOS) == 2 * PHOTOS
 
 
 @pytest.mark.parametrize(("kind", "status"), [("device", 503), ("member", 403)])
