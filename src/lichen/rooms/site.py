@@ -6,6 +6,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from lichen.feed.addresses import NetAddress, encode_address, make_net_address
+from lichen.feed.domains import ascii_host
 from lichen.feed.invites import LOOPBACK_HOSTS
 from lichen.feed.lent_names import Loan
 from lichen.feed.message import FeedId
@@ -61,8 +62,8 @@ class Site(msgspec.Struct, frozen=True):
 
 def parse_url(text: str) -> str:
     """Parse a domain or URL into an origin, as browsers write it. Raises ApiError."""
-    scheme, _, place = text.strip().lower().rpartition("://")
-    scheme = scheme or "https"
+    scheme, _, place = text.strip().rpartition("://")
+    scheme = scheme.lower() or "https"
     host, port = parse_place(place.removesuffix("/"))
     if scheme != "https" and not (
         scheme == "http" and (host in LOOPBACK_HOSTS or host.endswith(".onion"))
@@ -82,7 +83,7 @@ def parse_place(text: str) -> tuple[str, int | None]:
     )
     try:
         parts = urlsplit(f"//{text}")
-        host = (parts.hostname or "").encode("idna").decode()
+        host = ascii_host(parts)
         make_net_address(host, parts.port or 0, feed_id_from_bytes(bytes(32)))
     except ValueError as error:
         raise invalid from error

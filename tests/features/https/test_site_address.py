@@ -28,7 +28,6 @@ def test_what_is_no_domain() -> None:
         ({}, "Give either"),
         ({"domain": "a.org", "name": "ana"}, "Give either"),
         ({"domain": "a.org"}, "must agree"),
-        ({"domain": "hauptstraße.de"}, "xn--"),
         ({"domain": "192.0.2.1"}, "not a public domain"),
         ({"domain": "pi.local"}, "not a public domain"),
         ({"domain": "a.org", "is_proxied": True}, "--listen-port"),

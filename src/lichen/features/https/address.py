@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 from msgspec.structs import replace
 
 from lichen.features.https.api import LETS_ENCRYPT, SiteAddress
+from lichen.feed.domains import ascii_host
 from lichen.node.errors import ApiError
 from lichen.web.guard import HTTPS_PORT
 from lichen.words import N_
@@ -29,8 +30,6 @@ _PRIVATE_ENDINGS = (
     ".onion",
     ".test",
 )
-_AMBIGUOUS = frozenset("ßς\u200c\u200d")
-"""Python's IDNA 2003 encodes these differently from browsers, which gives another domain."""
 
 _is_label = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?").fullmatch
 _is_email = re.compile(r"[\w.+'-]+@[\w-]+(\.[\w-]+)+", re.ASCII).fullmatch
@@ -40,11 +39,9 @@ def parse_domain(typed: str) -> tuple[str, int]:
     """Return the host and port of a domain or link, as browsers write them. Raises ApiError."""
     typed = typed.strip()
     wrong = N_("{text} is not a domain.", text=typed[:HOST_CHARACTERS_MAX])
-    if _AMBIGUOUS & set(typed.lower()):
-        raise ApiError("usage", N_("Give this domain in the form that begins with xn--."))
     with suppress(ValueError):
         url = urlsplit(typed if "://" in typed else f"https://{typed}")
-        host = (url.hostname or "").encode("idna").decode().removesuffix(".")
+        host = ascii_host(url).removesuffix(".")
         is_name = len(host) <= HOST_CHARACTERS_MAX and all(map(_is_label, host.split(".")))
         has_more = url.path.strip("/") or url.query or url.fragment or "@" in url.netloc
         if url.scheme in {"http", "https"} and is_name and not has_more and url.port != 0:

@@ -28,6 +28,7 @@ from lichen.feed.addresses import (
     parse_addresses,
 )
 from lichen.feed.canonical import JsonValue
+from lichen.feed.domains import ascii_host
 from lichen.feed.invites import LOOPBACK_HOSTS
 from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import dial_reason
@@ -216,7 +217,7 @@ def _parse_url(url: str) -> tuple[str, str, int, str]:
     wrong = ApiError("usage", N_("This is not a valid link to a web server."), _ASK_AGAIN)
     try:
         parts = urlsplit(url)
-        host = (parts.hostname or "").encode("idna").decode()
+        host = ascii_host(parts)
         port = _PORTS.get(parts.scheme) if parts.port is None else parts.port
         target = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
         target = quote(target, safe="%/?:@!$&'()*+,;=")

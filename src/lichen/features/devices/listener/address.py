@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 from msgspec.structs import replace
 
 from lichen.features.devices.api import ListenerSettings
+from lichen.feed.domains import ascii_host
 from lichen.node.errors import ApiError
 from lichen.node.net.monitor import own_networks
 from lichen.web.guard import HTTPS_PORT
@@ -69,7 +70,7 @@ def parse_url(typed: str) -> str:
     typed = typed.strip()
     with suppress(ValueError):
         url = urlsplit(typed if "://" in typed else f"https://{typed}")
-        name = (url.hostname or "").encode("idna").decode()
+        name = ascii_host(url)
         is_plain = name.strip("-.") and all(sign.isalnum() or sign in "-._:" for sign in name)
         has_more = url.path.strip("/") or url.query or url.fragment or url.username
         if url.scheme == "https" and is_plain and not has_more:
