@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 WORDS_KEPT = 500
 """Previews that are cached: those of the longest page of a chat."""
 
-_NEEDS_PARSER = re.compile(r"[\0\r\n*_~`\[@%&]|ssb:")
+_NEEDS_PARSER = re.compile(r"[\0\r\n*_~`\[@%&]|ssb:|:[\w+-]+:")
 _SIGNS = {"softbreak": "\n", "hardbreak": "\n", "s_open": "~~", "s_close": "~~"}
 
 

@@ -22,7 +22,7 @@ _WIDE_SIGNS = ("```", "~~~", "]:")
 """Markup that can span a blank line: unusual code fences and link definitions."""
 _BLOCK_SIGN = re.compile(r"(?m)^[ \t]*(?:[-+=>|:#*_]|[0-9]+[.)])")
 """Markup that starts a block other than a paragraph."""
-_INLINE_SIGN = re.compile(r"[\\`*_~\[&<@%]|ssb:")
+_INLINE_SIGN = re.compile(r"[\\`*_~\[&<@%]|ssb:|:[\w+-]+:")
 
 
 class Link(msgspec.Struct, frozen=True):

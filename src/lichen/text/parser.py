@@ -1,7 +1,8 @@
 """The Markdown dialect of the JavaScript clients.
 
 It is CommonMark with tables, strikethrough and bare links; line breaks are preserved and HTML is
-text. Bare references become link tokens too, so that consumers handle all links alike.
+text. Bare references become link tokens too, so that consumers handle all links alike. Names
+such as ``:smile:`` become emoji.
 
 A hostile text can be slow to parse, so its length, nesting depth and table cells are limited.
 Beyond the limits it is read as plain text, or without tables.
@@ -16,6 +17,7 @@ from markdown_it.rules_core import StateCore, linkify
 from markdown_it.rules_inline import StateInline
 from markdown_it.token import Token
 
+from lichen.text.emoji_names import replace_names
 from lichen.text.references import URI, find_references, parse_target
 
 NESTING_MAX = 20
@@ -45,6 +47,7 @@ class Parser(MarkdownIt):
         self.inline.ruler.before("linkify", "ssb_uri", _keep_uri)
         # Before escapes are merged into the surrounding text: \#word is not a channel.
         self.core.ruler.before("text_join", "references", _link_references)
+        self.core.ruler.before("text_join", "emoji", _show_emoji)
 
     def validateLink(self, url: str) -> bool:  # noqa: N802 (the parser's name)
         """Return whether this may be a link at all."""
@@ -113,6 +116,17 @@ def _keep_uri(state: StateInline, silent: bool) -> bool:
     state.pending += state.src[state.pos : found.end()]
     state.pos = found.end()
     return True
+
+
+def _show_emoji(state: StateCore) -> None:
+    """Replace the names of emoji, outside code and links."""
+    for block in state.tokens:
+        if block.children and ":" in block.content:
+            depth = 0
+            for token in block.children:
+                depth += token.nesting if token.tag == "a" else 0
+                if token.type == "text" and depth == 0:
+                    token.content = replace_names(token.content)
 
 
 def _link_references(state: StateCore) -> None:
