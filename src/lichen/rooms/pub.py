@@ -1,16 +1,17 @@
 """A running pub: a peer that follows its members, blocks the banned, and serves ``invite.use``.
 
 The database is authoritative, and the pub's feed is updated to match it. So a claim that was stored
-just before a crash is followed at the next start.
+just before a crash is followed at the next start. A new database first adopts what the feed says.
 """
 
+import asyncio
 from collections.abc import Mapping
 
 from lichen.features.invites.friend_links import REFUSALS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, Message
 from lichen.gossip.events import DisclosureChanged, PeerDismissed
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites.guests import Guests
 from lichen.node.logs import log
 from lichen.node.net.links import Link
@@ -18,9 +19,12 @@ from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.service import Service
 from lichen.node.signing.gate import DUTY_REFUSED
 from lichen.node.signing.status import publishing_of
-from lichen.rooms import limits
+from lichen.rooms import adoption, limits
 from lichen.rooms.database import ServerDatabase
 from lichen.rooms.server import Server
+from lichen.store.views.rows import decode_row
+from lichen.system import shell as command_line
+from lichen.words import N_
 
 HOPS_DEFAULT = 1
 """By default, a pub stores only the feeds of its members."""
@@ -41,7 +45,7 @@ class Pub(Server):
         self._shell.deliver(DisclosureChanged(offers_all=True))
         if service.store.local.setting("hops") is None:
             service.set_hops(HOPS_DEFAULT)
-        if publishing_of(service.context).state != "allowed":
+        if publishing_of(service.context).state != "allowed" and adoption.has_adopted(db):
             log.warning("invites-refused", words=str(DUTY_REFUSED))
 
     @property
@@ -61,7 +65,15 @@ class Pub(Server):
 
     def expects(self, key: FeedId) -> bool:
         """Return whether a key bypasses the core: it is an invite's, or may not connect."""
-        return self.db.invites.is_known(key) or not self.db.members.may_connect(key)
+        return self.db.invites.is_known(key) or not self._may_connect(key)
+
+    def _may_connect(self, key: FeedId) -> bool:
+        members = self.db.members
+        if members.may_connect(key):
+            return True
+        # Until the adoption, a restricted pub finds its members only in its feed.
+        is_followed = self._shell.core.graph.value(self.site.id, key) == _FOLLOWED
+        return is_followed and not (adoption.has_adopted(self.db) or members.is_banned(key))
 
     async def admit(self, key: FeedId, feed: FeedId) -> None:
         """Follow a feed for an invite."""
@@ -72,6 +84,7 @@ class Pub(Server):
         if publishing_of(self._service.context).state != "allowed":  # the invite stays unused
             raise ApiError("failed", REFUSALS["failed"])
         async with self._service.lock("pub"):
+            await self._adopt()
             await self.db.write(self.db.invites.claim, key, feed)
             published = await self._publish({feed: _FOLLOWED})
         if not published:
@@ -88,14 +101,53 @@ class Pub(Server):
         shell.core.limit_connections(policy.connections)
         shell.links_max = policy.connections + 2 * limits.HANDSHAKES_MAX
         for each in shell.core.snapshot().peers:
-            if not members.may_connect(each.peer):
+            if not self._may_connect(each.peer):
                 shell.deliver(PeerDismissed(each.peer))
         async with self._service.lock("pub"):
-            wanted = dict.fromkeys(shell.core.graph.edges(self.site.id), _NEITHER)
-            wanted |= {member.id: _FOLLOWED for member in members.all()}
+            await self._adopt()
+            wanted = {member.id: _FOLLOWED for member in members.all()}
             wanted |= {ban.id: _BLOCKED for ban in members.bans()}
-            await self._publish(wanted)
-        await self._describe(self.db.settings.name, policy.description)
+            await self._publish(dict.fromkeys(self._ended(wanted), _NEITHER) | wanted)
+        await self._describe(self.db.settings.name, self.db.settings.policy.description)
+
+    async def _adopt(self) -> None:
+        """Fill a new database from the feed. Raises ApiError while the feed may be incomplete."""
+        if adoption.has_adopted(self.db):
+            return
+        service = self._service
+        if publishing_of(service.context).state != "allowed":
+            command = ["lichen", "allow-publishing", "--home", str(service.home.directory)]
+            words = N_(
+                "The pub keeps the follows, blocks and name in its feed. It lists them and accepts "
+                "invites once you confirm: {command}",
+                command=command_line.join(command),
+            )
+            raise ApiError("refused", words)
+        with automatic():
+            await service.gate.prepare([])  # reads the rest of an old server's log
+        own_log = service.store.log
+        summary = None
+        while summary is None or summary.sequence != own_log.received(self.site.id):
+            with store_errors():
+                await asyncio.wrap_future(service.store.wait_folded("contacts"))
+                summary = await asyncio.to_thread(adoption.summarize_feed, service.keyring, own_log)
+        await self.db.write(adoption.adopt, self.db, summary)
+
+    def _ended(self, wanted: Mapping[FeedId, int]) -> list[FeedId]:
+        """Return the feeds that the pub follows or blocks in public, and no longer should.
+
+        Ending a private follow or block would reveal it.
+        """
+        own = self.site.id
+        graph = self._shell.core.graph
+        with store_errors():
+            return [
+                feed
+                for feed, value in graph.edges(own).items()
+                if value != _NEITHER and feed != own and feed not in wanted
+                if (stored := self._service.store.log.at(own, graph.sequence(own, feed)))
+                and decode_row(stored).type == "contact"
+            ]
 
     async def _publish(self, wanted: Mapping[FeedId, int]) -> list[Message]:
         graph = self._shell.core.graph
@@ -118,11 +170,13 @@ class Pub(Server):
 
     async def _describe(self, name: str, description: str) -> None:
         about = f"{name}\n{description}"
-        if self.db.settings.get("about") != about:
+        if self.db.settings.get(adoption.ABOUT) != about:
+            full = self.db.settings.get(adoption.FULL_DESCRIPTION)
+            description = full if adoption.as_line(full) == description else description
             await self._sign(
                 [{"type": "about", "about": self.site.id, "name": name, "description": description}]
             )
-            await self.db.write(self.db.settings.put, "about", about)
+            await self.db.write(self.db.settings.put, adoption.ABOUT, about)
 
 
 class _InviteGuests(Guests):

@@ -190,6 +190,8 @@ def start_command(
         is_new = False
 
     raise_file_limit(limits.FILES_MAX)
+    if current_kind() == "pub":
+        _import_old_folder(session, options["url"])
     with redirect_stderr(NonBlockingStderr(sys.stderr)):
         log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
         run_server(
@@ -200,6 +202,25 @@ def start_command(
             _given(name=name, mode=mode),
             on_ready,
         )
+
+
+def _import_old_folder(session: Session, url: str | None) -> None:
+    """Import what is new, if the pub's folder is that of a JavaScript server."""
+    import asyncio  # noqa: PLC0415 (slow, and not for --help)
+
+    from lichen.store.blobs import has_javascript_log  # noqa: PLC0415
+
+    home = home_of(session)
+    if not has_javascript_log(home.directory):
+        return
+    from lichen.features.migration.commands.ssb_folder import migrate_before_start  # noqa: PLC0415
+    from lichen.rooms.database import open_database  # noqa: PLC0415
+    from lichen.rooms.site import parse_url  # noqa: PLC0415
+
+    # First, because a folder with a log and no pub's database counts as that of a peer.
+    open_database(home, "pub", may_create=bool(url and parse_url(url))).close()
+    there = Session(session.out, session.given(home) | {"home": home.directory})
+    asyncio.run(migrate_before_start(there, as_ssb_server=False))
 
 
 def _given(**values: object) -> dict[str, object]:

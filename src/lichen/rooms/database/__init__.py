@@ -7,6 +7,7 @@ raises ApiError with a message for the user.
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import ParamSpec, TypeVar
 
@@ -46,6 +47,10 @@ class ServerDatabase:
     def version(self) -> int:
         """Return a number that changes when another thread or process has written."""
         return int(self._db.one("PRAGMA data_version"))
+
+    def transaction(self) -> AbstractContextManager[None]:
+        """Run a block that changes several tables in one transaction."""
+        return self._db.transaction()
 
     async def write(
         self, change: Callable[_Given, _Result], *args: _Given.args, **named: _Given.kwargs

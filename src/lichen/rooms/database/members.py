@@ -1,5 +1,7 @@
 """Members with their roles and aliases, and bans. Spec: Rooms 2, "alias"."""
 
+from collections.abc import Iterable
+
 import msgspec
 
 from lichen.feed.message import FeedId
@@ -87,6 +89,19 @@ class Members:
         if self.count() >= self._settings.policy.members:
             raise ApiError("limit", N_("This server is full. An admin can allow more members."))
         self._db.run("INSERT INTO members (id, role, note) VALUES (?, 'member', ?)", feed, note)
+
+    def adopt(self, followed: Iterable[FeedId], blocked: Iterable[FeedId]) -> None:
+        """Add the members and bans that a pub had before, within the caller's transaction.
+
+        An id that is in either table stays as it is. The quota limits only new members.
+        """
+        run = self._db.run
+        for feed in followed:
+            if not self.is_banned(feed):
+                run("INSERT OR IGNORE INTO members (id, role, note) VALUES (?, 'member', '')", feed)
+        for feed in blocked:
+            if self.role(feed) is None:
+                run("INSERT OR IGNORE INTO bans (id, comment) VALUES (?, '')", feed)
 
     def add(self, feed: FeedId, role: Role | None = None, note: str | None = None) -> None:
         """Add a member, or update the role or note of an existing one."""
