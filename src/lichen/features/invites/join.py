@@ -45,7 +45,7 @@ from lichen.people.network import FOLLOWS
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in", "waiting", "site")
+KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in", "waiting", "site", "pub-link")
 
 
 class JoinNotice(msgspec.Struct, frozen=True):
@@ -65,11 +65,19 @@ def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> JoinNoti
     return JoinNotice(kind, peer, rooms.get(peer, ""))
 
 
+def notice_kind(invite: object, joined: Joined) -> str:
+    """Return one of ``KINDS``. The API reports a pub's link as a plain connection."""
+    is_link = isinstance(invite, invites.WebLink | invites.RoomInvite)
+    is_alias = bool(joined.name)
+    return "pub-link" if is_link and joined.kind == "peer" and not is_alias else joined.kind
+
+
 def outcome(kind: str, name: str) -> str:
     """Describe the result of an invite; ``kind`` is one of ``KINDS``."""
     return {
         "friend": N_("You and {name} now follow each other.", name=name),
         "pub": N_("You have joined the pub {name}. You follow each other.", name=name),
+        "pub-link": N_("You have joined the pub. Follow it to get the messages of its members."),
         "followed": N_(
             "{name} now follows you. Follow back as soon as you can publish.", name=name
         ),
