@@ -321,6 +321,7 @@ async def _collected(peer: Peer, shows_hidden: bool) -> Inbox:
     ]
     return replace(
         inbox,
+        moved_ms=max(inbox.moved_ms, peer.imported_ms()),
         events={**inbox.events, UPDATE: [each for each in updates if not each.is_request]},
         requests={**inbox.requests, UPDATE: [each for each in updates if each.is_request]},
         newest_update_no=newest_number(peer),

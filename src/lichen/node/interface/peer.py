@@ -176,6 +176,10 @@ class Peer:
         kinds = {kind.type: kind for app in self._service.apps for kind in app.kinds}
         return [name for name, kind in kinds.items() if kind.on_home]
 
+    def imported_ms(self) -> float:
+        """Return when the owner's folder of another SSB app was imported, 0 if none was."""
+        return self._service.predecessors.imported_ms
+
     def read_to(self, thread: MsgId) -> int:
         """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
         return self._service.store.local.read_marks.read_to(thread)

@@ -200,6 +200,8 @@ class LogImport:
         before = self._before
         if not before.is_kept(self._context):
             before.read_to = {}
+        if before.newest is None:
+            before.imported_ms = time.time() * 1000
         stamps = log_stamps(Path(before.folder))
         async for _ in self.read([Path(before.folder, name) for name in stamps]):
             yield

@@ -49,6 +49,8 @@ class Predecessor(msgspec.Struct):
     is_complete: bool = False
     """Blobs, addresses and settings were imported as well."""
     has_published: bool = False
+    imported_ms: float = 0
+    """When the logs were first read. Their messages keep their earlier times of receipt."""
 
     def is_read(self, context: Context) -> bool:
         """Return whether the logs have nothing new."""
@@ -85,6 +87,11 @@ class Predecessors(Source):
         if has_javascript_log(context.home.directory):
             found.insert(0, Predecessor(str(context.home.directory.resolve())))
         self.known = {each.folder: each for each in found}
+
+    @property
+    def imported_ms(self) -> float:
+        """When the newest of these folders was first imported; 0 if none was."""
+        return max((each.imported_ms for each in self.known.values()), default=0)
 
     async def save(self, *, is_durable: bool = False) -> None:
         """Save the list, waiting only for a durable write. Raises ApiError."""
