@@ -62,7 +62,7 @@ RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[object]]] = {
 _may_go_back_to = re.compile(
     r"/requests(?:\?dismissed|\?before=\d{1,18})?|/private/[\w.-]{43,400}|"
     r"/circles/[\w-]{43}/people/[\w-]{43}|"
-    rf"/welcome|/network|/people(?:/[\w-]{{43}}(?=\?))?(?:\?kind=(?:{'|'.join(PEOPLE_KINDS)})"
+    rf"/|/welcome|/network|/people(?:/[\w-]{{43}}(?=\?))?(?:\?kind=(?:{'|'.join(PEOPLE_KINDS)})"
     r"(?:&name=[\w./~+%-]{1,2000})?(?:&before=\d{1,18})?)?",
     re.ASCII,
 ).fullmatch

@@ -102,7 +102,7 @@ async def join_command(
 
     The link on a poster asks to join its circle, and follows nobody.
     """
-    from lichen.features.invites.join import outcome  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.features.invites.join import notice_kind, outcome  # noqa: PLC0415 (slow)
 
     text = _read(" ".join(words))
     invite = parse_invite(text)
@@ -132,12 +132,15 @@ async def join_command(
     called = clean_line(joined.name, 80) or names.name(joined.peer)
     code = "" if joined.code is msgspec.UNSET else joined.code
     session.out.value(joined, code or joined.peer)
-    session.out.info(WORDS.translate(outcome(joined.kind, called)))
+    kind = notice_kind(invite, joined)
+    session.out.info(WORDS.translate(outcome(kind, called)))
     if code:
         told = _("Tell your friend the number {code}. To see the answer: lichen invite requests")
         session.out.info(told.format(code=code))
     elif circle:
         session.out.info(_("Lichen asks to join the circle as soon as it arrives here."))
+    elif kind == "pub-link":
+        session.out.info(f"lichen follow {joined.peer}")
     elif joined.kind == "room" and isinstance(invite, PubInvite):
         session.out.info(_("Some rooms also write and store messages. Follow one to get them."))
         session.out.info(f"lichen follow {joined.peer}")

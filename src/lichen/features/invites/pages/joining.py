@@ -149,7 +149,7 @@ def _redirect_after(visit: OwnVisit, invite: invites.Invite, joined: api.Joined)
         return Moved("/network/requests")
     query = {"circle": circle} if (circle := visit.form.get("back-circle")) else {}
     if not isinstance(invite, invites.PeerAddress) or joined.kind == "room":
-        query |= {"joined": joined.kind, "peer": joined.peer}
+        query |= {"joined": join.notice_kind(invite, joined), "peer": joined.peer}
     back = back_of(visit)
     if joined.kind == "site" and back in ("/circles", "/welcome"):
         return Moved("/")
