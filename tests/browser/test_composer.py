@@ -15,7 +15,8 @@ HOSTILE = '"><img src=x onerror=alert(1)>'
 def choose(page: Page, typed: str, option: str) -> None:
     page.keyboard.insert_text(typed)
     expect(page.get_by_role("option").first).to_contain_text(option)
-    page.keyboard.press("ArrowDown")
+    if "@" not in typed:
+        page.keyboard.press("ArrowDown")
     expect(page.get_by_label("Your text")).to_have_attribute(
         "aria-activedescendant", "suggestion-0"
     )

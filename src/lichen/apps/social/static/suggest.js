@@ -1,7 +1,8 @@
 // Suggestions for @people, #channels and :emoji in a textarea beside an element with data-suggests.
 //
-// The focus stays in the text. Nothing is chosen until an arrow key is pressed, so Enter and Tab do
-// what they usually do. Only the word at the caret goes to the peer, in the body of a request.
+// The focus stays in the text. Enter and Tab insert the chosen suggestion. Once a name is begun, that
+// is the first person. A channel or emoji must be chosen with an arrow key, because the text may be
+// complete as it is. Only the word at the caret goes to the peer, in the body of a request.
 
 const WORD = /(?:^|[^\w/\\@#:&=[`])(@(?:[^\s@()[\]]{1,40}(?: [^\s@#:()[\]]{1,40}){0,2})?|#[^\s#@:]{1,30}|:[\p{L}\d_+-]{2,60})$/u;
 const LOOKED_BACK = 130;
@@ -14,6 +15,7 @@ let field = null; // the textarea whose suggestions are requested or shown
 let offered = [];
 let chosen = -1;
 let asking = null;
+let isAwaited = false; // Enter or Tab was pressed while the list was that of an earlier word
 
 const voiceOf = (text) => text.matches?.("textarea") && text.parentElement.querySelector("[data-suggests]");
 
@@ -21,8 +23,11 @@ function wordIn({ value, selectionStart, selectionEnd }) {
   return selectionStart === selectionEnd && WORD.exec(value.slice(0, selectionStart).slice(-LOOKED_BACK))?.[1];
 }
 
+const isName = (typed) => /^@./.test(typed || "");
+
 function close() {
   asking?.abort();
+  isAwaited = false;
   if (!field) return;
   list.remove();
   for (const name of ["aria-controls", "aria-activedescendant"]) field.removeAttribute(name);
@@ -36,6 +41,7 @@ async function ask(text) {
   asking?.abort();
   const { signal } = (asking = new AbortController());
   field = text;
+  isAwaited = false;
   choose(-1);
   const people = [...document.querySelectorAll("main a[href^='/'][href*='/people/']")].map(({ pathname }) => pathname.split("/people/")[1]?.split("/")[0]);
   const body = new URLSearchParams({ typed, present: [...new Set(people)].join(" ") });
@@ -44,8 +50,9 @@ async function ask(text) {
     .then((response) => (response.ok ? response.json() : []))
     .catch(() => []);
   if (signal.aborted) return;
-  if (found.length) show(found);
-  else close();
+  if (!found.length) return close();
+  show(found);
+  if (isAwaited) insert(chosen);
 }
 
 function show(found) {
@@ -57,7 +64,7 @@ function show(found) {
   list.style.insetBlockStart = `${belowCaret()}px`;
   field.after(list);
   field.setAttribute("aria-controls", list.id);
-  choose(found.findIndex(({ text }) => text === before));
+  choose(Math.max(found.findIndex(({ text }) => text === before), isName(wordIn(field)) ? 0 : -1));
   list.firstChild.scrollIntoView({ block: "nearest" });
   const told = voice.dataset.offers.replace("{n}", found.length);
   if (voice.textContent !== told) voice.textContent = told;
@@ -103,12 +110,14 @@ function insert(number) {
 }
 
 function press(event) {
-  if (event.target !== field || event.isComposing) return;
+  if (event.target !== field || event.isComposing || event.keyCode === 229) return;
   const { key } = event;
   const isOurs = offered.length && !(event.shiftKey || event.ctrlKey || event.altKey || event.metaKey);
+  const completes = isOurs && (key === "Enter" || key === "Tab");
   if (isOurs && key === "ArrowDown") choose((chosen + 1) % offered.length);
   else if (isOurs && key === "ArrowUp") choose((chosen > 0 ? chosen : offered.length) - 1);
-  else if (isOurs && chosen >= 0 && (key === "Enter" || key === "Tab")) insert(chosen);
+  else if (completes && chosen >= 0) insert(chosen);
+  else if (completes && !isAwaited && isName(wordIn(field))) isAwaited = true;
   else return /^(Escape|Arrow|Home|End|Page)/.test(key) && close();
   event.preventDefault();
 }
