@@ -18,7 +18,7 @@ from lichen.rooms import site
         ("FAẞ。Mühle.de", "xn--fa-hia.xn--mhle-0ra.de"),
         ("βόλος.com", "xn--nxasmm1c.com"),
         ("ΒΌΛΟΣ", "xn--nxasmq6b"),
-        ("نامه\u200cای.com", "xn--mgba3gch31f060k.com"),
+        ("نامه\u200cای.com", "xn--mgba3gch31f060k.com"),  # noqa: RUF001 (Persian)
         ("a\u200db.org.", "ab.org."),
         ("[::1]:8008", "::1"),
     ],
