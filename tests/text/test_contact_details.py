@@ -41,6 +41,33 @@ def test_numbers_of_many_countries() -> None:
     assert wrong == []
 
 
+def test_a_quantity_after_a_number_is_not_dialled() -> None:
+    wrong = [
+        text
+        for number in NUMBERS.split("|")
+        for text in (f"{number} {each}" for each in ("24 hours", "24 Std.", "365 días", "24/7"))
+        if [typed for typed, _ in found(text)] != [number]
+    ]
+    assert wrong == []
+    for number in (
+        *("020 7946 0958", "+44 (0)20 7946 0958", "(202) 555-0143", "06 12 34 56 78"),
+        *("+33 6 12 34 56 78", "612 345 678", "079 123 45 67", "02 9876 5432", "0171 234 56 78"),
+        *("+45 20 12 34 56", "+7 495 123 45 67", "+351 912 345 678", "+55 11 91234 5678"),
+    ):
+        assert [typed for typed, _ in found(f"{number} 15 Mill Lane")] == [number]
+
+
+def test_a_short_last_group_stays_in_its_number() -> None:
+    for number in (
+        *("0151 123 456 78", "0176 12 34 56 78", "+49 151 123 456 78", "06221 123 45 67"),
+        *("030 123 45 67 89", "+43 664 123 456 78", "+44 20 7946 09 58", "+86 138 0013 80 01"),
+        *("8 495 123 45 67", "+90 532 123 45 67", "+380 44 123 45 67", "+39 333 123 45 67"),
+    ):
+        assert [typed for typed, _ in found(f"Call {number}.")] == [number]
+    for number in ("0151 123 456 78", "+49 176 12 34 56 78", "+7 495 123 45 67", "612 34 56 78"):
+        assert [typed for typed, _ in found(f"Call {number} or knock")] == [number]
+
+
 def test_dates_times_amounts_and_codes_stay_text() -> None:
     texts = [f"{before}{each}." for each in OTHERS.split("|") for before in ("", "Call me: ")]
     assert [text for text in texts if found(text)] == []

@@ -2,7 +2,7 @@
 
 Digits are a phone number if they begin as one does, with ``+`` or ``0``, or are grouped as in a
 country that has no such prefix. Other groupings count only after a word such as "call". Dates,
-times, amounts, ranges and parts of longer codes are left alone.
+times, amounts, ranges and parts of longer codes are left alone, as is a quantity after a number.
 """
 
 import re
@@ -17,6 +17,10 @@ WHOLE_DIGITS = 10
 """With so many digits a number may be complete, and further ones may be something else."""
 LAST_PART_CHARACTERS = 6
 """A part of this length, between spaces, ends such a number."""
+NATIONAL_DIGITS_WHOLE = 9
+NATIONAL_DIGITS_MAX = 11
+"""The length of a number without its prefixes: in most countries at least 9, and at most 11."""
+QUANTITY_DIGITS_MAX = 3
 CONTEXT_CHARACTERS = 30
 """How far before the digits a word can say what they are."""
 
@@ -70,6 +74,19 @@ _OTHER_BEFORE = re.compile(
 )
 _UNIT_AFTER = re.compile(
     rf"[a-z_@°]| ?(?:%|{_CURRENCY}|(?:km|kg|kwh|pm|uhr|min|minutes)\b)", re.IGNORECASE
+)
+_PREFIXES = re.compile(
+    r"(?:(?:\+|00)(?:[17]|2[07]|3[0-469]|4[013-9]|5[1-8]|6[0-6]|8[1246]|9[0-58]|\d{3}))?0?"
+)
+"""A country code, whose length follows from its first digits, and the zero before an area code."""
+_EIGHT_DIGITS = re.compile(r"(?:\+|00)(?:45|47|65|852)")
+"""The countries whose numbers all have eight digits."""
+_ANY_LENGTH = re.compile(r"\(?(?:(?:\+|00) ?4[39]|0[1-9]\d\d)")
+"""How numbers begin in Germany and Austria, where they have no fixed length."""
+_WORD_AFTER = re.compile(r" [^\W\d]")
+_DURATION_AFTER = re.compile(
+    r" (?:(?:h|hrs?|hours?|days?|std|stunden?|tage?n?|heures?|jours?|horas?|d[ií]as?)\b|ساع)",
+    re.IGNORECASE,
 )
 
 
@@ -132,7 +149,29 @@ def _last_part(parts: Sequence[re.Match[str]], first: int) -> int:
         is_closed = len(part) >= LAST_PART_CHARACTERS or len(following) == 1 or gap != " "
         if count >= WHOLE_DIGITS and is_closed:
             return index
+        if gap == " " and _is_quantity(parts[index + 1], parts[first], parts[index]):
+            return index
     return len(parts) - 1
+
+
+def _is_quantity(part: re.Match[str], first: re.Match[str], last: re.Match[str]) -> bool:
+    """Return whether a short part, as in "24 hours", follows a whole number instead of ending it.
+
+    The number so far reaches from ``first`` to ``last``.
+    """
+    text = part.string
+    typed = text[first.start() : last.end()]
+    number = re.sub(r"[^\d+]", "", typed)
+    count = len(_PREFIXES.sub("", number, count=1))
+    if len(part[0]) > QUANTITY_DIGITS_MAX or count < DIGITS_MIN:
+        return False
+    if _DURATION_AFTER.match(text, part.end()):
+        return True
+    if count < NATIONAL_DIGITS_WHOLE:
+        return count > DIGITS_MIN and _EIGHT_DIGITS.match(number) is not None
+    if count + len(part[0]) > NATIONAL_DIGITS_MAX:
+        return True
+    return _WORD_AFTER.match(text, part.end()) is not None and not _ANY_LENGTH.match(typed)
 
 
 def _dialled(typed: str, *, is_announced: bool) -> str | None:
