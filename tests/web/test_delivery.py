@@ -62,6 +62,35 @@ def test_the_watch_answers_only_for_own_messages_to_others(visit: Any, writer: A
     visit(scene)
 
 
+def test_for_a_hosted_reader_it_is_at_their_host(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        peer = site.service.peer_for("")
+        bert, cleo, dora = (writer(seed).id for seed in (1, 2, 3))
+        monkeypatch.setattr(type(peer), "hosts", lambda _: {bert: site.own, dora: site.own})
+        sent = [
+            await peer.private.publish(POST, readers)
+            for readers in ([bert], [cleo], [bert, cleo], [bert, dora], [dora])
+        ]
+        for feed in (bert, cleo):
+            site.service.shell.copies.save(feed, len(sent))
+        told: Any = await delivery.watch_copies(asking(site, of="1,2,3,4,5"))
+        assert [(each["text"], each["state"]) for each in told.values()] == [
+            ("At their host", "delivered"),
+            ("Delivered", "delivered"),
+            ("Delivered to 1 of 2, at the host for 1", "delivered"),
+            ("At the host for 1 of 2", "on-its-way"),
+            ("On its way", "on-its-way"),
+        ]
+        assert peer.delivery(sent[0].key).state == "delivered"
+        page = (await site.get(path_of([bert]))).text
+        assert "may not be on their phone" in page
+        assert 'data-state="delivered" hidden' in page
+
+    visit(scene)
+
+
 def test_a_group_is_warned_only_if_nobody_is_reached(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         people = [writer(seed) for seed in range(1, delivery.NAMES_MAX + 3)]

@@ -1,7 +1,7 @@
 """The texts under the owner's messages on who has them, and the warning about missing routes."""
 
 import asyncio
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
 from lichen.appkit.member_names import member_faces
@@ -36,12 +36,13 @@ def broadcast_of(service: Service) -> Broadcast:
 class DeliveryTexts:
     """The texts for one page, or for one round of a watch."""
 
-    __slots__ = ("_broadcast", "_names", "_peer", "_words")
+    __slots__ = ("_broadcast", "_hosts", "_names", "_peer", "_words")
 
     def __init__(self, visit: Visit) -> None:
         self._peer = visit.peer
         self._words = visit.words
         self._names: dict[FeedId, str] = {}
+        self._hosts: Mapping[FeedId, FeedId] | None = None
         self._broadcast = (
             broadcast_of(visit.service) if isinstance(visit, OwnVisit) else Broadcast()
         )
@@ -62,7 +63,8 @@ class DeliveryTexts:
     def state(self, stored: Stored | None) -> JsonValue:
         """Return ``text`` for an own message, with ``state`` and ``title`` if it is private.
 
-        Returns None for a note to oneself, and for no message.
+        ``mark`` names another state whose icon it gets. Returns None for a note to oneself, and for
+        no message.
         """
         if stored is None:
             return None
@@ -71,13 +73,50 @@ class DeliveryTexts:
         delivery = self._peer.delivery(stored.key)
         if delivery is None:
             return None
-        text, title = self._describe(delivery, stored.sequence)
-        return {
+        hosted = self._hosted(delivery.reached)
+        if hosted:
+            text, title = self._describe_hosted(delivery, hosted)
+        else:
+            text, title = self._describe(delivery, stored.sequence)
+        told: dict[str, JsonValue] = {
             "state": delivery.state,
             "text": text,
             "title": title,
             "mayChange": bool(delivery.pending),
         }
+        return {**told, "mark": "on-its-way"} if hosted else told
+
+    def _hosted(self, readers: Sequence[FeedId]) -> list[FeedId]:
+        if readers and self._hosts is None:
+            self._hosts = self._peer.hosts()
+        return [each for each in readers if each in (self._hosts or ())]
+
+    def _describe_hosted(self, delivery: Delivery, hosted: Sequence[FeedId]) -> tuple[str, str]:
+        """Describe a message that hosts have confirmed. Nobody records when a phone fetches it."""
+        words = self._words
+        pending = delivery.pending
+        direct = [each for each in delivery.reached if each not in hosted]
+        numbers = {
+            "some": words.number(len(direct)),
+            "hosted": words.number(len(hosted)),
+            "all": words.number(len(delivery.reached) + len(pending)),
+        }
+        if direct:
+            text = words.gettext("Delivered to {some} of {all}, at the host for {hosted}")
+        elif pending:
+            text = words.gettext("At the host for {hosted} of {all}")
+        else:
+            text = words.gettext("At their host")
+        sentences = (
+            (words.gettext("Delivered to {people}."), direct),
+            (
+                words.gettext("It is at the host of {people}, but may not be on their phone."),
+                hosted,
+            ),
+            (words.gettext("{people} may already have it."), pending),
+        )
+        title = " ".join(each.format(people=self._list(who)) for each, who in sentences if who)
+        return text.format(**numbers), title
 
     def _describe(self, delivery: Delivery, sequence: int) -> tuple[str, str]:
         words = self._words

@@ -17,7 +17,7 @@
 // an id is null if it is settled (the element is removed, or shows its data-settled); {text, title}
 // for its outcome; {type} if a file has arrived, which replaces the element; or absent if nothing
 // has changed. After {text, mayChange} the element stays subscribed. Parts [data-text] and
-// [data-title] take the two texts; of parts [data-state], the one named by {state} is shown.
+// [data-title] take the two texts; of parts [data-state], the one named by {mark} or {state} is shown.
 //
 // Events for other modules:
 //   "answer"    bubbles from a subscribed element, with its result as `detail`, before the element
@@ -185,7 +185,8 @@ function settle(element, told) {
   const more = element.querySelector("[data-title]");
   if (more) more.textContent = told?.title ?? "";
   else element.title = told?.title ?? "";
-  for (const part of element.querySelectorAll("[data-state]")) part.hidden = part.dataset.state !== told?.state;
+  const shown = told?.mark ?? told?.state;
+  for (const part of element.querySelectorAll("[data-state]")) part.hidden = part.dataset.state !== shown;
   if (!told?.mayChange) delete element.dataset.each;
 }
 
