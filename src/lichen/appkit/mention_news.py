@@ -32,6 +32,8 @@ _SENTENCES = {
 class ChatMention(ActivityItem, frozen=True, kw_only=True):
     """A post that is meant for the owner. It notifies as a message of its chat."""
 
+    cause: str
+    """``MENTION`` or ``REPLY``."""
     received_no: int
     group: str | None
     people: tuple[FeedId, ...]
@@ -119,6 +121,7 @@ def _items(peer: Peer, numbers: Sequence[int]) -> Iterator[ChatMention]:
                 path=f"/thread/{segment_of(post.key)}",
                 at_ms=cause.received_ms,
                 is_private=True,
+                cause=kind,
                 received_no=cause.received_no,
                 group=opened.group,
                 people=opened.recps,

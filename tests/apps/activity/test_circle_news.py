@@ -98,6 +98,24 @@ def test_a_conversation_has_its_own_level(lane: Lane) -> None:
         lane.ben.call(api.NotifyChat(people=["Ana"]))
 
 
+def test_mentions_and_replies_in_chats_have_their_tabs(lane: Lane) -> None:
+    own = lane.say(lane.ben, "Whose bicycle is this?")
+    lane.say(lane.ana, "My bicycle", quote=own)
+    lane.say(lane.ana, f"Ring the bell, [@Ben]({lane.ben.id})")
+    updates = text_of(lane.ben.get("/activity?kind=update"))
+    assert "bicycle" not in updates
+    assert "Ring the bell" not in updates
+    assert [each.kind for each in lane.ben.call(api.ListActivity(unread=True)).items] == [
+        "update"
+    ] * 2
+    mentions = text_of(lane.ben.get("/activity?kind=mention"))
+    assert "Ring the bell" in mentions
+    assert "bicycle" not in mentions
+    assert lane.unread() == ["{name} replied"]
+    assert "My bicycle" in text_of(lane.ben.get("/activity?kind=reply"))
+    assert lane.unread() == []
+
+
 def test_a_hidden_mention_is_no_news(lane: Lane) -> None:
     key = lane.say(lane.ana, f"Go away, [@Ben]({lane.ben.id})")
     assert lane.unread() == ["{name} mentioned you"]

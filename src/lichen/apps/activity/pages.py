@@ -1,8 +1,7 @@
 """The activity pages: the list, the settings of a thread, and notifications."""
 
 import asyncio
-from collections.abc import Sequence
-from itertools import islice
+from itertools import chain, islice
 
 import msgspec
 
@@ -16,6 +15,7 @@ from lichen.apps.activity import (
     request_pages,
     requests,
     sentences,
+    tabs,
     threads,
 )
 from lichen.apps.activity.inbox import Cursor, inbox_of
@@ -54,7 +54,9 @@ async def show_activity(visit: Visit) -> Answer:
     shows_hidden = "hidden" in visit.query
     inbox = await inbox_of(peer, shows_hidden=shows_hidden)
     fresh = queries.unread_by_kind(peer, inbox)
-    events = queries.newest(inbox.events, kinds, PAGE_ITEMS, before)
+    arrange = dict if visit.is_twin else tabs.by_tab
+    listed = arrange(inbox.events)
+    events = queries.newest(listed, kinds, PAGE_ITEMS, before)
     last_no = events[-1].received_no if events else None
     items = await asyncio.to_thread(
         queries.items_of, peer, events, fresh, shows_hidden=shows_hidden
@@ -62,12 +64,13 @@ async def show_activity(visit: Visit) -> Answer:
     causes = await asyncio.to_thread(queries.causes_of, peer, items) if shows_hidden else {}
     named = {feed for why in causes.values() for feed in why.named}
     network = network_of(peer, peer.id)
-    counts = {each: len(fresh[each]) for each in KINDS}
+    counts = {each: len(its) for each, its in arrange(fresh).items()}
     unread = sum(counts[each] for each in kinds)
     if inbox.is_whole and unread == sum(each.is_unread for each in items):
-        await queries.mark_read(peer, kinds, inbox.newest_no, inbox.newest_update_no)
+        await tabs.mark_read(peer, kinds, inbox.newest_no, inbox.newest_update_no)
         # Count again: a script's request does not move the read marks.
-        counts |= {each: len(list(queries.unread(peer, inbox, each))) for each in kinds}
+        left = arrange(queries.unread_by_kind(peer, inbox))
+        counts |= {each: len(left[each]) for each in kinds}
         unread = sum(counts[each] for each in kinds)
     return Shown(
         "activity/list.html",
@@ -81,9 +84,7 @@ async def show_activity(visit: Visit) -> Answer:
             "newest_no": inbox.newest_no,
             "newest_update_no": inbox.newest_update_no,
             "is_first": not before,
-            "older": last_no
-            if events and queries.newest(inbox.events, kinds, 1, last_no)
-            else None,
+            "older": last_no if events and queries.newest(listed, kinds, 1, last_no) else None,
             "causes": causes,
             "shows_hidden": shows_hidden,
             "may_hide": bool(network.hidden or network.choices.words or network.choices.threads),
@@ -98,7 +99,11 @@ async def mark_read(visit: Visit) -> Answer:
     kind = visit.form.get("kind", "")
     newest = number_in(visit.form, "newest") or 0
     update_no = number_in(visit.form, "update")
-    await queries.mark_read(visit.peer, queries.parse_kinds(kind), newest, update_no)
+    kinds = queries.parse_kinds(kind)
+    if update_no is None:
+        await queries.mark_read(visit.peer, kinds, newest, None)
+    else:
+        await tabs.mark_read(visit.peer, kinds, newest, update_no)
     return Moved(f"/activity?kind={kind}" if kind else "/activity")
 
 
@@ -169,14 +174,14 @@ async def send_news(visit: Visit) -> Answer:
 
 async def watch_unread(visit: Visit) -> JsonValue:
     """Return the number of unread events."""
-    return await _count(visit, KINDS, queries.START)
+    return await _count(visit, queries.START)
 
 
 async def watch_fresh(visit: Visit) -> JsonValue:
     """Return a label for the events since the page was rendered; null if there are none."""
     kind = visit.query.get("kind", "")
     after = _cursor_of(visit, queries.START)
-    count = await _count(visit, (kind,) if kind in KINDS else KINDS, after)
+    count = await _count(visit, after, kind)
     if count == 0:
         return None
     shown = count if count < COUNTED_MAX else f"{COUNTED_MAX - 1}+"
@@ -199,9 +204,11 @@ def _cursor_of(visit: Visit, default: Cursor) -> Cursor:
     )
 
 
-async def _count(visit: Visit, kinds: Sequence[str], after: Cursor) -> int:
+async def _count(visit: Visit, after: Cursor, tab: str = "") -> int:
+    """Count the unread events of a tab, or of all."""
     inbox = await inbox_of(visit.peer)
-    events = (each for kind in kinds for each in queries.unread(visit.peer, inbox, kind, after))
+    unread = {kind: queries.unread(visit.peer, inbox, kind, after) for kind in KINDS}
+    events = tabs.by_tab(unread)[tab] if tab in KINDS else chain(*unread.values())
     return len(list(islice(events, COUNTED_MAX)))
 
 

@@ -106,7 +106,7 @@ def newest(
         islice(events[kind], _index_before(events[kind], before) if before else 0, None)
         for kind in kinds
     ]
-    merged = heapq.merge(*runs, key=_order_of, reverse=True)
+    merged = heapq.merge(*runs, key=order_of, reverse=True)
     found = list(islice(merged, limit))
     return [*found, *takewhile(lambda each: each.received_no == found[-1].received_no, merged)]
 
@@ -209,7 +209,7 @@ def _title_of(peer: Peer, key: MsgId) -> str:
     return excerpt_of({"title": next(titles, None)})
 
 
-def _order_of(event: Event) -> tuple[int, bool]:
+def order_of(event: Event) -> tuple[int, bool]:
     """Return the sort key of an event: an update follows the message at its position."""
     return event.received_no, event.update is not None
 

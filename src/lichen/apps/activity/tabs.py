@@ -1,0 +1,33 @@
+"""The tabs of the Activity page.
+
+A tab lists the events of its kind, except that mentions and replies in chats are with the public
+ones. For methods and JSON they are updates, as which they were released.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+
+from lichen.appkit.mention_news import ChatMention
+from lichen.apps.activity import queries, updates
+from lichen.apps.activity.events import Event
+from lichen.apps.activity.rules import KINDS, UPDATE
+from lichen.apps.activity.updates import Update
+from lichen.sdk import Peer
+
+
+def by_tab(events: Mapping[str, Iterable[Event]]) -> dict[str, list[Event]]:
+    """Return the events of each tab, given those of each kind. Both are newest first."""
+    tabs = {kind: [] if kind == UPDATE else [*events[kind]] for kind in KINDS}
+    for event in events[UPDATE]:
+        tabs[_tab_of(event.update)].append(event)
+    return {tab: sorted(its, key=queries.order_of, reverse=True) for tab, its in tabs.items()}
+
+
+async def mark_read(peer: Peer, tabs: Collection[str], received_no: int, update_no: int) -> None:
+    """Mark what some tabs list as read, up to a ``received_no`` and the number of an update."""
+    await queries.mark_read(peer, {*tabs} - {UPDATE}, received_no, None)
+    seen = (each for each in await updates.updates_of(peer) if each.number <= update_no)
+    updates.mark_read(peer, (each for each in seen if _tab_of(each) in tabs))
+
+
+def _tab_of(update: Update | None) -> str:
+    return update.item.cause if update and isinstance(update.item, ChatMention) else UPDATE
