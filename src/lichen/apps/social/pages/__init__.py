@@ -3,6 +3,7 @@
 from lichen.appkit.forms import form_action, form_page
 from lichen.apps.social.pages import (
     autostart,
+    chat_files,
     composer,
     moves,
     names,
@@ -19,6 +20,18 @@ from lichen.apps.social.pages import (
     welcome,
 )
 from lichen.sdk.web import Page, Watch, everyday
+
+_CHAT_PATHS = ("/search/groups/{group}", "/search/private/{people}")
+
+
+def _chat_pages(path: str) -> tuple[Page, ...]:
+    return (
+        Page(path, search.show_search, needs_circles="without public network"),
+        Page(path, search.search_typed, "POST", needs_circles="without public network"),
+        Page(f"{path}/photos", chat_files.show_photos, needs_circles="without public network"),
+        Page(f"{path}/files", chat_files.show_files, needs_circles="without public network"),
+    )
+
 
 _EVERYDAY_PAGES = everyday(
     Page("/", threads.show_home, needs_circles="without public network"),
@@ -45,6 +58,7 @@ _EVERYDAY_PAGES = everyday(
     Page("/people/{feed}/edit", people.save_profile, "POST"),
     Page("/search", search.show_search, needs_circles="without public network"),
     Page("/search", search.search_typed, "POST", needs_circles="without public network"),
+    *(page for path in _CHAT_PATHS for page in _chat_pages(path)),
     Page("/welcome", welcome.show_welcome, retry_invite=welcome.show_join),
     Page("/welcome", welcome.leave_welcome, "POST"),
     form_action("/welcome/name", welcome.show_name, welcome.save_own_name),

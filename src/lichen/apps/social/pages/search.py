@@ -1,4 +1,4 @@
-"""The search page: one field for words, names, channels and ids."""
+"""The search page: one field for words, names, channels and ids; or for the words of one chat."""
 
 import asyncio
 import re
@@ -9,6 +9,7 @@ import msgspec
 
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.social.queries.entries import named_by
+from lichen.apps.social.search.chats import SearchedChat, chat_at
 from lichen.apps.social.search.people import (
     ID_LETTERS_MIN,
     channels_beginning,
@@ -24,7 +25,7 @@ from lichen.apps.social.search.query import (
     QUERY_CHARACTERS_MAX,
     InvalidQuery,
 )
-from lichen.apps.social.search.service import VIEWS, SearchResult, search_messages
+from lichen.apps.social.search.service import VIEWS, Scope, SearchResult, search_messages
 from lichen.apps.social.search.subjects import subjects_of
 from lichen.apps.social.search.titles import with_titles_first
 from lichen.feed.message import FeedId, MsgId
@@ -59,9 +60,11 @@ _UNFINISHED = re.compile(
 async def show_search(visit: Visit) -> Answer:
     """Redirect to the page of a complete id, or list the results."""
     query = visit.query.get("q", "").strip()[:QUERY_CHARACTERS_MAX]
-    is_word = query.startswith("#") and not visit.has_public_network
+    chat = await chat_at(visit) if visit.path else None
+    scope = chat.scope if chat else None
+    is_word = query.startswith("#") and (chat or not visit.has_public_network)
     query = query.lstrip("#") if is_word else query
-    place = None if _is_query(query) else direct_path(query)
+    place = None if chat or _is_query(query) else direct_path(query)
     if place is not None:
         return Moved(place)
     after = visit.query.get("after", "")
@@ -80,12 +83,12 @@ async def show_search(visit: Visit) -> Answer:
         "members": [],
     }
     if query:
-        found = await _search(visit, query, after)
+        found = await _search(visit, query, after, scope)
         is_empty = isinstance(found, SearchResult) and not (
             found.answer.found or found.answer.after
         )
         if is_empty and _is_open(visit.query["q"]) and not (after or visit.is_twin):
-            wider = await _search(visit, f"{query}*", "")  # as it was shown while being typed
+            wider = await _search(visit, f"{query}*", "", scope)  # as it was while being typed
             if isinstance(wider, SearchResult) and wider.answer.found:
                 found = wider
                 data["query"] = f"{query}*"
@@ -95,14 +98,17 @@ async def show_search(visit: Visit) -> Answer:
             data["complaint"] = found
         else:
             if not visit.is_twin:
-                found = await _ranked(visit, found, str(data["query"]), after)
+                found = await _ranked(visit, found, str(data["query"]), after, scope)
                 data |= await _about_matches(visit, found)
             data["asked"] = found
-        if not after:
+        if not (after or chat):
             # Id prefixes can be matched only once the contacts are indexed; do not wait long.
             with suppress(TimeoutError):
                 data |= await asyncio.wait_for(_prefix_matches(visit, query), SLOW_S_MAX)
-    return Shown("social/search.html", data | await _about_people(visit, data))
+    data |= await _about_people(visit, data, chat)
+    if chat is None:
+        return Shown("social/search.html", data)
+    return Shown("social/search.html", data, is_private=True, template_only={"chat": chat})
 
 
 def direct_path(query: str) -> str | None:
@@ -138,7 +144,9 @@ def _is_open(typed: str) -> bool:
     return is_word and not direct_path(typed.rsplit(maxsplit=1)[-1])
 
 
-async def _search(visit: Visit, query: str, after: str) -> SearchResult | InvalidQuery | None:
+async def _search(
+    visit: Visit, query: str, after: str, scope: Scope | None
+) -> SearchResult | InvalidQuery | None:
     """Return the search results; None on a timeout."""
     timeout_s = WAIT_S_MAX if "wait" in visit.query else SLOW_S_MAX
     pending = search_messages(
@@ -147,7 +155,9 @@ async def _search(visit: Visit, query: str, after: str) -> SearchResult | Invali
         after=after,
         shows_hidden="hidden" in visit.query,
         with_private=not visit.is_twin,
-        with_public=visit.has_public_network,
+        with_public=visit.has_public_network and not scope,
+        widens=not visit.is_twin,
+        scope=scope,
     )
     try:
         return await asyncio.wait_for(pending, timeout_s)
@@ -155,11 +165,13 @@ async def _search(visit: Visit, query: str, after: str) -> SearchResult | Invali
         return None
 
 
-async def _ranked(visit: Visit, result: SearchResult, query: str, after: str) -> SearchResult:
+async def _ranked(
+    visit: Visit, result: SearchResult, query: str, after: str, scope: Scope | None
+) -> SearchResult:
     """Put matching titles first, even if their time would put them on another page."""
     candidates = result.answer.found
     if result.query.terms and (after or result.answer.after):
-        titled = await _search(visit, f"-type:post {query}", "")
+        titled = await _search(visit, f"-type:post {query}", "", scope)
         candidates = titled.answer.found if isinstance(titled, SearchResult) else ()
     return with_titles_first(result, candidates, is_first_page=not after)
 
@@ -256,11 +268,13 @@ async def _ids_with_prefix(visit: Visit, query: str, kind: str) -> list[str]:
     return (await visit.peer.ids_with_prefix(query, kind))[:FOUND_MAX]
 
 
-async def _about_people(visit: Visit, data: dict[str, object]) -> dict[str, object]:
+async def _about_people(
+    visit: Visit, data: dict[str, object], chat: SearchedChat | None
+) -> dict[str, object]:
     """Return the faces of the people in the results, and why some of them are hidden."""
     people = data["people"]
     assert isinstance(people, dict), "people are listed by id"
-    named = set(people)
+    named = {*people, *(chat.people if chat else ())}
     asked = data["asked"]
     if isinstance(asked, SearchResult):
         named |= {found.entry.author for found in asked.answer.found}
@@ -272,7 +286,9 @@ async def _about_people(visit: Visit, data: dict[str, object]) -> dict[str, obje
         "may_hide": bool(network.hidden)
         and isinstance(asked, SearchResult)
         and not asked.query.is_private,
-        "faces": await visit.peer.faces(named | named_by(causes.values())),
+        "faces": await visit.peer.faces(
+            named | named_by(causes.values()), circle=chat.circle if chat else None
+        ),
     }
 
 
@@ -284,7 +300,7 @@ async def search_typed(visit: Visit) -> Answer:
     is_open = _is_open(typed)
     asked = msgspec.structs.replace(visit, query={"q": f"{typed}*" if is_open else typed})
     answer = await show_search(asked)
-    if not (is_open and visit.has_public_network and isinstance(answer, Shown)):
+    if visit.path or not (is_open and visit.has_public_network and isinstance(answer, Shown)):
         return answer
     channels = await asyncio.to_thread(channels_beginning, visit.peer, typed)
     return msgspec.structs.replace(answer, data={**answer.data, "channels": channels})

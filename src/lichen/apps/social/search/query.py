@@ -28,6 +28,8 @@ PARTS_MAX = 32
 """The most words, phrases and operators in a query; each needs its own lookup."""
 BEGINNING_LETTERS_MIN = 2
 """The fewest letters before a ``*``; a single letter would match too much."""
+WIDENED_LETTERS_MIN = 3
+"""The fewest letters of a word that is taken as a beginning without a ``*``."""
 DAYS_AGO_MAX = 36_500
 """How far back ``7d`` and the like may reach."""
 YEAR_MIN = 1970
@@ -109,6 +111,7 @@ class _QueryError(Exception):
 
 class _Parser(msgspec.Struct):
     now: dt.datetime
+    widens: bool = False
     groups: list[list[Part]] = msgspec.field(default_factory=list)
     none_of: list[Part] = msgspec.field(default_factory=list)
     is_joined: bool = False
@@ -137,12 +140,15 @@ class _Parser(msgspec.Struct):
         )
 
 
-def parse_query(text: str, now: dt.datetime) -> Query | InvalidQuery:
-    """Parse a query. ``now`` is the naive local time."""
+def parse_query(text: str, now: dt.datetime, *, widens: bool = False) -> Query | InvalidQuery:
+    """Parse a query. ``now`` is the naive local time.
+
+    With ``widens``, a word also matches longer ones, unless it is quoted, excluded or a number.
+    """
     shorten = N_("Keep only a few distinctive words.")
     if len(text) > QUERY_CHARACTERS_MAX:
         return InvalidQuery(N_("This is too long to search for."), shorten)
-    parser = _Parser(now)
+    parser = _Parser(now, widens)
     parts = list(_PART.finditer(text.encode("utf-8", "replace").decode()))
     if len(parts) > PARTS_MAX:
         message = N_("A search can have at most {most} words and operators.", most=PARTS_MAX)
@@ -189,13 +195,20 @@ def _quoted(part: Part, people: Mapping[str, Sequence[FeedId]]) -> Iterator[str]
         yield from (f'"{facet(feed)}"' for feed in people.get(part.value, ()))
     elif part.kind == "channel":
         yield f'"{words.channel_facet(part.value)}"'
+    elif part.kind == "chat":
+        yield f'"{words.chat_facet(part.value)}"'
     elif part.kind == "type":
         yield f'"{words.type_facet(part.value)}"'
     else:
         yield f'"{_SIMPLE[part]}"'
 
 
+HAS_PHOTO = Facet("has", "photo")
+HAS_OTHER_FILE = Facet("has", "other file")
+"""Pages add these and the facet ``chat``. No text parses to them."""
 _SIMPLE = {
+    HAS_PHOTO: words.PHOTO,
+    HAS_OTHER_FILE: words.OTHER_FILE,
     Facet("is", "reply"): words.REPLY,
     Facet("is", "post"): words.type_facet("post"),
     Facet("has", "image"): words.IMAGE,
@@ -228,7 +241,13 @@ def _read_part(parser: _Parser, found: re.Match[str]) -> None:
         _read_term(parser, found["phrase"], bool(found["star"]), is_excluded)
     else:
         term = word or f"{found['operator']} {found['value']}"
-        _read_term(parser, term.rstrip("*"), term.endswith("*"), is_excluded)
+        is_wide = parser.widens and not is_excluded and _may_widen(term)
+        _read_term(parser, term.rstrip("*"), is_wide or term.endswith("*"), is_excluded)
+
+
+def _may_widen(text: str) -> bool:
+    last = re.split(r"[\W_]+", words.searched_text(text))[-1]
+    return len(last) >= WIDENED_LETTERS_MIN and not last.isdigit()
 
 
 def _read_term(parser: _Parser, text: str, is_beginning: bool, is_excluded: bool) -> None:

@@ -13,7 +13,7 @@ from lichen.appkit.chat_hiding import MINUTES_VIEW, hidden_numbers
 from lichen.appkit.private_posts import current_title
 from lichen.apps.social.api import Search, SearchHit, SearchPage
 from lichen.apps.social.search.people import PEOPLE_MAX, people_meant
-from lichen.apps.social.search.query import BEST, InvalidQuery, Query, parse_query
+from lichen.apps.social.search.query import BEST, Facet, InvalidQuery, Query, parse_query
 from lichen.apps.social.search.results import (
     BEST_WINDOW,
     LIMIT_DEFAULT,
@@ -63,6 +63,17 @@ class SearchResult(msgspec.Struct, frozen=True):
     """Whether a private message also matches a public query; None if unknown."""
 
 
+class Scope(msgspec.Struct, frozen=True):
+    """The private messages that have a facet of each group, and no ``hidden`` author."""
+
+    all_of: tuple[tuple[Facet, ...], ...]
+    hidden: frozenset[FeedId]
+
+    def narrow(self, query: Query) -> Query:
+        """Return a query that matches only within the scope."""
+        return replace(query, all_of=(*query.all_of, *self.all_of), is_private=True)
+
+
 async def search_messages(
     peer: Peer,
     text: str,
@@ -72,12 +83,14 @@ async def search_messages(
     shows_hidden: bool = False,
     with_private: bool = False,
     with_public: bool = True,
+    widens: bool = False,
+    scope: Scope | None = None,
 ) -> SearchResult | InvalidQuery:
     """Run a search in a thread, after waiting briefly for the index."""
     # Wait for all views: waiting for only some would fold those first, oldest messages first.
     await peer.folded_all(FOLD_S_MAX)
     query = parse_query(text, dt.datetime.now())  # noqa: DTZ005 (dates do not matter here)
-    if isinstance(query, Query) and (query.is_private or not with_public):
+    if isinstance(query, Query) and (query.is_private or scope or not with_public):
         await peer.private.folded(*PRIVATE_VIEWS)
     else:
         with suppress(ApiError, TimeoutError):  # the result reports that they were not searched
@@ -95,6 +108,8 @@ async def search_messages(
         with_private=with_private,
         with_public=with_public,
         withheld=await asyncio.to_thread(_withheld, peer),
+        widens=widens,
+        scope=scope,
     )
     if isinstance(result, InvalidQuery):
         return result
@@ -174,20 +189,26 @@ def run_search(
     with_private: bool = False,
     with_public: bool = True,
     withheld: Sequence[int] = (),
+    widens: bool = False,
+    scope: Scope | None = None,
 ) -> SearchResult | InvalidQuery:
     """Run a search as it was typed. Dates are in this machine's time zone.
 
     ``after`` is the cursor from the previous page; an invalid one restarts the search.
     ``is:private`` searches ``private``, and finds nothing without it. The first page of a public
     query also reports whether a private message matches; ``with_private`` lists those instead.
-    Without ``with_public``, every query is private. ``withheld`` is as in ``Index``.
+    Without ``with_public``, every query is private. ``withheld`` is as in ``Index``, and
+    ``widens`` as in ``parse_query``. Within a ``scope``, an empty text matches everything.
     """
     now = moment_at(now_s).replace(tzinfo=None)  # so that each date gets its own summer time
-    query = parse_query(text, now)
+    query = parse_query(text, now, widens=widens)
     if isinstance(query, InvalidQuery):
         return query
     as_typed = query
-    query = query if with_public else msgspec.structs.replace(query, is_private=True)
+    if scope and not (text and query.is_empty):
+        query = scope.narrow(query)
+    elif not (with_public or query.is_empty):
+        query = replace(query, is_private=True)
     people = {typed: people_meant(store, viewer, typed) for typed in query.people()}
     network = network_of(store, viewer)
     # Mutes and the blocks of others hide public messages only.
@@ -196,7 +217,8 @@ def run_search(
         network = private_network
     elif shows_hidden:
         network = network.showing_all()
-    index = private_index(private, withheld=withheld) if private and query.is_private else None
+    hidden = scope.hidden if scope else None
+    index = private_index(private, hidden, withheld) if private and query.is_private else None
     also = None
     cursor = parse_cursor(after)
     if private and with_private and not query.is_private:

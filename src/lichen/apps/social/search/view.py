@@ -9,7 +9,8 @@ the time range of each span of the log, so that old messages are found without s
 ``search_names`` is a separate index of the messages that give names, so that names do not appear
 among message results.
 
-Private posts have the same tables in private.db, named ``private_search`` and so on.
+Private posts have the same tables in private.db, named ``private_search`` and so on. They also have
+facets for their chat and their files.
 
 The fold is commutative and idempotent, because a row depends only on its message. An edit or
 deletion replaces the row of its original; ``search_revised`` records which one did, so that neither
@@ -24,16 +25,22 @@ import apsw
 from msgspec.structs import replace
 
 from lichen.apps.social.search.words import (
+    OTHER_FILE,
+    PHOTO,
     TEXT_MEMBERS,
     TOKENIZER,
+    chat_facet,
     facets_of,
     indexed_text,
+    linked_files,
     named_text,
 )
 from lichen.feed.message import FeedId
+from lichen.feed.posts import is_of_repository
 from lichen.feed.refs import feed_key_bytes, is_msg_id
 from lichen.feed.revisions import DELETIONS, REVISES, Content, revise
 from lichen.sdk import FoldRow, believable_ms
+from lichen.store.views.private import readers_mark, readers_of
 from lichen.words import N_
 
 AUTOMERGE = 8
@@ -115,11 +122,14 @@ class SearchView:
         for row in rows:
             if isinstance(row.content, dict) and not _TEXT_MEMBERS.isdisjoint(row.content):
                 if text := indexed_text(row.content):
-                    said = f"{' '.join(facets_of(row.author, row.content))} {text}"
+                    said = f"{' '.join(self._facets(row, row.content))} {text}"
                     texts.append((row.received_no, said, written_s(row), author_number(row.author)))
                 if name := named_text(row.content):
                     names.append((row.received_no, name))
         return texts, names
+
+    def _facets(self, row: FoldRow, content: Content) -> list[str]:
+        return facets_of(row.author, content)
 
     def write_rows(self, db: apsw.Connection, prepared: tuple[list[_Text], list[_Name]]) -> None:
         """Index names, and the texts that no revision has replaced."""
@@ -147,7 +157,7 @@ class PrivateSearchView(SearchView):
 
     name = "social_private_search"
     title = N_("Private messages")
-    version = 8
+    version = 9
     is_last = False  # the whole log would be decrypted twice
     table = "private_search"
     schema = _tables(table)
@@ -155,6 +165,15 @@ class PrivateSearchView(SearchView):
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Index posts, issues, circles, questions, gatherings and offers."""
         super().fold(db, [row for row in rows if row.type in _PRIVATE_TYPES or _describes(row)])
+
+    def _facets(self, row: FoldRow, content: Content) -> list[str]:
+        facets = super()._facets(row, content)
+        if is_of_repository(content):
+            return facets
+        facets.append(chat_facet(readers_mark(readers_of(row.author, content, row.group)).hex()))
+        if row.type == "post" and isinstance(text := content.get("text"), str):
+            facets += sorted({PHOTO if e.is_photo else OTHER_FILE for e in linked_files(text)})
+        return facets
 
 
 def _describes(row: FoldRow) -> bool:

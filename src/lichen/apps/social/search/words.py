@@ -14,6 +14,7 @@ import re
 import unicodedata
 from collections.abc import Mapping, Sequence
 from functools import cache, lru_cache
+from typing import NamedTuple
 
 from lichen.apps.social.content import parse_mentions
 from lichen.feed.canonical import JsonValue
@@ -45,6 +46,7 @@ CHARS_CACHED_MAX = 10_000
 
 _FACET = "\ue000"
 _IMAGE = re.compile(r"!\[[^\[\]]*\]\(&")
+_FILE = re.compile(r"(?<!\\)(!?)\[(audio:|video:)?(?:\\.|[^\[\]\\])*\]\(&[^()\s]{1,200}\)")
 _MARKS = re.compile(
     "[\u0300-\u036f\u0483-\u0487\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u0610-\u061a"
     "\u0640\u064b-\u065f\u0670\u06d6-\u06dc\u06df-\u06e4\u06e7\u06e8\u06ea-\u06ed\u1ab0-\u1aff"
@@ -56,6 +58,13 @@ _WITHOUT_SPACES = (
     "([\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u31f0-\u31ff\u3400-\u9fff\uac00-\ud7a3"
     "\uf900-\ufaff\U00020000-\U0003ffff])"
 )
+
+
+class LinkedFile(NamedTuple):
+    """The link to a file in a text."""
+
+    markdown: str
+    is_photo: bool
 
 
 def fold_text(text: str) -> str:
@@ -124,6 +133,17 @@ def facets_of(feed: FeedId, content: Mapping[str, JsonValue]) -> list[str]:
     return facets
 
 
+def linked_files(text: str) -> list[LinkedFile]:
+    """Return the files that a text links, each once. A fold has no time for the Markdown parser."""
+    found = (LinkedFile(each[0], bool(each[1]) and not each[2]) for each in _FILE.finditer(text))
+    return [*dict.fromkeys(found)]
+
+
+def chat_facet(readers: str) -> str:
+    """Return the facet for a chat's messages, given the ``readers_mark`` in hexadecimal."""
+    return f"{_FACET}w{readers[:32]}"
+
+
 @lru_cache(maxsize=20_000)
 def author_facet(feed: FeedId) -> str:
     """Return the facet for a feed's messages; half of the key is enough to identify it."""
@@ -152,6 +172,9 @@ REPLY = f"{_FACET}r"
 """The facet for replies."""
 IMAGE = f"{_FACET}i"
 """The facet for messages with a picture."""
+PHOTO = f"{_FACET}p"
+OTHER_FILE = f"{_FACET}f"
+"""The facets for the posts of chats with a photo, and with any other file."""
 
 
 def has_tokens(text: str) -> bool:

@@ -4,6 +4,7 @@ const voice = document.querySelector("[data-searches]");
 const formIn = (page) => page.querySelector("main form[role=search]");
 const form = formIn(document);
 const field = form.elements.q;
+const path = form.getAttribute("action");
 let isAsking = false;
 let shown = null; // the query as the peer completed it
 
@@ -14,7 +15,7 @@ function replaceAfter(old, renewed) {
 
 // A complete id, an expired session or an offline peer shows no results; Enter explains.
 async function search(q) {
-  const html = await fetch("/search", { method: "POST", body: new URLSearchParams({ q }), redirect: "manual" })
+  const html = await fetch(path, { method: "POST", body: new URLSearchParams({ q }), redirect: "manual" })
     .then((response) => response.text())
     .catch(() => "");
   const renewed = formIn(new DOMParser().parseFromString(html, "text/html"));
@@ -37,5 +38,5 @@ field.addEventListener("input", async () => {
 
 // Going back from a result shows the results again.
 form.parentNode.addEventListener("click", ({ target }) => {
-  if (shown && target.closest("a")) history.replaceState(null, "", `/search?${new URLSearchParams({ q: shown })}`);
+  if (shown && target.closest("a")) history.replaceState(null, "", `${path}?${new URLSearchParams({ q: shown })}`);
 });
