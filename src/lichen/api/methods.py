@@ -5,7 +5,8 @@ The docstrings of requests and of untyped handlers are the text of docs/referenc
 """
 
 import asyncio
-from collections.abc import AsyncGenerator, MutableMapping, Sequence
+from collections.abc import AsyncGenerator, Iterator, MutableMapping, Sequence
+from contextlib import contextmanager
 from functools import partial
 
 import msgspec
@@ -30,6 +31,7 @@ from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored, open_with
 from lichen.node.runtime.composed import warn_of_empty_objects
 from lichen.node.runtime.service import Service
+from lichen.store.errors import ContentRefused
 from lichen.store.log import Stored
 from lichen.words import N_, phrase_of
 
@@ -59,8 +61,20 @@ async def publish(call: OwnCall) -> Item:
     Takes the content or ``{content, recps}``. A content with ``recps`` is encrypted. A public one
     with ``{}`` in it is signed as given, with a warning in the log: go-ssb rejects it.
     """
-    (stored,) = await call.service.context.publish([_with_options(call.arg())], as_given=True)
+    with _numbering_refusals():
+        (stored,) = await call.service.context.publish([_with_options(call.arg())], as_given=True)
     return Encoded(encode_for_program(call.service.store.log, stored))
+
+
+@contextmanager
+def _numbering_refusals() -> Iterator[None]:
+    """Tell a program which of its contents is too long; a person is only told by how much."""
+    try:
+        yield
+    except ApiError as error:
+        if isinstance(cause := error.__cause__, ContentRefused) and cause.excess:
+            raise ApiError(error.slug, cause.message) from cause
+        raise
 
 
 def _with_options(content: JsonValue) -> JsonValue:
@@ -75,7 +89,8 @@ def _with_options(content: JsonValue) -> JsonValue:
 
 async def publish_many(service: Service, request: PublishMany) -> list[NewMessage]:
     """Publish all contents or none. Raises ApiError."""
-    messages = await service.publish_as_given(request.contents)
+    with _numbering_refusals():
+        messages = await service.publish_as_given(request.contents)
     if service.context.is_listening:  # otherwise the log is that of the caller, who warns too
         warn_of_empty_objects(messages)
     return [NewMessage(message.key, message.sequence) for message in messages]

@@ -13,7 +13,7 @@ import orjson
 from lichen.store import errors
 from lichen.system import features
 from lichen.text.file_names import portable_name
-from lichen.words import N_, Phrase, Words, parse_phrase
+from lichen.words import N_, N_many, Phrase, Words, parse_phrase
 
 EXIT_CODES: dict[str, int] = {
     "failed": 1,
@@ -117,8 +117,19 @@ _REASON_SLUGS: dict[str, str] = {
 }
 
 
+def too_long(excess: int, hint: str) -> ApiError:
+    """Return the error for a text that has about ``excess`` characters too many."""
+    words = N_many(
+        "This is about {n} character too long.", "This is about {n} characters too long.", excess
+    )
+    return ApiError("invalid", words, hint)
+
+
 def from_store_error(error: errors.StoreError) -> ApiError:
     """Convert a ``StoreError`` to an ApiError."""
+    # Whoever fills in a form knows nothing of the batch of contents that it becomes.
+    if isinstance(error, errors.ContentRefused) and error.excess:
+        return too_long(error.excess, N_("Shorten the text, and try again."))
     slug = _STORE_SLUGS.get(type(error), "failed")
     if isinstance(error, errors.StoreWriteFailed | errors.StoreReadFailed):
         slug = _REASON_SLUGS.get(error.reason, slug)

@@ -12,10 +12,10 @@ from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable, group_of
-from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
+from lichen.feed.formats.sealing import SEAL_BYTES, seal_content, typed_characters
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_msg_id, msg_id_from_bytes
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, too_long
 from lichen.node.interface.peer import Peer
 from lichen.words import N_, N_many, Phrase
 
@@ -52,10 +52,9 @@ def check_size(peer: Peer, content: dict[str, JsonValue]) -> None:
             surplus,
         )
         raise ApiError("invalid", N_("These are too many files for one message."), hint)
-    words = N_many(
-        "This is about {n} character too long.", "This is about {n} characters too long.", excess
-    )
-    raise ApiError("invalid", words, N_("Shorten it, or write it in two messages."))
+    if content.get("recps") is not None:
+        excess = typed_characters(encode_compact(content).encode("utf-8", "surrogatepass"), excess)
+    raise too_long(excess, N_("Shorten it, or write it in two messages."))
 
 
 def _surplus_files(peer: Peer, content: dict[str, JsonValue], excess: int) -> int:

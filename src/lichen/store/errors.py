@@ -244,9 +244,12 @@ class RestoreUnfinished(StoreError):
 
 
 class ContentRefused(StoreError):
-    """One content of a batch cannot be published, so none of the batch was."""
+    """One content of a batch cannot be published, so none of the batch was.
 
-    def __init__(self, index: int, words: str) -> None:
+    ``excess`` is about how many characters it has too many, if that is the reason.
+    """
+
+    def __init__(self, index: int, words: str, excess: int = 0) -> None:
         super().__init__(
             N_(
                 "Content {number} cannot be published: {reason}.",
@@ -256,6 +259,7 @@ class ContentRefused(StoreError):
         )
         self.index = index
         self.words = words
+        self.excess = excess
 
 
 class ForeignTable(StoreError):

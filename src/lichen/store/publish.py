@@ -16,7 +16,7 @@ from concurrent.futures import Future
 import msgspec
 
 from lichen.feed.boxes.curves import KEY_BYTES
-from lichen.feed.formats import ContentError, FeedFormat
+from lichen.feed.formats import ContentError, FeedFormat, TooLongError
 from lichen.feed.formats.sealing import (
     RECPS_MARK,
     SEAL_BYTES,
@@ -24,6 +24,7 @@ from lichen.feed.formats.sealing import (
     OwnContent,
     seal_content,
     seal_letter,
+    typed_characters,
 )
 from lichen.feed.identity import Identity
 from lichen.feed.message import (
@@ -146,10 +147,12 @@ def _make(
     for index, content in enumerate(asked.contents):
         now_ms = timestamp = next_timestamp(now_ms, timestamp)
         try:
-            sealed = _seal(
-                content(made) if callable(content) else content, asked.identity.id, state
-            )
+            plain = content(made) if callable(content) else content
+            sealed = _seal(plain, asked.identity.id, state)
             message = feed_format.create(sealed, asked.identity, state, timestamp)
+        except TooLongError as error:
+            excess = _typed_excess(plain, sealed, error.excess)
+            raise ContentRefused(index, Phrase(error.template, {}), excess) from error
         except ContentError as error:
             raise ContentRefused(index, Phrase(error.template, error.values)) from error
         if isinstance(check_place(message, state), Rejected):
@@ -171,6 +174,14 @@ def _seal(content: bytes | Letter, own: FeedId, state: FeedState | None) -> byte
         return content if is_public else seal_content(content, own, os.urandom(SEAL_BYTES))
     previous = None if state is None else state.key
     return seal_letter(content, own, previous, os.urandom(KEY_BYTES))
+
+
+def _typed_excess(plain: bytes | Letter, sealed: bytes, excess: int) -> int:
+    """Convert the excess of a message's text into characters of what its author typed."""
+    if sealed == plain:
+        return excess
+    content = plain if isinstance(plain, bytes) else plain.content
+    return typed_characters(content, excess * 3 / 4)  # four characters of base64 hold three bytes
 
 
 def _head_of(feed: FeedId, feed_format: FeedFormat, log: LogWriter) -> _Head:

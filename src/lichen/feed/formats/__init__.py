@@ -35,6 +35,14 @@ class ContentError(ValueError):
         super().__init__(self.template.format_map(self.values))
 
 
+class TooLongError(ContentError):
+    """Content that makes a message too long, by ``excess`` characters of the message's text."""
+
+    def __init__(self, excess: int) -> None:
+        super().__init__(Reason.TOO_LONG)
+        self.excess = excess
+
+
 class FeedFormat(Protocol):
     """A feed format. All methods are pure, and rejections are returned as values."""
 

@@ -23,7 +23,7 @@ from lichen.feed.canonical import (
     encode_number,
     parse_json,
 )
-from lichen.feed.formats import ContentError
+from lichen.feed.formats import ContentError, TooLongError
 from lichen.feed.formats.classic_quick import (
     COMPACT_TAIL,
     CONTENT_MARK,
@@ -208,7 +208,7 @@ class ClassicFormat:
         written = b2a_base64(signature, newline=False) + SIGNATURE_SUFFIX.encode()
         units, digest = measure(b'%b,\n  "signature": "%b"\n}' % (text, written))
         if units > TEXT_UNITS_MAX:
-            raise ContentError(Reason.TOO_LONG)
+            raise TooLongError(units - TEXT_UNITS_MAX)
         data = b'%b%b,"signature":"%b"}' % (_COMPACT_HEAD % head, content.compact, written)
         claimed = int(timestamp) if time.isdigit() else timestamp
         key = msg_id_from_bytes(digest)

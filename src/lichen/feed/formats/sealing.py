@@ -4,6 +4,8 @@ People get a ``.box``, which every client can open. Groups and their invitations
 the holder of the keys makes a ``Letter``, which is encrypted once the previous message is known.
 """
 
+import math
+import re
 from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
@@ -29,6 +31,7 @@ RECPS_MARK: Final = b'"recps"'
 SEAL_BYTES: Final = NONCE_BYTES + 2 * KEY_BYTES
 """Random bytes that sealing one content takes."""
 _NO_GROUP = N_("you are not in the private group that it is for")
+_JSON_STRING = re.compile(rb'"((?:[^"\\]|\\.)*)"')
 
 
 class Letter(Hidden, frozen=True):
@@ -43,6 +46,15 @@ Sequel = Callable[[Sequence[Message]], Made]
 """Makes a content from the messages that were signed before it in the same transaction."""
 OwnContent = bytes | Letter | Sequel[bytes | Letter]
 """What the store signs: a JSON text, a letter, or what makes one."""
+
+
+def typed_characters(content: bytes, size: float) -> int:
+    """Return how many characters of a content's longest text take ``size`` bytes.
+
+    Encryption counts bytes, of which a Chinese character has three and an Arabic one two.
+    """
+    text = max(_JSON_STRING.findall(content), key=len, default=b"") or b" "
+    return math.ceil(size * len(text.decode(errors="replace")) / len(text))
 
 
 def seal_letter(letter: Letter, own: FeedId, previous: MsgId | None, message_key: bytes) -> bytes:

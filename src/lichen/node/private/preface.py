@@ -29,7 +29,8 @@ async def publish_after(
     except ApiError as error:
         cause = error.__cause__
         if isinstance(cause, ContentRefused) and 0 < count <= cause.index:
-            raise from_store_error(ContentRefused(cause.index - count, cause.words)) from error
+            refusal = ContentRefused(cause.index - count, cause.words, cause.excess)
+            raise from_store_error(refusal) from refusal
         raise
     return made[count:]
 

@@ -30,7 +30,7 @@ STATES = ("open", "closed")
 LINE_CHARACTERS_MAX = 120
 """The longest title or area: one line."""
 TEXT_CHARACTERS_MAX = 2_000
-"""The longest description. It fits into a message even if every character is escaped."""
+"""The longest description. In a circle, fewer Chinese characters fit: each takes three bytes."""
 EPOCH_MS_MAX = 32_503_680_000_000
 """The start of the year 3000; any earlier time can be formatted in every time zone."""
 DAY_MS = 1000 * DAY_S
