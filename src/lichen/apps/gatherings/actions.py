@@ -31,6 +31,7 @@ from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable
+from lichen.feed.formats.sealing import typed_characters
 from lichen.feed.message import MsgId
 from lichen.feed.refs import msg_id_from_bytes, parse_link
 from lichen.feed.statements import PUBLIC, addressed
@@ -389,11 +390,12 @@ def _checked(peer: Peer, content: Content, group: str | None) -> Content:
 
 
 def _excess(peer: Peer, content: Content, group: str | None) -> int:
-    """Return by how much a content is too long for a message."""
+    """Return by how many characters a content is too long for a message."""
     if group:
         tangles: Content = {
             "group": {"root": _NO_ID, "previous": [_NO_ID]}
         }  # added when it is sent
-        return len(encode_compact({**content, "tangles": tangles}).encode()) - CONTENT_BYTES_MAX
+        text = encode_compact({**content, "tangles": tangles}).encode()
+        return typed_characters(text, len(text) - CONTENT_BYTES_MAX)
     units = draft_units(encode_compact(content).encode(), peer.log.received(peer.id) + 2)
     return units - TEXT_UNITS_MAX
