@@ -62,6 +62,12 @@ def test_each_chat_finds_only_its_own_messages(visit: Visit, member: Any) -> Non
             assert keys_in((await site.post(path, {"q": "to"})).text) == newest_first(key)
             for tail in ("?q=bin", "/photos"):
                 assert (await site.get(path + tail)).headers["cache-control"] == "no-store"
+        made = await site.post("/settings/data", {"act": "create", "name": "script"})
+        (token,) = re.findall('id="token" value="(.*?)"', made.text)
+        script = {"cookie": "", "authorization": f"Bearer {token}"}
+        for path in (group, conversation):
+            for tail in (".json", ".json?q=bins", "/photos.json"):
+                assert (await site.get(path + tail, script)).status_code in {403, 404}, tail
         note = await site.call("private.write", {"people": [site.own], "text": "Bins"})
         notes = f"/search/private/{segment_of(site.own)}?q=bins"
         assert await listed(site, notes) == newest_first(note["message"]["key"])

@@ -2,7 +2,7 @@
 
 import re
 
-from circle_scenes import found_circle, text_of
+from circle_scenes import found_circle
 
 from lichen.sdk.testing import peers
 from lichen.sdk.web import segment_of
@@ -21,7 +21,7 @@ def test_the_text_fits_once_it_is_shortened_as_told() -> None:
             refused = ana.post(path, {"title": "Ladder", "text": TEXT})
             assert refused.status == 400
             assert f"{TEXT}</textarea>" in refused.text
-            (count,) = re.findall(r"about (\d+) characters too long", text_of(refused))
+            (count,) = re.findall(r"about (\d+) characters too long", refused.text)
             assert (
                 ana.post(path, {"title": "Ladder", "text": TEXT[int(count) // 2 :]}).status == 400
             )

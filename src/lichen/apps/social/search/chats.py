@@ -9,10 +9,9 @@ from msgspec.structs import replace
 from lichen.appkit.chat_list import chat_items
 from lichen.appkit.private_posts import blocked, silent_in_groups
 from lichen.apps.social.search.query import Facet
-from lichen.apps.social.search.service import Scope
+from lichen.apps.social.search.service import PRIVATE_VIEWS, Scope
 from lichen.sdk import ApiError, Circle, FeedId
 from lichen.sdk.web import Visit, feed_at, message_at, segment_of
-from lichen.store.views.private import readers_mark
 from lichen.words import N_
 
 PEOPLE_NAMED_MAX = 7
@@ -32,6 +31,7 @@ class SearchedChat(msgspec.Struct, frozen=True):
 async def chat_at(visit: Visit) -> SearchedChat:
     """Return the chat whose own path follows ``/search``. Raises ApiError."""
     await visit.peer.folded("contacts")
+    await visit.peer.private.folded(*PRIVATE_VIEWS)
     return await (_group_at(visit) if "group" in visit.path else _conversation_at(visit))
 
 
@@ -61,4 +61,4 @@ async def _conversation_at(visit: Visit) -> SearchedChat:
 
 
 def _facet(readers: set[str]) -> Facet:
-    return Facet("chat", readers_mark(readers).hex())
+    return Facet("chat", " ".join(sorted(readers)))

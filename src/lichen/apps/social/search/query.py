@@ -196,7 +196,7 @@ def _quoted(part: Part, people: Mapping[str, Sequence[FeedId]]) -> Iterator[str]
     elif part.kind == "channel":
         yield f'"{words.channel_facet(part.value)}"'
     elif part.kind == "chat":
-        yield f'"{words.chat_facet(part.value)}"'
+        yield f'"{words.chat_facet(part.value.split())}"'
     elif part.kind == "type":
         yield f'"{words.type_facet(part.value)}"'
     else:

@@ -35,12 +35,12 @@ from lichen.apps.social.search.words import (
     linked_files,
     named_text,
 )
+from lichen.feed.boxes.texts import named_readers, read_recps
 from lichen.feed.message import FeedId
 from lichen.feed.posts import is_of_repository
 from lichen.feed.refs import feed_key_bytes, is_msg_id
 from lichen.feed.revisions import DELETIONS, REVISES, Content, revise
 from lichen.sdk import FoldRow, believable_ms
-from lichen.store.views.private import readers_mark, readers_of
 from lichen.words import N_
 
 AUTOMERGE = 8
@@ -170,7 +170,8 @@ class PrivateSearchView(SearchView):
         facets = super()._facets(row, content)
         if is_of_repository(content):
             return facets
-        facets.append(chat_facet(readers_mark(readers_of(row.author, content, row.group)).hex()))
+        readers = [row.group] if row.group else [row.author, *read_recps(named_readers(content))]
+        facets.append(chat_facet(readers))
         if row.type == "post" and isinstance(text := content.get("text"), str):
             facets += sorted({PHOTO if e.is_photo else OTHER_FILE for e in linked_files(text)})
         return facets

@@ -10,9 +10,10 @@ A message also has facets. They are indexed as words that nobody can type: they 
 private-use character, which is removed from every text.
 """
 
+import hashlib
 import re
 import unicodedata
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cache, lru_cache
 from typing import NamedTuple
 
@@ -139,9 +140,10 @@ def linked_files(text: str) -> list[LinkedFile]:
     return [*dict.fromkeys(found)]
 
 
-def chat_facet(readers: str) -> str:
-    """Return the facet for a chat's messages, given the ``readers_mark`` in hexadecimal."""
-    return f"{_FACET}w{readers[:32]}"
+def chat_facet(readers: Iterable[str]) -> str:
+    """Return the facet for a chat's messages, given its group or all of its people."""
+    listed = " ".join(sorted({*readers})).encode("utf-8", "surrogatepass")
+    return f"{_FACET}w{hashlib.sha256(listed).digest()[:16].hex()}"
 
 
 @lru_cache(maxsize=20_000)
