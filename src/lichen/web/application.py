@@ -8,6 +8,7 @@ of pages take a token instead.
 
 import asyncio
 import re
+import secrets
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Awaitable, Sequence
@@ -39,7 +40,7 @@ from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
 from lichen.text.file_names import portable_name
-from lichen.web import items, limits
+from lichen.web import items, kept_pages, limits
 from lichen.web.access import Access, opens_feed
 from lichen.web.assets import TEXT_SUFFIXES, compressed
 from lichen.web.caching import is_unchanged
@@ -114,6 +115,10 @@ class PageServer(ABC):
         self._forms = FormDeduplicator()
         self._accepted_notes: deque[str] = deque(maxlen=limits.ONCE_MAX)
         self._form_questions = FormQuestions()
+        self._kept_list = Page(
+            kept_pages.LIST_PATH, partial(kept_pages.send_list, secrets.token_hex(8))
+        )
+        """For the servers of devices to route."""
         self.starlette = Starlette(
             routes=[
                 Route("/static/{digest}/{file:path}", self._static),
@@ -205,6 +210,7 @@ class PageServer(ABC):
         if is_form and items.ITEM in request.headers:
             return await self._take_item(page, app, visit, request)
         saved = visit.service.store.local.changes
+        held = _kept_version(request, visit)
         try:
             answer: Answer
             if waiting := await waiting_page(page, visit):
@@ -214,8 +220,9 @@ class PageServer(ABC):
             elif visit.service.gate.is_handing_over:
                 answer = Shown("web/recovery/restarting.html", {"path": path_of(request)}, 503)
             else:
+                seen = kept_pages.visit_to_keep(visit, app) if held else visit.for_app(app.name)
                 with waiting_briefly():
-                    answer = await page.function(visit.for_app(app.name))
+                    answer = await page.function(seen)
         except (ApiError, StoreError) as error:
             answer = _error_page(_as_api_error(error, visit), visit)
             drop_tracebacks([error])
@@ -223,6 +230,8 @@ class PageServer(ABC):
         if visit.service.store.local.changes != saved and not isinstance(answer, Sent):
             self._live.refresh(is_chat="part" in visit.query)
         response = await self._show(answer, visit, request)
+        if held and isinstance(answer, Shown | Moved):
+            return kept_pages.unless_held(response, held)
         if isinstance(answer, Shown):
             self._renew_cookie(request, response)
             if answer.is_private or app.is_private(page):
@@ -272,9 +281,13 @@ class PageServer(ABC):
         if is_form:
             drop_tracebacks(answer.variables.values())
         faces = answer.variables.get("faces")
-        frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
+        is_kept = request is not None and bool(_kept_version(request, visit))
+        frame = await self._frames.frame(
+            visit, path, faces, is_part=answer.is_part, is_kept=is_kept
+        )
         data = {**answer.variables, "answers_form": is_form}
-        if not answer.is_part and (warned := self._form_questions.take_warning(visit, path)):
+        is_read = not (answer.is_part or is_kept)
+        if is_read and (warned := self._form_questions.take_warning(visit, path)):
             data["sealed_for"] = warned
         html = await asyncio.to_thread(self._renderer.render, answer.template, data, frame)
         return Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
@@ -550,6 +563,12 @@ MEDIA_TYPES = {
     ".webp": "image/webp",
     ".woff2": "font/woff2",
 }
+
+
+def _kept_version(request: Request, visit: OwnVisit) -> str:
+    """Return what a device says that it has of a page, if it asks only in order to keep it."""
+    is_possible = visit.device and request.method == "GET"
+    return request.headers.get(kept_pages.VERSION, "") if is_possible else ""
 
 
 def _closed_to_script() -> Response:

@@ -80,11 +80,18 @@ class FrameBuilder:
         )
 
     async def frame(
-        self, visit: OwnVisit, path: str, known: object = None, *, is_part: bool = False
+        self,
+        visit: OwnVisit,
+        path: str,
+        known: object = None,
+        *,
+        is_part: bool = False,
+        is_kept: bool = False,
     ) -> Frame:
         """Return the frame of a page. An empty path gives that for a signed-out client.
 
         ``known`` holds the faces that the page has already read. A part of a page has no counters.
+        Neither has a page that a device keeps.
         """
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         warning = self._service.predecessors.fork_warning() if path else None
@@ -106,9 +113,12 @@ class FrameBuilder:
             if feature.notices is not None:
                 notices |= feature.notices(visit, path)
         notices["has_notice"] = any(notices.values())
-        if path and visit.device and not is_part:  # no cache keeps a device's pages
-            notices["browser_key"] = visit.peer.private.drafts.browser_key().hex()
+        notices["is_kept"] = is_kept
+        if path and visit.device and not is_part:
             notices["device_id"] = visit.device_id
+            if not is_kept:  # no cache has a device's other pages
+                notices["browser_key"] = visit.peer.private.drafts.browser_key().hex()
+        counts = not (is_part or is_kept)
         notices["call_sign_warning"] = call_sign_warning(self._service, visit.words)
         notices["is_private"] = not visit.has_public_network
         own_face = self._own_face(known)
@@ -120,7 +130,7 @@ class FrameBuilder:
             own=self._service.keyring.id,
             own_face=own_face,
             path=path,
-            places=await self._places.tabs(visit, path, counts=not is_part) if path else (),
+            places=await self._places.tabs(visit, path, counts=counts) if path else (),
             now=visit.now,
             theme=self._choice(THEME_SETTING),
             contrast=self._choice(CONTRAST_SETTING),

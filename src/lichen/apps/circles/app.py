@@ -217,6 +217,7 @@ APP = App(
     activity=_activity,
     home_part=_home_part,
     home_page=later("lichen.apps.circles.pages.circle:show_chosen"),
+    kept_pages=later("lichen.apps.circles.pages.kept:paths"),
     ties=_ties,
     purpose_of=_purpose_of,
     date_poll=later("lichen.apps.circles.gatherings:date_poll"),

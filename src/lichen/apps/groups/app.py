@@ -31,6 +31,7 @@ APP = App(
             NavItem("/groups", N_("Invitations"), "people"),
         ),
     ),
+    kept_pages=later("lichen.apps.groups.pages.chats:kept_paths"),
     home_part=work.home_part,
     work=work.work,
     on_sync=work.on_sync,

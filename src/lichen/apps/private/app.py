@@ -16,5 +16,6 @@ APP = App(
     work=record_first_use,
     activity=later("lichen.apps.private.news:items"),
     ties=later("lichen.apps.private.pages.paths:ties_with"),
+    kept_pages=later("lichen.apps.private.pages.kept:paths"),
     places=(NavItem("/private", N_("Chats"), "private", 15, watch="private.unread"),),
 )

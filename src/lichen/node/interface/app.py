@@ -352,6 +352,11 @@ class App(msgspec.Struct, frozen=True):
 
     Only a ``continuation`` may. The contents of an installed app are sealed as they are given.
     """
+    kept_pages: Callable[[Visit], Awaitable[Sequence[str]]] | None = None
+    """Returns the paths of pages that a phone may keep for when it cannot reach its peer.
+
+    They are fetched with a ``Peer`` that changes no read marks or notes, and has no drafts.
+    """
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""

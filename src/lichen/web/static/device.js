@@ -1,13 +1,14 @@
-// What a device keeps between pages: its storage, its service worker and the offline page.
+// What a device keeps between pages: its storage, its service worker, the offline page and kept pages.
 //
 // The members of one host may use one browser in turn. So every key in the storage names its owner,
 // and a page first removes what somebody else has left.
 
+import { keepRenewing } from "./kept_renewal.js";
 import { deleteCopies, renewCopy } from "./offline_copy.js";
 import { ask, owner } from "./reach.js";
+import { isSelfSigned } from "./requests.js";
 
 const ID = /[\w-]{43}/;
-const isSelfSigned = /\.local$|^[\d.]+$|:/.test(location.hostname); // the names of Lichen's own listeners
 export const isStandalone = matchMedia("(display-mode: standalone)").matches || navigator.standalone === true;
 
 // The browser's storage may be full or disabled.
@@ -50,6 +51,7 @@ async function settle() {
   if (isSelfSigned && !isStandalone && !(await navigator.serviceWorker.getRegistration())) return;
   await register();
   keepOfflinePage();
+  keepRenewing();
 }
 
 export const settled = owner && settle().catch(() => null); // the pages work without a worker

@@ -7,6 +7,7 @@
 
 const PAGE = "/-/offline";
 const PREFIX = "offline ";
+export const KEPT_PREFIX = "kept "; // see kept_store.js
 const FILES = "static files";
 const LINKED = /(?:href|src)="(\/static\/[^"#]+)/g;
 const IMPORTED = /(?:\bfrom |\bimport |\burl\()"([\w./-]+\.\w+)"/g;
@@ -16,12 +17,16 @@ export let hasCopy = false;
 const pathsIn = (text, pattern, base) =>
   [...text.matchAll(pattern)].map(([, path]) => new URL(path, location.origin + base).pathname);
 
-// Deletes all copies but that of an owner, if one is given.
+// Deletes all copies and kept pages but those of an owner, if one is given.
 export async function deleteCopies(owner) {
   for (const name of await caches.keys()) {
-    if (name.startsWith(PREFIX) && name !== PREFIX + owner) await caches.delete(name);
+    const prefix = [PREFIX, KEPT_PREFIX].find((each) => name.startsWith(each));
+    if (prefix && name !== prefix + owner) await caches.delete(name);
   }
 }
+
+// The offline page itself does not say whose it is.
+export const ownerOfCopy = async () => (await caches.keys()).find((name) => name.startsWith(PREFIX))?.slice(PREFIX.length);
 
 // `ask` fetches as the owner. The cache is opened first: if a sign-out deletes it meanwhile, what is
 // put into it goes with it.
@@ -54,7 +59,7 @@ async function store(cache, page) {
 }
 
 // Stores a file with all that it imports, and adds their paths to `needed`.
-async function storeFile(files, path, needed) {
+export async function storeFile(files, path, needed) {
   if (needed.has(path)) return;
   needed.add(path);
   const find = () => files.match(path, { ignoreVary: true });

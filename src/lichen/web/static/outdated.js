@@ -12,7 +12,7 @@ export const isEdited = (field) =>
 
 const isChosen = (option) => option.index > 0 && option.selected !== option.defaultSelected;
 
-const wouldLose = () =>
+export const wouldLose = () =>
   all("[data-answers-form], dialog[open], .files-list > li").length > 0 ||
   all("input, textarea").some(isEdited) ||
   all("option").some(isChosen) ||

@@ -16,10 +16,10 @@
 
 import { submit } from "./compat.js";
 import { markWaiting } from "./leaving.js";
-import { hasCopy } from "./offline_copy.js";
+import { KEPT_PREFIX, hasCopy } from "./offline_copy.js";
 import { lock, owner as pageOwner } from "./outbox_store.js";
 import { canKeep, discardStopped, hasWaiting, keepTap } from "./outbox_taps.js";
-import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
+import { POLL_PATH, failureState, isFromProxy, isSelfSigned, request } from "./requests.js";
 import { noteSent, noteUnanswered, takeUnanswered, textsOf } from "./sent_form.js";
 import { keepSteady } from "./steady.js";
 import { endArrived } from "./unsent_notes.js";
@@ -32,6 +32,9 @@ const BACK_MS = 6000; // how long the page says that the peer is back
 const TEXT_FIELDS = "textarea, input:not([type=checkbox], [type=radio], [type=file], [type=search], [readonly])";
 
 const isDevice = "device" in document.documentElement.dataset;
+const isKept = "kept" in document.documentElement.dataset;
+// Whether a link leads to a page of ours while the peer is away, and not to the browser's error page.
+const hasFallback = () => hasCopy || isKept;
 // On a device, somebody else may have signed in since this page was loaded. So its requests say
 // whose page it is, and the peer refuses those of another person.
 export const owner = (isDevice || location.protocol === "https:") && pageOwner;
@@ -68,7 +71,7 @@ function stateAfter(response) {
   return response.status === 503 && !response.headers.has("outbox-result") ? "stopped" : "here";
 }
 
-// Clears the drafts of this page's owner, once their session has ended. Never resolves.
+// Clears the drafts and kept pages of this page's owner, once their session has ended. Never resolves.
 // The next page clears the rest: only that knows whether somebody else has signed in.
 function leave() {
   // Other modules store their drafts on these events, so this runs after them.
@@ -78,7 +81,8 @@ function leave() {
   document.title = "Lichen";
   // A form that signs out must get its response, which empties the browser's cache.
   const isAnswerDue = lastForm && !lastForm.defaultPrevented && performance.now() - lastForm.timeStamp < ANSWER_MS;
-  lock().finally(() => setTimeout(() => location.replace("/"), isAnswerDue ? ANSWER_MS : 0));
+  const cleared = Promise.allSettled([lock(), window.caches?.delete(KEPT_PREFIX + owner)]);
+  cleared.then(() => setTimeout(() => location.replace("/"), isAnswerDue ? ANSWER_MS : 0));
   return new Promise(() => {});
 }
 
@@ -138,7 +142,8 @@ function endJustBack() {
 function noticeId() {
   if (held?.needsTap) return "form-paused";
   if (held && state !== "here") return "form-waiting";
-  return isUnanswered ? "form-unanswered" : null;
+  if (isUnanswered) return "form-unanswered";
+  return state === "gone" && isDevice && isSelfSigned && !hasFallback() ? "peer-reload" : null;
 }
 
 function stateText() {
@@ -247,10 +252,13 @@ function checkLink(event) {
   const link = event.target.closest("a[href]:not([href^='#'], [target])");
   const isPlain = !(event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey);
   if (!isDevice || !isPlain || link?.origin !== location.origin) return;
-  if (isAway && !hasCopy && state !== "stopped") {
+  if (isAway && !hasFallback() && state !== "stopped" && !("reload" in link.dataset)) {
     probe();
     event.preventDefault(); // it would lead to the browser's error page
-  } else noteUnanswered();
+    return;
+  }
+  noteUnanswered();
+  if (state !== "here" || isKept) navigator.serviceWorker?.controller?.postMessage({ isAway: true });
 }
 
 document.addEventListener("submit", checkTap);

@@ -4,6 +4,9 @@
 export const PATIENCE_MS = 30_000;
 export const POLL_PATH = "/-/poll"; // not that of the stream, which a proxy may refuse
 
+// At the names of Lichen's own listeners the browser warns of the certificate, and does so again one day.
+export const isSelfSigned = /\.local$|^[\d.]+$|:/.test(location.hostname);
+
 const running = new Set(); // for each request, the function that restarts its wait
 
 // To be called when a part of a file has been sent or received.

@@ -1,5 +1,5 @@
 // For pages without a member's menu. If nobody is signed in, it removes what the last user has left:
-// drafts, the offline page, and the worker with its notifications. Only the outbox stays.
+// drafts, the offline page, kept pages, and the worker with its notifications. Only the outbox stays.
 //
 // It asks the peer, because a page that another site has opened may have come without the cookie.
 
@@ -21,6 +21,10 @@ async function endNotifications(registration) {
   for (const shown of await registration.getNotifications()) shown.close();
   await (await registration.pushManager.getSubscription())?.unsubscribe();
 }
+
+// Somebody whose peer does not run yet may have taken the last user's place.
+const owner = document.querySelector("meta[name=outbox]")?.dataset.owner;
+if (owner) deleteCopies(owner).catch(() => null);
 
 // A browser may forbid any of these.
 request(POLL_PATH, { method: "HEAD", cache: "no-store" }).then((response) => {

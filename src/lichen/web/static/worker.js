@@ -1,5 +1,5 @@
-// The service worker of a device. It shows notifications, and the offline page in place of one that
-// cannot be fetched. It stores nothing itself: see offline_copy.js.
+// The service worker of a device. It shows notifications, and a kept page or the offline page in place
+// of one that cannot be fetched. It stores nothing itself: see offline_copy.js and kept_store.js.
 
 importScripts("worker_push.js");
 
@@ -8,9 +8,15 @@ const START = "/?start"; // as in the manifest
 const DIRECT = "no-worker"; // a page with this parameter is left to the browser
 const LATE_MS = 4000; // then the peer is asked whether it is there
 const SILENCE_MS = 10_000; // for its answer
-const RETRY_NOTICE_MS = 5000; // between the offline page's message and its reload
+const RETRY_NOTICE_MS = 5000; // between a page's message and its reload or link
+const AWAY_MS = 500; // the wait for a page when the one that links to it has no answer either
+const KEPT_PREFIX = "kept ";
+const KEPT_INDEX = "/-/kept";
+const KEPT_MS_MAX = 14 * 86_400_000;
+const CHANGES_USER = /^\/(leave|switch)(\/|$)/;
 
 let lastRetry = null; // {path, at}
+let awayAt = -Infinity;
 
 const pause = (duration_ms) => new Promise((resolve) => setTimeout(resolve, duration_ms));
 const stored = async (path) => caches.match(path, { ignoreVary: true });
@@ -20,11 +26,15 @@ addEventListener("install", () => skipWaiting());
 addEventListener("activate", (event) => event.waitUntil(registration.navigationPreload?.enable()));
 addEventListener("message", ({ data }) => {
   if (data?.retry) lastRetry = { path: data.retry, at: performance.now() };
+  if (data?.isAway) awayAt = performance.now();
 });
+addEventListener("push", (event) => event.waitUntil(keptPages().catch(() => null)));
 
 addEventListener("fetch", (event) => {
   const { request } = event;
   const url = new URL(request.url);
+  // The next page does this too, but it may never arrive.
+  if (request.method === "POST" && CHANGES_USER.test(url.pathname)) event.waitUntil(deleteKept());
   if (request.method !== "GET" || url.origin !== location.origin || url.searchParams.has(DIRECT)) return;
   if (request.mode !== "navigate") {
     if (url.pathname.startsWith("/static/")) event.respondWith(staticFile(request));
@@ -45,11 +55,42 @@ async function fetchPage({ request, preloadResponse }) {
 
 async function navigate(event) {
   const coming = fetchPage(event).catch(() => null);
-  const response = await unlessSilent(coming, new URL(event.request.url).pathname);
+  const { pathname, search } = new URL(event.request.url);
+  const response = await unlessSilent(coming, pathname);
   if (isFromPeer(response)) return response;
+  const kept = await keptPage(pathname + search).catch(() => null);
+  if (kept) return kept;
   const copy = await stored(OFFLINE_PAGE).catch(() => null);
   if (copy) return new Response(copy.body, { status: 503, headers: copy.headers });
   return (await coming) ?? leaveToBrowser(event.request);
+}
+
+const keptNames = async () => (await caches.keys()).filter((name) => name.startsWith(KEPT_PREFIX));
+const deleteKept = async () => Promise.all((await keptNames()).map((name) => caches.delete(name)));
+
+// Deletes the pages that have expired, and returns the others' entries with the name of their cache.
+async function keptPages() {
+  const [cacheName] = await keptNames();
+  const index = cacheName && (await (await caches.match(KEPT_INDEX, { cacheName }))?.json());
+  const pages = index?.pages ?? {};
+  // The clock may have been set back.
+  const expired = Object.keys(pages).filter((path) => Math.abs(Date.now() - pages[path].at) > KEPT_MS_MAX);
+  if (expired.length) {
+    const cache = await caches.open(cacheName);
+    for (const path of expired) {
+      await cache.delete(path);
+      delete pages[path];
+    }
+    await cache.put(KEPT_INDEX, new Response(JSON.stringify(index)));
+  }
+  return { cacheName, pages };
+}
+
+async function keptPage(path) {
+  const { cacheName, pages } = await keptPages();
+  if (pages[path]?.location) return Response.redirect(pages[path].location);
+  const copy = pages[path] && (await caches.match(path, { cacheName }));
+  return copy && new Response(copy.body, { headers: copy.headers });
 }
 
 // Waits for a page for as long as the peer answers other requests: a backup takes its time. The
@@ -57,8 +98,13 @@ async function navigate(event) {
 async function unlessSilent(coming, path) {
   const startedAt = performance.now();
   const ended = coming.then(() => true);
-  while (!(await Promise.race([ended, pause(LATE_MS)]))) {
-    if (lastRetry?.path === path && lastRetry.at > startedAt - RETRY_NOTICE_MS) break;
+  const isRetry = () => lastRetry?.path === path && lastRetry.at > startedAt - RETRY_NOTICE_MS;
+  if (await Promise.race([ended, pause(AWAY_MS)])) return coming;
+  // A computer that is off may leave connections unanswered, and each kept page would take 14 s.
+  const isAway = awayAt > startedAt - RETRY_NOTICE_MS && !isRetry();
+  if (isAway && (path === OFFLINE_PAGE || (await keptPages().catch(() => null))?.pages[path])) return null;
+  while (!(await Promise.race([ended, pause(LATE_MS - AWAY_MS)]))) {
+    if (isRetry()) break;
     if (!(await Promise.race([ended, isPeerThere(), pause(SILENCE_MS)]))) return null;
   }
   return coming;

@@ -14,11 +14,21 @@ from lichen.apps.groups.pages.paths import path_of
 from lichen.sdk import ChatItem
 from lichen.sdk.web import Visit
 
+KEPT_MAX = 20
+"""The chats of groups that a phone keeps."""
+
 
 async def items(visit: Visit) -> list[ChatItem]:
     """Return a row for each group."""
     await actions.folded(visit.peer)
     return await asyncio.to_thread(lambda: rows_of(visit, queries.summaries(visit.peer)))
+
+
+async def kept_paths(visit: Visit) -> list[str]:
+    """Return the chats that a phone keeps: the most active groups that the owner is still in."""
+    await actions.folded(visit.peer)
+    infos = [each.group.info for each in await asyncio.to_thread(queries.summaries, visit.peer)]
+    return [path_of(each.root) for each in infos if not each.is_left][:KEPT_MAX]
 
 
 async def mark_read(visit: Visit, newest_no: int) -> None:

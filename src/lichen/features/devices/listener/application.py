@@ -103,6 +103,7 @@ class DeviceApplication(PageServer):
             Route("/pair", self._pair, methods=["GET", "POST"]),
             Route("/leave", self._leave, methods=["POST"]),
             Route(OFFLINE_PAGE.path, self._endpoint(OFFLINE_PAGE, NO_APP)),
+            Route(self._kept_list.path, self._endpoint(self._kept_list, NO_APP)),
             *(PageRoute(page, app, self._open) for page, app in pages),
         ]
 

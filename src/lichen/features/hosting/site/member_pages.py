@@ -116,7 +116,8 @@ class MemberPages(PageServer):
 
     def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[BaseRoute]:
         offline = replace(OFFLINE_PAGE, function=partial(show_offline, self._host, self._member))
-        return [PageRoute(page, app, self._endpoint) for page, app in (*pages, (offline, NO_APP))]
+        own = ((offline, NO_APP), (self._kept_list, NO_APP))
+        return [PageRoute(page, app, self._endpoint) for page, app in (*pages, *own)]
 
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None

@@ -1,0 +1,86 @@
+// A kept page, which worker.js shows in place of one that cannot be fetched. It says how old it is,
+// and gives way to the real page once the peer answers and nothing would be lost.
+
+import { renewKept } from "./kept_renewal.js";
+import { readIndex } from "./kept_store.js";
+import { wouldLose } from "./outdated.js";
+import { answered } from "./outbox_sender.js";
+import { stored } from "./outbox_store.js";
+import { isAway, owner, probe } from "./reach.js";
+
+const RETRY_MS = 3000;
+const RETRY_MS_MAX = 60_000;
+const MINUTE_MS = 60_000;
+const TIME = { hour: "numeric", minute: "2-digit" };
+const DAY = { day: "numeric", month: "short" };
+
+const notice = document.getElementById("kept");
+const asOf = notice.querySelector("time");
+const { lang } = document.documentElement;
+const locale = navigator.languages.find((each) => each.startsWith(lang)) ?? lang;
+const reloadCount = history.state?.reloadCount ?? 0;
+// The peer has written these as "5 min", which is long past.
+const times = [...document.querySelectorAll("time[data-ago]")];
+let timer = null;
+
+function showTime(element) {
+  const date = new Date(element.dateTime);
+  const earlier = element === asOf ? { weekday: "short", ...DAY, ...TIME } : DAY;
+  const isToday = date.toDateString() === new Date().toDateString();
+  delete element.dataset.ago;
+  element.textContent = date.toLocaleString(locale, isToday ? TIME : earlier);
+}
+
+// The page itself has only the time of its last change.
+async function showAge() {
+  const { at } = (await readIndex(owner)).pages[location.pathname + location.search];
+  asOf.dateTime = new Date(at).toISOString();
+  showTime(asOf);
+}
+
+// The copy may be shown many times, and each form needs ids of its own.
+function renewIds() {
+  for (const field of document.querySelectorAll("[name=once], .chat-composer [name=draft]")) {
+    field.value = crypto.randomUUID();
+  }
+}
+
+function replacePictures() {
+  for (const picture of document.querySelectorAll("img:not([src^='/static/'])")) {
+    const isFace = picture.matches(".ava") || !picture.closest(".photo, .voice");
+    const standIn = document.createElement("span");
+    standIn.className = isFace ? `${picture.className} kept-face` : "hint";
+    if (!isFace) standIn.textContent = `📷 ${picture.alt || notice.dataset.picture}`;
+    (isFace ? picture : (picture.closest("a.photo") ?? picture)).replaceWith(standIn);
+  }
+}
+
+async function reload() {
+  await Promise.all([stored(), answered()]);
+  if (isAway) return;
+  notice.querySelector("[data-reload]").hidden = false;
+  // Loading a chat marks it as read, so somebody has to be looking.
+  if (document.hidden || wouldLose()) return renewKept();
+  history.replaceState({ reloadCount: reloadCount + 1 }, "");
+  navigator.serviceWorker.controller?.postMessage({ retry: location.pathname });
+  location.reload();
+}
+
+// A proxy may fail for this page alone, so the pauses grow.
+function reloadSoon() {
+  clearTimeout(timer);
+  timer = setTimeout(reload, Math.min(reloadCount * RETRY_MS, RETRY_MS_MAX));
+}
+
+async function check() {
+  if (await probe()) reloadSoon();
+}
+
+times.forEach(showTime);
+setInterval(() => times.forEach(showTime), MINUTE_MS);
+showAge().catch(() => null);
+renewIds();
+replacePictures();
+document.addEventListener("peer", () => isAway || reloadSoon());
+document.addEventListener("visibilitychange", () => document.hidden || check());
+check();
