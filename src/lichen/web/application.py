@@ -206,11 +206,11 @@ class PageServer(ABC):
         visit = msgspec.structs.replace(self._visit(request), form=fields, uploads=uploads)
         if visit.device:
             device_id = visit.service.devices.id_of(self._session_of(request))
-            visit = msgspec.structs.replace(visit, device_id=device_id)
+            is_kept = not is_form and kept_pages.VERSION in request.headers
+            visit = msgspec.structs.replace(visit, device_id=device_id, is_kept=is_kept)
         if is_form and items.ITEM in request.headers:
             return await self._take_item(page, app, visit, request)
         saved = visit.service.store.local.changes
-        held = _kept_version(request, visit)
         try:
             answer: Answer
             if waiting := await waiting_page(page, visit):
@@ -220,9 +220,8 @@ class PageServer(ABC):
             elif visit.service.gate.is_handing_over:
                 answer = Shown("web/recovery/restarting.html", {"path": path_of(request)}, 503)
             else:
-                seen = kept_pages.visit_to_keep(visit, app) if held else visit.for_app(app.name)
                 with waiting_briefly():
-                    answer = await page.function(seen)
+                    answer = await page.function(kept_pages.visit_for(visit, app))
         except (ApiError, StoreError) as error:
             answer = _error_page(_as_api_error(error, visit), visit)
             drop_tracebacks([error])
@@ -230,8 +229,8 @@ class PageServer(ABC):
         if visit.service.store.local.changes != saved and not isinstance(answer, Sent):
             self._live.refresh(is_chat="part" in visit.query)
         response = await self._show(answer, visit, request)
-        if held and isinstance(answer, Shown | Moved):
-            return kept_pages.unless_held(response, held)
+        if visit.is_kept and isinstance(answer, Shown | Moved):
+            return kept_pages.unless_held(response, request.headers[kept_pages.VERSION])
         if isinstance(answer, Shown):
             self._renew_cookie(request, response)
             if answer.is_private or app.is_private(page):
@@ -281,12 +280,9 @@ class PageServer(ABC):
         if is_form:
             drop_tracebacks(answer.variables.values())
         faces = answer.variables.get("faces")
-        is_kept = request is not None and bool(_kept_version(request, visit))
-        frame = await self._frames.frame(
-            visit, path, faces, is_part=answer.is_part, is_kept=is_kept
-        )
+        frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
         data = {**answer.variables, "answers_form": is_form}
-        is_read = not (answer.is_part or is_kept)
+        is_read = not (answer.is_part or visit.is_kept)
         if is_read and (warned := self._form_questions.take_warning(visit, path)):
             data["sealed_for"] = warned
         html = await asyncio.to_thread(self._renderer.render, answer.template, data, frame)
@@ -563,12 +559,6 @@ MEDIA_TYPES = {
     ".webp": "image/webp",
     ".woff2": "font/woff2",
 }
-
-
-def _kept_version(request: Request, visit: OwnVisit) -> str:
-    """Return what a device says that it has of a page, if it asks only in order to keep it."""
-    is_possible = visit.device and request.method == "GET"
-    return request.headers.get(kept_pages.VERSION, "") if is_possible else ""
 
 
 def _closed_to_script() -> Response:

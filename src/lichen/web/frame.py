@@ -80,13 +80,7 @@ class FrameBuilder:
         )
 
     async def frame(
-        self,
-        visit: OwnVisit,
-        path: str,
-        known: object = None,
-        *,
-        is_part: bool = False,
-        is_kept: bool = False,
+        self, visit: OwnVisit, path: str, known: object = None, *, is_part: bool = False
     ) -> Frame:
         """Return the frame of a page. An empty path gives that for a signed-out client.
 
@@ -113,12 +107,12 @@ class FrameBuilder:
             if feature.notices is not None:
                 notices |= feature.notices(visit, path)
         notices["has_notice"] = any(notices.values())
-        notices["is_kept"] = is_kept
+        notices["is_kept"] = visit.is_kept
         if path and visit.device and not is_part:
             notices["device_id"] = visit.device_id
-            if not is_kept:  # no cache has a device's other pages
+            if not visit.is_kept:  # no cache has a device's other pages
                 notices["browser_key"] = visit.peer.private.drafts.browser_key().hex()
-        counts = not (is_part or is_kept)
+        counts = not (is_part or visit.is_kept)
         notices["call_sign_warning"] = call_sign_warning(self._service, visit.words)
         notices["is_private"] = not visit.has_public_network
         own_face = self._own_face(known)

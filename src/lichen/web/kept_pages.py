@@ -26,7 +26,8 @@ LOCATION = "kept-location"
 """Where a page leads. Scripts cannot read that from a redirect."""
 
 _find_incidental = re.compile(
-    rb'name="(?:once|draft|since)" value="[^"]*"|data-(?:version|since)="[^"]*"|data-ago>[^<]*'
+    rb'name="(?:once|draft|since)" value="[^"]*"|data-(?:version|since)="[^"]*"'
+    rb"|data-(?:ago|now [^>]*)>[^<]*"
 )
 """What can differ between two renderings of the same content."""
 
@@ -50,11 +51,12 @@ class _UnseenPeer(ScriptPeer):
         return Peer.has_public_network(self)
 
 
-def visit_to_keep(visit: OwnVisit, app: App) -> Visit:
-    """Return the visit as the page of an app gets it when it is only being kept."""
-    if app.name == OWN_PAGES:
-        return visit
-    return msgspec.structs.replace(visit.for_app(app.name), peer=_UnseenPeer(visit.service, app))
+def visit_for(visit: OwnVisit, app: App) -> Visit:
+    """Return the visit for a page of an app. If the page is being kept, it leaves no trace."""
+    seen = visit.for_app(app.name)
+    if not visit.is_kept or app.name == OWN_PAGES:
+        return seen
+    return msgspec.structs.replace(seen, peer=_UnseenPeer(visit.service, app))
 
 
 async def send_list(run: str, visit: OwnVisit) -> Sent:

@@ -51,6 +51,8 @@ class Visit(msgspec.Struct, frozen=True):
     """A script asks for the page's data as JSON."""
     device_id: str = ""
     """The id of the device that asks for a page, for ``peer.push``."""
+    is_kept: bool = False
+    """A device asks in order to keep the page; see ``App.kept_pages``."""
 
     @property
     def has_public_network(self) -> bool:

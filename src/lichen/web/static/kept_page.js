@@ -11,24 +11,25 @@ import { isAway, owner, probe } from "./reach.js";
 const RETRY_MS = 3000;
 const RETRY_MS_MAX = 60_000;
 const MINUTE_MS = 60_000;
-const TIME = { hour: "numeric", minute: "2-digit" };
-const DAY = { day: "numeric", month: "short" };
+const DAY = { weekday: "short", day: "numeric", month: "short" };
 
 const notice = document.getElementById("kept");
 const asOf = notice.querySelector("time");
 const { lang } = document.documentElement;
 const locale = navigator.languages.find((each) => each.startsWith(lang)) ?? lang;
 const reloadCount = history.state?.reloadCount ?? 0;
-// The peer has written these as "5 min", which is long past.
-const times = [...document.querySelectorAll("time[data-ago]")];
+// The peer has written the others as "5 min", which is long past.
+const times = [asOf, ...document.querySelectorAll("time[data-ago]")];
 let timer = null;
 
 function showTime(element) {
   const date = new Date(element.dateTime);
-  const earlier = element === asOf ? { weekday: "short", ...DAY, ...TIME } : DAY;
+  const time = date.toLocaleString(locale, { timeStyle: "short" });
+  const day = date.toLocaleString(locale, DAY);
+  const earlier = element === asOf ? `${day}, ${time}` : day;
   const isToday = date.toDateString() === new Date().toDateString();
   delete element.dataset.ago;
-  element.textContent = date.toLocaleString(locale, isToday ? TIME : earlier);
+  element.textContent = isToday ? time : earlier;
 }
 
 // The page itself has only the time of its last change.

@@ -4,9 +4,7 @@ import "./menu.js";
 import "./popups.js";
 import "./viewer.js";
 
-// A kept page may be of an earlier version, and so would its worker.
-const { dataset } = document.documentElement;
-if ("device" in dataset && !("kept" in dataset)) import("./device.js").catch(() => null); // the page may be closing
+if ("device" in document.documentElement.dataset) import("./device.js").catch(() => null); // the page may be closing
 
 // Ctrl+Enter or Cmd+Enter presses the primary button of a form with a text area, or its only one.
 // Among equal buttons, such as the answers to a question, it does not choose.

@@ -11,7 +11,7 @@ from lichen.appkit.private_posts import with_caption
 from lichen.apps.groups import actions, queries
 from lichen.apps.groups.circles import circle_of, is_founding, name_of
 from lichen.apps.groups.pages.paths import path_of
-from lichen.sdk import ChatItem
+from lichen.sdk import ChatItem, Peer
 from lichen.sdk.web import Visit
 
 KEPT_MAX = 20
@@ -21,14 +21,25 @@ KEPT_MAX = 20
 async def items(visit: Visit) -> list[ChatItem]:
     """Return a row for each group."""
     await actions.folded(visit.peer)
-    return await asyncio.to_thread(lambda: rows_of(visit, queries.summaries(visit.peer)))
+    read = _current if visit.is_kept else queries.summaries
+    return await asyncio.to_thread(lambda: rows_of(visit, read(visit.peer)))
 
 
 async def kept_paths(visit: Visit) -> list[str]:
     """Return the chats that a phone keeps: the most active groups that the owner is still in."""
     await actions.folded(visit.peer)
-    infos = [each.group.info for each in await asyncio.to_thread(queries.summaries, visit.peer)]
-    return [path_of(each.root) for each in infos if not each.is_left][:KEPT_MAX]
+    found = await asyncio.to_thread(_current, visit.peer)
+    return [path_of(each.group.info.root) for each in found[:KEPT_MAX]]
+
+
+def _current(peer: Peer) -> list[queries.Summary]:
+    """Leave out left groups, and those of left circles, whose key the owner may still have."""
+
+    def is_current(summary: queries.Summary) -> bool:
+        circle = circle_of(peer, summary.group.info)
+        return not summary.group.info.is_left and (circle is None or circle.has_joined(peer.id))
+
+    return [*filter(is_current, queries.summaries(peer))]
 
 
 async def mark_read(visit: Visit, newest_no: int) -> None:
