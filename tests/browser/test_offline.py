@@ -9,6 +9,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from threading import Thread
 
+import local_sites
 import pytest
 from audit import audit_page
 from chromium import find_windowed_browser
@@ -124,6 +125,37 @@ def test_a_phone_gets_through_an_outage(
     go_to_wifi(page, origin)
     sign_out(page, origin)
     assert errors == []
+
+
+def test_on_the_wifi_reload_leads_to_the_browsers_warning(
+    browser: Browser, make_web_peer: MakeWebPeer, tmp_path: Path, stack: ExitStack
+) -> None:
+    port = stack.enter_context(reserve_port())
+    flags = [*FLAGS, "--no-sandbox"]
+    whole = browser.browser_type.launch(executable_path=find_windowed_browser(), args=flags)
+    page = new_context(stack.enter_context(whole), viewport=NARROW).new_page()
+    ana = make_web_peer(HostOnWifi)
+    ana.publish({"type": "about", "about": ana.feed, "name": "Ana"})
+    ana.call("lichen.hostOnWifi", {"port": port})
+    circle = ana.call("circles.create", {"name": "Mill Lane", "private": True})["id"]
+    poster = ana.call("poster.make", circle)["host_link"]
+    page.evaluate("(url) => void (location.href = url)", poster)
+    page.locator("#details-button").click()
+    page.locator("#proceed-link").click()
+    page.get_by_label("Your name").wait_for()
+    local_sites.join(page, poster, ana, circle, "Bea")
+    page.get_by_role("navigation").get_by_role("link", name="Me", exact=True).click()
+    sees(page, "This browser cannot keep pages at this address.")
+
+    # With another certificate, requests fail as they do once Chrome has forgotten the exception.
+    ana.kill()
+    with standing_in(port, own_address(tmp_path, "ana.localhost", port).certificate):
+        strip = page.locator("[data-peer]")
+        expect(strip).to_contain_text("go past the browser's warning")
+        expect(strip).not_to_contain_text(GONE)
+        audit_page(page)
+        strip.get_by_role("link", name="Reload").click()
+        expect(page.locator("#details-button")).to_be_visible()
 
 
 def sees(page: Page, *texts: str) -> None:

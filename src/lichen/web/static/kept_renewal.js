@@ -59,7 +59,8 @@ async function renew() {
   for (const path of list.paths.filter((each) => index.pages[each]?.state !== list.state)) {
     const page = await ask(path, { headers: { "kept-version": index.pages[path]?.version ?? "none" } });
     if (!page || !(await readIndex(owner))) return false;
-    if (page.ok) index.pages[path] = { at: Date.now(), state: list.state, ...(await storePage(cache, path, page, files)) };
+    if (page.ok)
+      index.pages[path] = { at: Date.now(), state: list.state, ...(await storePage(cache, path, page, files)) };
     else if (page.status < 500) await drop(cache, index, path);
     else isComplete = false;
     await writeIndex(cache, index);
@@ -93,7 +94,9 @@ async function storePage(cache, path, response, files) {
   if (response.headers.has("kept-location")) return { location: response.headers.get("kept-location") };
   if (response.status === 200) {
     const page = new DOMParser().parseFromString(await response.clone().text(), "text/html");
-    const links = [...page.querySelectorAll(LINKED)].map((each) => each.getAttribute("href") ?? each.getAttribute("src"));
+    const links = [...page.querySelectorAll(LINKED)].map(
+      (each) => each.getAttribute("href") ?? each.getAttribute("src"),
+    );
     await Promise.all(links.map((link) => storeFile(cache, link.split("#")[0], files)));
     await cache.put(path, response);
   }

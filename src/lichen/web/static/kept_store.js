@@ -21,7 +21,7 @@ export async function readIndex(owner) {
 }
 
 export const openKept = (owner) => caches.open(KEPT_PREFIX + owner);
-export const stopKeeping = (owner) => caches.delete(KEPT_PREFIX + owner);
+export const stopKeeping = async (owner) => caches.delete(KEPT_PREFIX + owner);
 
 export async function startKeeping(owner) {
   await stopKeeping(owner); // WebKit stores nothing more in a cache that it has emptied

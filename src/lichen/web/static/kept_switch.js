@@ -17,7 +17,9 @@ function show(next) {
 
 async function findOwner() {
   if (!pageOwner) return ownerOfCopy();
-  await (await import("./device.js")).settled;
+  await (
+    await import("./device.js")
+  ).settled;
   return (await navigator.serviceWorker.getRegistration()) && pageOwner;
 }
 

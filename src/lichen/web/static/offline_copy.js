@@ -26,7 +26,8 @@ export async function deleteCopies(owner) {
 }
 
 // The offline page itself does not say whose it is.
-export const ownerOfCopy = async () => (await caches.keys()).find((name) => name.startsWith(PREFIX))?.slice(PREFIX.length);
+export const ownerOfCopy = async () =>
+  (await caches.keys()).find((name) => name.startsWith(PREFIX))?.slice(PREFIX.length);
 
 // `ask` fetches as the owner. The cache is opened first: if a sign-out deletes it meanwhile, what is
 // put into it goes with it.

@@ -1,6 +1,7 @@
 // Goes on to the new address once the outbox is empty and the peer has the drafts, since each address
 // has its own storage. Without this module, a button does it.
 
+import { stopKeeping } from "./kept_store.js";
 import { owner, ownersWithItems, sentDrafts, watch } from "./outbox_store.js";
 import { RETRY_MS } from "./reach.js";
 import { fetchKey } from "./sealed.js";
@@ -28,6 +29,7 @@ async function saveChatDrafts() {
 
 const saving = saveChatDrafts().catch(() => null);
 findKey();
+stopKeeping(owner).catch(() => null); // a sign-out at the new address would not reach these pages
 watch(async () => {
   await saving;
   document.querySelector("[data-drafts-of]").hidden = !hasDrafts();
