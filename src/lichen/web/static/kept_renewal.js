@@ -9,6 +9,7 @@ import { ask, isAway, owner } from "./reach.js";
 
 const RENEW_MS = 60_000;
 const AFTER_SENDING_MS = 5000;
+const GONE = [403, 404]; // after any other fault, the old page is better than none
 const LINKED = ":is(link, use)[href^='/static/'], :is(script, img)[src^='/static/']";
 const STATIC_FOLDER = /\/static\/\w+\//;
 
@@ -61,7 +62,7 @@ async function renew() {
     if (!page || !(await readIndex(owner))) return false;
     if (page.ok)
       index.pages[path] = { at: Date.now(), state: list.state, ...(await storePage(cache, path, page, files)) };
-    else if (page.status < 500) await drop(cache, index, path);
+    else if (GONE.includes(page.status)) await drop(cache, index, path);
     else isComplete = false;
     await writeIndex(cache, index);
   }
