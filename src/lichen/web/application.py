@@ -8,6 +8,7 @@ of pages take a token instead.
 
 import asyncio
 import re
+import secrets
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Awaitable, Sequence
@@ -39,7 +40,7 @@ from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
 from lichen.text.file_names import portable_name
-from lichen.web import items, limits
+from lichen.web import items, kept_pages, limits
 from lichen.web.access import Access, opens_feed
 from lichen.web.assets import TEXT_SUFFIXES, compressed
 from lichen.web.caching import is_unchanged
@@ -114,6 +115,10 @@ class PageServer(ABC):
         self._forms = FormDeduplicator()
         self._accepted_notes: deque[str] = deque(maxlen=limits.ONCE_MAX)
         self._form_questions = FormQuestions()
+        self._kept_list = Page(
+            kept_pages.LIST_PATH, partial(kept_pages.send_list, secrets.token_hex(8))
+        )
+        """For the servers of devices to route."""
         self.starlette = Starlette(
             routes=[
                 Route("/static/{digest}/{file:path}", self._static),
@@ -201,7 +206,8 @@ class PageServer(ABC):
         visit = msgspec.structs.replace(self._visit(request), form=fields, uploads=uploads)
         if visit.device:
             device_id = visit.service.devices.id_of(self._session_of(request))
-            visit = msgspec.structs.replace(visit, device_id=device_id)
+            is_kept = not is_form and kept_pages.VERSION in request.headers
+            visit = msgspec.structs.replace(visit, device_id=device_id, is_kept=is_kept)
         if is_form and items.ITEM in request.headers:
             return await self._take_item(page, app, visit, request)
         saved = visit.service.store.local.changes
@@ -215,7 +221,7 @@ class PageServer(ABC):
                 answer = Shown("web/recovery/restarting.html", {"path": path_of(request)}, 503)
             else:
                 with waiting_briefly():
-                    answer = await page.function(visit.for_app(app.name))
+                    answer = await page.function(kept_pages.visit_for(visit, app))
         except (ApiError, StoreError) as error:
             answer = _error_page(_as_api_error(error, visit), visit)
             drop_tracebacks([error])
@@ -223,6 +229,8 @@ class PageServer(ABC):
         if visit.service.store.local.changes != saved and not isinstance(answer, Sent):
             self._live.refresh(is_chat="part" in visit.query)
         response = await self._show(answer, visit, request)
+        if visit.is_kept and isinstance(answer, Shown | Moved):
+            return kept_pages.unless_held(response, request.headers[kept_pages.VERSION])
         if isinstance(answer, Shown):
             self._renew_cookie(request, response)
             if answer.is_private or app.is_private(page):
@@ -274,7 +282,8 @@ class PageServer(ABC):
         faces = answer.variables.get("faces")
         frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
         data = {**answer.variables, "answers_form": is_form}
-        if not answer.is_part and (warned := self._form_questions.take_warning(visit, path)):
+        is_read = not (answer.is_part or visit.is_kept)
+        if is_read and (warned := self._form_questions.take_warning(visit, path)):
             data["sealed_for"] = warned
         html = await asyncio.to_thread(self._renderer.render, answer.template, data, frame)
         return Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
