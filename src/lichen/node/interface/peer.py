@@ -22,7 +22,7 @@ from lichen.node.interface.circles import CIRCLES, Circles
 from lichen.node.interface.delivery import Deliveries
 from lichen.node.interface.delivery_state import Delivery, Obstacle
 from lichen.node.interface.hooks import ActivityItem, Composer
-from lichen.node.interface.member_faces import with_profiles
+from lichen.node.interface.member_faces import given_names, with_profiles
 from lichen.node.interface.push import Push
 from lichen.node.interface.released import Desk, Further
 from lichen.node.interface.replication import Replication
@@ -360,6 +360,15 @@ class Peer:
                 found.update(self.circles.names().items())
         return found
 
+    def given_names(self, among: Collection[FeedId] = ()) -> Mapping[FeedId, Sequence[str]]:
+        """Return each person's names in the owner's private circles. Never publish one.
+
+        Only those circles count in which all of ``among`` are or were.
+        """
+        with suppress(StoreError):
+            return given_names(self, among) if self._may_have_fellows() else {}
+        return {}
+
     def hosts(self) -> Mapping[FeedId, FeedId]:
         """Return the host of each hosted person in the owner's circles. Never publish one."""
         with suppress(StoreError):
@@ -418,6 +427,7 @@ class Peer:
         *,
         unpictured: Container[FeedId] = (),
         circle: Circle | None = None,
+        is_private: bool | None = None,
     ) -> dict[FeedId, Face]:
         """Return the name and picture of these feeds and of the owner.
 
@@ -426,9 +436,12 @@ class Peer:
         ``unpictured``, such as the senders of requests, are neither shown nor requested.
 
         Within a ``circle``, a key that was replaced has the face of the person's newest key.
-        Members have the photo and house number of their profile there.
+        Members have the name, photo and house number that they gave there. On any other page that
+        ``is_private``, what they gave in the owner's circles wins over their public profile. By
+        default, a page is private while the public network is off.
         """
-        found = dict(await asyncio.to_thread(self._faces, {self.id, *feeds}, circle))
+        feeds = {self.id, *feeds}
+        found = dict(await asyncio.to_thread(self._faces, feeds, circle, is_private=is_private))
         for feed, face in found.items():
             if face.image and (feed in unpictured or self.blobs.size(face.image) is None):
                 if feed not in unpictured and self.replicates(feed):
@@ -436,7 +449,9 @@ class Peer:
                 found[feed] = msgspec.structs.replace(face, image=None)
         return found
 
-    def _faces(self, feeds: set[FeedId], circle: Circle | None) -> Mapping[FeedId, Face]:
+    def _faces(
+        self, feeds: set[FeedId], circle: Circle | None, *, is_private: bool | None
+    ) -> Mapping[FeedId, Face]:
         """Return faces, or the last result if it holds: a live page asks for the same ones."""
         changes = self.views.changes(NamesView.name), self.views.changes("contacts")
         network = network_of(self, self.id)
@@ -447,7 +462,9 @@ class Peer:
         if known != basis:
             found = faces(self, self.id, feeds, network=network, replaced=replaced)
             self._last_faces = basis, found
-        return with_profiles(self, found, circle) if circle or self._may_have_fellows() else found
+        if circle or self._may_have_fellows():
+            return with_profiles(self, found, circle, is_private=is_private)
+        return found
 
     # Files, notes, programs
 
