@@ -39,7 +39,7 @@ async function ask(text) {
   choose(-1);
   const people = [...document.querySelectorAll("main a[href^='/'][href*='/people/']")].map(({ pathname }) => pathname.split("/people/")[1]?.split("/")[0]);
   const body = new URLSearchParams({ typed, present: [...new Set(people)].join(" ") });
-  if (field.closest(".chat")) body.set("chat", "yes");
+  if (field.closest(".chat")) body.set("chat", location.pathname);
   const found = await fetch("/suggest", { method: "POST", body, signal })
     .then((response) => (response.ok ? response.json() : []))
     .catch(() => []);
