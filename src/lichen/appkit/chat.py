@@ -330,6 +330,7 @@ class Chat(msgspec.Struct, frozen=True):
             {*people, *moved, *stolen, *islice(self.readers, PAGE_SIZE)},
             unpictured=unknown if senders else (),
             circle=self.circle,
+            is_private=True,
         )
         may_hide = self.circle is not None and self.circle.steward == peer.id
         before = {"before": query["before"]} if query.get("before") else {}
