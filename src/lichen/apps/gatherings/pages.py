@@ -97,7 +97,7 @@ async def show_list(visit: Visit) -> Answer:
         "due": due,
         "due_spans": await asyncio.to_thread(_spans, visit.words, due),
         "spans": await asyncio.to_thread(_spans, visit.words, [*due, *found]),
-        "faces": await peer.faces(each.host for each in found),
+        "faces": await peer.faces((each.host for each in found), circle=circle),
     }
     return Shown("gatherings/all.html", data)
 

@@ -91,7 +91,7 @@ async def show_part(visit: Visit) -> Shown | None:
         "taken": taken,
         "is_quiet": not sections,
         "chats": chats,
-        "faces": await peer.faces(named),
+        "faces": await peer.faces(named, is_private=True),
         "version": digest_of([bool(joined), keys, agendas, missing, *map(sorted, linked)]),
     }
     return Shown("circles/home.html", data)

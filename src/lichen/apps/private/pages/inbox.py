@@ -70,7 +70,7 @@ async def show_all(visit: Visit) -> Answer:
         "newest_no": newest_no,
         "has_unread": any(each.unread for each in items),
         "next_first": end if end < len(items) else None,
-        "faces": await peer.faces(people),
+        "faces": await peer.faces(people, is_private=True),
     }
     return Shown("private/all.html", data)
 
@@ -154,6 +154,6 @@ async def choose(visit: Visit) -> Answer:
             "is_asked": query.get("act") == "write",
             "others_max": OTHERS_MAX,
             "path_of": path_of,
-            "faces": await visit.peer.faces([*chosen, *offered]),
+            "faces": await visit.peer.faces([*chosen, *offered], is_private=True),
         },
     )
