@@ -18,6 +18,7 @@ from lichen.apps.activity import (
     sentences,
     threads,
 )
+from lichen.apps.activity.faces import private_faces
 from lichen.apps.activity.inbox import Cursor, inbox_of
 from lichen.apps.activity.news import cursor_now, news_after
 from lichen.apps.activity.outlets import PAUSE_S_MIN
@@ -89,7 +90,10 @@ async def show_activity(visit: Visit) -> Answer:
             "may_hide": bool(network.hidden or network.choices.words or network.choices.threads),
             "faces": await peer.faces(named.union(each.author for each in items)),
         },
-        template_only={"cards": await asyncio.to_thread(queries.cards_of, peer, events)},
+        template_only={
+            "cards": await asyncio.to_thread(queries.cards_of, peer, events),
+            "private_faces": await private_faces(peer, items),
+        },
     )
 
 
