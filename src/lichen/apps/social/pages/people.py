@@ -136,7 +136,7 @@ async def show_profile(visit: Visit) -> Answer:
             "hides_follow": is_blocked_privately and await _follows_publicly(store, feed),
             "shares_circle": bool(await shared_circles(store, ListSharedCircles(feed))),
             "is_first": before is None,
-            "faces": await visit.peer.faces(named),
+            "faces": await visit.peer.faces(named, is_private=False),
         },
     )
 
@@ -259,7 +259,7 @@ async def _show_form(
             "was": drafts.version_at(visit, place),
             "is_kept": draft is not None and error is None,
             "fault": error,
-            "faces": await visit.peer.faces([profile.feed]),
+            "faces": await visit.peer.faces([profile.feed], is_private=False),
         },
         400 if error else 200,
     )
