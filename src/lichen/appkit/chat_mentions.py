@@ -10,7 +10,7 @@ from lichen.node.interface.peer import Peer
 from lichen.people.acquaintances import IN_THREAD, Acquaintance
 from lichen.people.faces import faces
 from lichen.people.mentions import CANDIDATES_MAX, Choices, Named, Resolved, resolve
-from lichen.people.names import all_asked_names, names_of
+from lichen.people.names import all_asked_names, given_names, names_of
 from lichen.people.network import network_of
 from lichen.people.rules import plain_name
 
@@ -53,7 +53,8 @@ def _by_first_name(peer: Peer, people: Collection[FeedId]) -> dict[str, set[Feed
     """
     found: dict[str, set[FeedId]] = {}
     public = names_of(peer, peer.id, [*people], is_public=True)
-    for feed, name in (*public.items(), *all_asked_names(peer, peer.id).items()):
+    given = [(feed, name) for feed, names in given_names(peer, peer.id).items() for name in names]
+    for feed, name in (*public.items(), *all_asked_names(peer, peer.id).items(), *given):
         if feed in people:
             found.setdefault(plain_name(name).partition(" ")[0], set()).add(FeedId(feed))
     plainer: dict[str, set[FeedId]] = {}

@@ -22,12 +22,13 @@ from lichen.people.names import (
     all_asked_names,
     answers_to,
     asked_names,
+    given_names,
     private_names,
     ranked_names,
 )
 from lichen.people.network import SocialNetwork, as_list, feeds_marked, introducers_of, network_of
 from lichen.people.records import Records
-from lichen.people.rules import Name, name_skeleton
+from lichen.people.rules import Name, name_skeleton, plain_name
 
 NAMESAKES_MAX = 2_000
 """People with similar names who are considered for one text."""
@@ -82,7 +83,7 @@ def acquaintances(
     network = network_of(store, viewer)
     found = _known(store, network, {*map(name_skeleton, names)} - {""}, writers)
     if is_private:
-        asked = all_asked_names(store, viewer)
+        asked = {*all_asked_names(store, viewer), *given_names(store, viewer)}
         found += [feed for feed in {*writers} - {viewer, *network.blocks} if feed in asked]
     return candidates(
         store, network, names, found, writers, follows_moves=True, with_asked=is_private
@@ -101,7 +102,7 @@ def candidates(
 ) -> dict[str, tuple[Acquaintance, ...]]:
     """Return the candidates for each name, among those ``found`` and the viewer's contacts.
 
-    ``with_asked`` counts the names with which people used a poster, which must not be public.
+    ``with_asked`` counts the names that people have in circles, which must not be public.
     """
     viewer = network.viewer
     contacts = _similar_contacts(store, network, names)
@@ -112,7 +113,13 @@ def candidates(
     for subject, its in ranked.items():
         for each in its:
             called.setdefault(name_skeleton(each.text), {})[FeedId(subject)] = its
-    exact = {name: _meant(name, called.get(name_skeleton(name), {}), viewer) for name in names}
+    fellows: dict[str, set[FeedId]] = {}
+    for feed, given in given_names(store, viewer).items() if with_asked else ():
+        for text in given if feed in ranked else ():
+            fellows.setdefault(plain_name(text), set()).add(feed)
+    exact = {
+        name: _meant(name, called.get(name_skeleton(name), {}), fellows, viewer) for name in names
+    }
     if follows_moves:
         exact, contacts = (
             {name: {*map(network.preferred, feeds)} for name, feeds in each.items()}
@@ -149,10 +156,16 @@ def candidates(
     return {name: tuple(describe(name, feed) for feed in feeds) for name, feeds in meant.items()}
 
 
-def _meant(typed: str, names: Mapping[FeedId, list[Name]], viewer: FeedId) -> set[FeedId]:
-    """Return those whom the viewer gave this name or, failing that, all who have it."""
+def _meant(
+    typed: str,
+    names: Mapping[FeedId, list[Name]],
+    fellows: Mapping[str, set[FeedId]],
+    viewer: FeedId,
+) -> set[FeedId]:
+    """Return those whom the viewer gave this name or else all who have it, also in a circle."""
     fitting = {feed: name for feed, its in names.items() if (name := answers_to(its, typed))}
-    return {feed for feed, name in fitting.items() if viewer in name.by} or {*fitting}
+    named = {feed for feed, name in fitting.items() if viewer in name.by}
+    return named or {*fitting, *fellows.get(plain_name(typed), ())}
 
 
 def _similar_contacts(

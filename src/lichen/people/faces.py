@@ -54,6 +54,7 @@ class Face(msgspec.Struct, frozen=True):
     Otherwise ``namers`` lists the closest of the ``namer_count`` people who use it. ``source`` is
     the rule that selected it, and ``own_name`` is the person's own choice in any case. Behind a
     private name, that may be one that only their circles know.
+    ``image_source`` says who chose the picture: ``mine``, ``owner`` or ``others``.
     ``looks_like`` is somebody the viewer knows who has or had a confusable name. ``has_namesake``
     means that one of them, or another of the faces asked for, is shown with such a name.
 
@@ -84,6 +85,7 @@ class Face(msgspec.Struct, frozen=True):
     place: str = ""
     image_key: str = ""
     told_by: ToldBy | None = None
+    image_source: Source | None = None
 
 
 NOBODY = Face(None, None, is_own_name=False)
@@ -189,8 +191,9 @@ def _face(
 ) -> Face:
     chosen = choose_value(images, viewer, feed)
     image = chosen if is_blob_id(chosen) else None
+    image_source = _image_source(images, viewer, feed) if image else None
     if not names:
-        return Face(None, image, is_own_name=False)
+        return Face(None, image, is_own_name=False, image_source=image_source)
     name = names[0]
     own_name = next((each.text for each in names if feed in each.by), None)
     is_petname = viewer != feed and viewer in name.by
@@ -206,7 +209,15 @@ def _face(
         source=name.source,
         public_name=next((each.text for each in names if each.source != "private"), None),
         looks_like=twin,
+        image_source=image_source,
     )
+
+
+def _image_source(images: Sequence[Claim], viewer: FeedId, feed: FeedId) -> Source:
+    authors = {each.author for each in images if each.value}
+    if viewer in authors and viewer != feed:
+        return "mine"
+    return "owner" if feed in authors else "others"
 
 
 def _known_twins(

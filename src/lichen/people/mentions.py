@@ -14,7 +14,7 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.people.acquaintances import NEARBY, Acquaintance, acquaintances
-from lichen.people.names import all_asked_names, names_of, private_names
+from lichen.people.names import all_asked_names, given_names, names_of, private_names
 from lichen.people.records import Records
 from lichen.people.rules import NAME_CHARACTERS_MAX, plain_name
 from lichen.text.emoji import with_emoji
@@ -135,7 +135,8 @@ def without_private_names(
 ) -> str:
     """Replace the viewer's private names in the mentions of a text with public ones.
 
-    Those ``readers`` of a private text who have none get the name that they have in circles.
+    The ``readers`` of a private text get their name in a circle that they all share. Those without
+    a public name get that in any circle.
     """
     private = private_names(store, viewer) if "](@" in text else {}
     pieces = []
@@ -147,14 +148,20 @@ def without_private_names(
         near = range(max(done, end - 2 * (NAME_CHARACTERS_MAX + 1)), end) if feed in private else ()
         for start in (at + 2 for at in near if text.startswith("[@", at)):
             if _bare(text[start:end]) == _bare(private[feed]):
-                name = names_of(store, viewer, [feed], is_public=True).get(feed, "")
-                if not name and feed in readers:
-                    asked = all_asked_names(store, viewer).get(feed, "")
-                    name = clean_line(asked, NAME_CHARACTERS_MAX)
+                name = _name_for(store, viewer, FeedId(feed), readers)
                 pieces += [text[done:start], _MARKUP.sub("", name) or feed[1 : ID_CHARACTERS + 1]]
                 done = end
                 break
     return "".join([*pieces, text[done:]])
+
+
+def _name_for(store: Records, viewer: FeedId, feed: FeedId, readers: Collection[FeedId]) -> str:
+    if feed in readers and (given := given_names(store, viewer, readers).get(feed)):
+        return given[0]
+    name = names_of(store, viewer, [feed], is_public=True).get(feed, "")
+    if not name and feed in readers:
+        return clean_line(all_asked_names(store, viewer).get(feed, ""), NAME_CHARACTERS_MAX)
+    return name
 
 
 def was_typed_as(store: Records, viewer: FeedId, sent: str, typed: str) -> bool:

@@ -28,6 +28,8 @@ NAMESAKES_MAX = 1_000
 """Feeds with one name that are returned at once."""
 SUBJECTS_AT_ONCE = 50
 """Subjects whose names are read in one query during a lookup."""
+LABEL_CHARACTERS = 8
+"""Characters of an id that stand for a missing name in a mention."""
 CLAIMS_MAX = 20_000
 """Claims of strangers read for one page: a hundred feeds, each named by two hundred."""
 
@@ -40,6 +42,9 @@ class Acquainted(Protocol):
 
     def asked_names(self) -> Mapping[str, str]:
         """Return the names with which people joined the owner's circles, by feed."""
+
+    def given_names(self, among: Collection[FeedId] = ()) -> Mapping[FeedId, Sequence[str]]:
+        """Return each person's names in the private circles that the owner shares with some."""
 
     def hosts(self) -> Mapping[FeedId, FeedId]:
         """Return the host of each hosted person in the owner's circles."""
@@ -173,6 +178,22 @@ def asked_names(
 def all_asked_names(store: Records, viewer: FeedId) -> Mapping[str, str]:
     """Return every name with which somebody used a poster, as far as this store may read them."""
     return store.asked_names() if viewer == store.own() and _is_acquainted(store) else {}
+
+
+def given_names(
+    store: Records, viewer: FeedId, among: Collection[FeedId] = ()
+) -> Mapping[FeedId, Sequence[str]]:
+    """Return each person's names in private circles, as far as this store may read them.
+
+    Only the circles count that have all of ``among``, so a text for them reveals no such name.
+    """
+    return store.given_names(among) if viewer == store.own() and _is_acquainted(store) else {}
+
+
+def mention_label(store: Records, viewer: FeedId, feed: FeedId) -> str:
+    """Return the public name that a feed gave itself, else the viewer's, else a short id."""
+    own = own_name_for(store, feed, feed) or own_name_for(store, viewer, feed) or ""
+    return (clean_line(own, NAME_CHARACTERS_MAX) or feed[:LABEL_CHARACTERS]).removeprefix("@")
 
 
 def names_of(

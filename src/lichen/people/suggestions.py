@@ -14,7 +14,7 @@ from lichen.feed.pasted import feed_in
 from lichen.feed.refs import is_feed_id
 from lichen.people.acquaintances import Acquaintance, candidates
 from lichen.people.faces import faces
-from lichen.people.names import feeds_named, hosts_of, known_to, names_of
+from lichen.people.names import feeds_named, given_names, hosts_of, known_to, names_of
 from lichen.people.network import (
     SocialNetwork,
     as_list,
@@ -88,7 +88,11 @@ def whom_to_follow(store: Records, network: SocialNetwork, limit: int) -> list[S
 def people_named(store: Records, viewer: FeedId, name: str) -> tuple[Acquaintance, ...]:
     """Return all who match a name, closest first, even the viewer, strangers and blocked people."""
     network = network_of(store, viewer)
-    found = feeds_named(store, viewer, name)
+    found = [*feeds_named(store, viewer, name)] or [
+        feed
+        for feed, names in given_names(store, viewer).items()
+        if plain_name(name) in map(plain_name, names)
+    ]
     return candidates(store, network, [name], found, (), with_asked=True).get(name, ())
 
 
@@ -111,6 +115,8 @@ def people_called(
     fellows = known_to(store, viewer) - network.follows - network.hidden
     known = list(dict.fromkeys([*first, *sorted(network.follows), *sorted(fellows)]))[:KNOWN_MAX]
     names = {feed: plain_name(name) for feed, name in names_of(store, viewer, known).items()}
+    for feed, given in given_names(store, viewer).items():
+        names[feed] = plain_name(" ".join([*given, names.get(feed, "")]))
     ranks = dict.fromkeys(fellows, len(first) + 1) | {feed: rank for rank, feed in enumerate(first)}
     wanted = plain_name(clean_line(text, NAME_CHARACTERS_MAX).removeprefix("@"))
     # The leading space makes the first word match like the others.

@@ -12,10 +12,12 @@ from contextlib import suppress
 
 import msgspec
 
+from lichen.appkit.revealed_names import reviewed
 from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.interface.page import Moved, Sent, Visit, digest_of
 from lichen.people.mentions import Resolved
+from lichen.people.revealing import Revealed
 from lichen.sdk.mentions import Options, choices_in, resolve_names
 from lichen.store.errors import DraftRefused, StoreError
 
@@ -33,6 +35,8 @@ class FormState(msgspec.Struct, frozen=True):
     saved_ms: float = 0
     said: Resolved | None = None
     fault: ApiError | None = None
+    revealed: tuple[Revealed, ...] = ()
+    """The names from private circles that the text would publish."""
 
     @property
     def error(self) -> ApiError | None:
@@ -94,10 +98,15 @@ class TextForm(msgspec.Struct, frozen=True):
         try:
             if act != "discard":
                 written = await attach_files(self.visit, is_private=self.is_private)
-                typed.fields["text"] = written.text
+                text = written.text
+                if not self.is_private:
+                    text, revealed = await reviewed(self.visit, text, self.blank["text"])
+                    typed = msgspec.structs.replace(typed, revealed=revealed)
+                typed.fields["text"] = text
                 choices = choices_in(self.visit.form)
-                said = await resolve_names(self.visit.peer, written.text, choices)
-                if act != "publish" or written.has_new or said.open_names:
+                said = await resolve_names(self.visit.peer, text, choices)
+                is_asked = said.open_names or not all(each.is_meant for each in typed.revealed)
+                if act != "publish" or written.has_new or is_asked:
                     self._save(typed.word, typed.fields)
                     return msgspec.structs.replace(typed, said=said)
                 people = {each.name: each.feed for each in said.named}

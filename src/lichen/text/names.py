@@ -78,6 +78,12 @@ def unlink_names(text: str) -> str:
     return _MENTION.sub(r"\1", text)
 
 
+def linked_names(text: str) -> Iterator[tuple[int, int, str, str]]:
+    """Yield the start, the end, the label and the id of each linked mention."""
+    for each in islice(_MENTION.finditer(text), PLACES_MAX):
+        yield each.start(), each.end(), each[1], each[2]
+
+
 def split_mentions(text: str) -> tuple[str, list[tuple[str, str]]]:
     """Replace the linked mentions outside code with their labels.
 

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
 from lichen.appkit.chat_marks import is_read_in_chat
-from lichen.appkit.member_names import member_name
+from lichen.appkit.member_names import circle_of_message, member_name
 from lichen.appkit.private_posts import PrivatePost, with_caption
 from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.news import Fresh
@@ -76,7 +76,8 @@ def _of_activity(peer: Peer, words: Words, to: Subscription, fresh: Fresh) -> li
     title = sentences.summary(words, counts)
     body = ""
     if to.shows_text:
-        name = member_name(peer, last.author, words)
+        circle = circle_of_message(peer, last.key) if last.is_private else None
+        name = member_name(peer, last.author, words, circle, is_private=last.is_private)
         line = sentences.sentence(words, last).format(name=name, detail=last.detail)
         title, body = (line, last.shown_text(words)) if is_one else (title, line)
     path = last.path if is_one else "/activity"

@@ -52,7 +52,7 @@ async def show_articles(visit: Visit) -> Answer:
         "causes": causes,
         "shows_hidden": shows_hidden,
         "may_hide": bool(network.hidden or network.choices.words),
-        "faces": await peer.faces(named.union(each.author for each in found)),
+        "faces": await peer.faces(named.union(each.author for each in found), is_private=False),
     }
     return Shown("articles/all.html", data)
 
@@ -63,7 +63,7 @@ async def show_article(visit: Visit) -> Answer:
     asks = "anyway" in visit.query
     article = await find_article(peer, message_at(visit))
     cause = cause_of(network_of(peer, peer.id), article)
-    faces = await peer.faces([article.author, *(cause.named if cause else ())])
+    faces = await peer.faces([article.author, *(cause.named if cause else ())], is_private=False)
     if cause and cause.feed and not asks:
         return Shown("articles/hidden.html", {"cause": cause, "faces": faces})
     state, text = await read_text(peer, article, asks=asks)

@@ -62,7 +62,8 @@ async def _list_circles(service: Service) -> tuple[api.ListedCircle, ...]:
     peer = service.peer_for("")
     await peer.circles.folded()
     joined = await asyncio.to_thread(peer.circles.joined)
-    faces = await peer.faces({feed for each in joined for feed in (each.steward, *each.members)})
+    people = {feed for each in joined for feed in (each.steward, *each.members)}
+    faces = await peer.faces(people, is_private=True)
     asked = await asyncio.to_thread(peer.circles.names)  # faces lack them in a peer that is offline
 
     def person(feed: FeedId) -> api.ListedPerson:

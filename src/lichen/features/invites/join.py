@@ -247,7 +247,7 @@ async def own_name(service: Service, *, is_public: bool = False) -> str:
     """
     peer = service.peer_for("")
     await peer.folded()
-    face = (await peer.faces(()))[peer.id]
+    face = (await peer.faces((), is_private=False))[peer.id]
     is_secret = peer.host or (is_public and not service.public_network.is_newcomer())
     return clean_line(
         (face.public_name if is_secret else face.name) or "", ASKED_NAME_CHARACTERS_MAX

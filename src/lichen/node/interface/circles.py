@@ -8,7 +8,7 @@ import time
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from operator import attrgetter
-from typing import Final
+from typing import Final, TypeVar
 
 import msgspec
 
@@ -37,6 +37,7 @@ from lichen.node.private.groups import Groups
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.home import Hosted
 from lichen.people.confusables import shapes_of
+from lichen.people.names import own_name_for
 from lichen.people.rules import named_as
 from lichen.store.log import Stored
 from lichen.store.views.groups import additions_of
@@ -57,6 +58,8 @@ LOCK: Final = "circles"
 """Serialises the steps that read the minutes and then publish."""
 DECLINED: Final = "declined-requests"
 """The setting that lists the requests of posters that the owner has declined, as keyed hashes."""
+
+Value = TypeVar("Value")
 
 
 class _ShortForm(Hidden, frozen=True):
@@ -117,7 +120,7 @@ class Circles:
         self._of_people: tuple[object, list[Circle]] = None, []
         """The circles of the owner and of followed people, with what they depend on."""
         self._continuations: dict[MsgId, tuple[Circle, Circle]] = {}
-        """Each continuation as it was read, and with the profiles that it inherits."""
+        """Each circle that inherits profiles, as it was read and with them."""
 
     @property
     def lock(self) -> asyncio.Lock:
@@ -156,14 +159,15 @@ class Circles:
     def get(self, circle: str) -> Circle | None:
         """Return a circle; None if its first message is missing or unreadable."""
         found = self._statements.read(circle, circles.read_circle)
-        return self._with_inherited(found) if found and found.continues else found
+        return self._with_inherited(found) if found and (found.continues or found.replaced) else found
 
     def _with_inherited(self, circle: Circle) -> Circle:
-        """Return a continuation with the profiles of the circles before it in the same group.
+        """Return a circle with the profiles of earlier circles in its group, and of replaced keys.
 
         A message that was hidden there already keeps the steward who hid it.
         """
         profiles = circle.profiles
+        replaced = circle.replaced
         hidden = circle.hidden
         new = circle
         for _ in range(PREDECESSORS_MAX if circle.group else 0):
@@ -171,8 +175,10 @@ class Circles:
             if not old or old.group != circle.group:
                 break
             profiles = {**old.profiles, **profiles}
+            replaced = {**old.replaced, **replaced}
             hidden = {key: old.hidden.get(key, steward) for key, steward in hidden.items()}
             new = old
+        profiles = _passed_on(profiles, replaced.items())
         read, whole = self._continuations.get(circle.id, (circle, circle))
         if read is not circle or (whole.profiles, whole.hidden) != (profiles, hidden):
             whole = msgspec.structs.replace(circle, profiles=profiles, hidden=hidden)
@@ -289,6 +295,28 @@ class Circles:
         said = latest(each.introductions for each in known)
         return found | {feed: each.name for feed, each in said.items() if each.name}
 
+    def names_in(self, circle: Circle) -> dict[FeedId, str]:
+        """Return the untrusted names that people gave in a private circle. Never publish one.
+
+        The circles of one group have the same readers, and so the same names. A new key has the
+        name of the one that it replaces, until it gives one.
+        """
+        if circle.group is None:
+            return {}
+        keyring = self._context.keyring
+        of_group = (each for each in self.of(keyring.id) if each.group == circle.group)
+        known = self._with_predecessors([*of_group, circle])
+        found = {feed: name for each in reversed(known) for feed, name in each.names.items()}
+        said = latest(each.introductions for each in known)
+        found |= {feed: each.name for feed, each in said.items() if each.name}
+        moves = [(old, keyring.id) for old in keyring.earlier]
+        moves += [move for each in known for move in each.replaced.items()]
+        lines = {
+            feed: clean_line(name, circles.ASKED_NAME_CHARACTERS_MAX)
+            for feed, name in _passed_on(found, moves).items()
+        }
+        return {feed: line for feed, line in lines.items() if line}
+
     def hosts(self) -> dict[FeedId, FeedId]:
         """Return the host of each hosted person in the owner's circles. Never publish one."""
         own = self._context.keyring.id
@@ -322,15 +350,21 @@ class Circles:
     def due_introduction(self, circle: Circle, name: str = "") -> dict[str, JsonValue]:
         """Return the fields that tell a private circle the owner's host and name, unless it knows.
 
-        Somebody who has never been hosted says nothing, except to give a new ``name``.
+        Somebody who has never been hosted says nothing, except to give a new ``name``, or that of
+        their earlier key. A name from another circle is told only for lack of a public one.
         """
         own = self._context.keyring.id
         terms = self._terms()
+        if self._context.keyring.earlier:
+            name = name or self.names_in(circle).get(own, "")
         if circle.group is None or not (name or self._needs_introductions()):
             return {}
         host = terms.host if terms else None
         said = circle.introductions.get(own)
-        name = clean_line(name or self.names().get(own, ""), circles.ASKED_NAME_CHARACTERS_MAX)
+        name = name or self.names_in(circle).get(own, "")
+        if not (name or own_name_for(self._context.store, own, own)):
+            name = self.names().get(own, "")
+        name = clean_line(name, circles.ASKED_NAME_CHARACTERS_MAX)
         is_known = said is not None and (said[-1].host, said[-1].name) == (host, name)
         return {} if is_known else encode_introduction(host, name)
 
@@ -612,6 +646,17 @@ def declined_marks(context: Context) -> list[str]:
     """Return the entries of ``DECLINED``, oldest first."""
     marks = context.store.local.setting(DECLINED)
     return [*map(str, marks)] if isinstance(marks, list) else []
+
+
+def _passed_on(
+    values: Mapping[FeedId, Value], moves: Iterable[tuple[FeedId, FeedId]]
+) -> dict[FeedId, Value]:
+    """Give each new key that has no value that of the old key."""
+    found = {**values}
+    for old, new in moves:
+        if old in found:
+            found.setdefault(new, found[old])
+    return found
 
 
 def _unparsed(_subject: str, statements: Sequence[Statement]) -> Sequence[Statement]:

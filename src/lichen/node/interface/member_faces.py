@@ -1,11 +1,16 @@
-"""Adds to faces what circles know: a member's photo and house number, and who has a namesake.
+"""Adds to faces what circles know: a member's name, photo and house number, and their namesakes.
+
+On a private page, the name and photo that somebody gave in a circle win over everything but the
+viewer's own choice, and nobody else can supply a picture. On a public page, they only stand in for
+a public profile that is missing.
 
 A page about a circle shows only the profiles of that circle. Any other page shows a profile only if
-the owner shares a single private circle with its author, so that two profiles never mix.
+the owner shares a single private circle with its author, so that two profiles never mix. Of several
+names, it shows that of the owner's oldest circle.
 """
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Protocol, TypeVar
 
 from msgspec.structs import replace
@@ -15,10 +20,11 @@ from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import BlobId, FeedId
 from lichen.node.interface.circles import Circles
 from lichen.people.faces import Face
-from lichen.people.names import Acquainted, names_of
+from lichen.people.names import Acquainted, asked_names, ranked_names
 from lichen.people.namesakes import imitations, tell_apart
 from lichen.people.network import network_of
 from lichen.people.records import Records
+from lichen.people.rules import Name
 from lichen.people.view import NamesView
 from lichen.store.errors import StoreError
 from lichen.text.lines import clean_line
@@ -37,6 +43,9 @@ class Viewer(Records, Acquainted, Protocol):
     def circles(self) -> Circles:
         """The circles whose minutes are stored."""
 
+    def has_public_network(self) -> bool:
+        """Return whether the owner uses the public network."""
+
     def shared(self, make: Callable[[object], Made]) -> Made:
         """Return a value that is made once in a run."""
 
@@ -45,25 +54,41 @@ class _Names:
     """The names of fellow members, with what they depend on."""
 
     def __init__(self, _peer: object) -> None:
-        self.kept: tuple[object, dict[str, str]] = None, {}
+        self.kept: tuple[object, dict[str, list[Name]]] = None, {}
 
 
 def with_profiles(
-    peer: Viewer, found: Mapping[FeedId, Face], circle: Circle | None
+    peer: Viewer,
+    found: Mapping[FeedId, Face],
+    circle: Circle | None,
+    *,
+    is_private: bool | None = None,
 ) -> Mapping[FeedId, Face]:
-    """Return faces as they are shown within a circle, or outside of any. Thread-safe."""
+    """Return faces as they are shown within a circle, or outside of any. Thread-safe.
+
+    A page outside of a circle ``is_private`` by default while the public network is off.
+    """
     try:
         circles = [circle] if circle else current_circles(peer)
+        if not circles:
+            return found
+        if circle:
+            is_private = circle.group is not None
+        elif is_private is None:
+            is_private = not peer.has_public_network()
+        given = _names_in(peer, circles) if is_private else {}
     except StoreError:  # public pages must work while private.db is rebuilt
         return found
-    if not circles:
-        return found
+    fellows = {feed for each in circles for feed in each.ever_members}
+    found = {
+        feed: _named(face, _first(given, face.replaced_by or feed)) for feed, face in found.items()
+    }
     shared = _only_circles(circles)
     profiles = {feed: e.profiles[feed] for feed, e in shared.items() if feed in e.profiles}
     places = {feed: clean_line(each.place, PLACE_CHARACTERS_MAX) for feed, each in profiles.items()}
-    names = _names(peer, {feed for each in circles for feed in each.members} - found.keys())
+    names = _names(peer, {feed for each in circles for feed in each.members} - found.keys(), given)
     for feed, face in found.items():
-        if face.name and not face.replaced_by and any(feed in e.ever_members for e in circles):
+        if face.name and not face.replaced_by and feed in fellows:
             names[feed] = face.name
     told = tell_apart(names, places)
     imitated = imitations({feed: names[feed] for feed in told})
@@ -75,28 +100,76 @@ def with_profiles(
             face = replace(face, looks_like=imitated[feed])
         if feed in shared:
             face = replace(face, circle=shared[feed].id)
-        if feed not in profiles:
-            return face
-        blob, _, key = profiles[feed].image.removesuffix(".boxs").partition("?unbox=")
-        if blob and (circle or face.image is None):
-            face = replace(face, image=BlobId(blob), image_key=key)
-        return replace(face, place=places[feed]) if circle or feed in told else face
+        if feed in fellows or feed in profiles:
+            photo = profiles[feed].image if feed in profiles else ""
+            face = _pictured(face, photo, is_private=bool(is_private))
+        if feed in places and (circle or feed in told):
+            face = replace(face, place=places[feed])
+        return face
 
     faces = {feed: extended(face.replaced_by or feed, face) for feed, face in found.items()}
     return faces | _outside_namesakes(peer, found, circle) if circle else faces
 
 
+def _named(face: Face, given: str) -> Face:
+    """Return a face with the name that its person gave in a circle, if they gave one."""
+    if not given or (face.is_own_name and face.name == given):
+        return face
+    if face.is_petname or face.source == "private":
+        return replace(face, own_name=given, is_own_name=face.name == given)
+    return replace(
+        face,
+        name=given,
+        own_name=given,
+        is_own_name=True,
+        source="owner",
+        namers=(),
+        namer_count=0,
+        looks_like=None,
+        has_namesake=False,
+    )
+
+
+def _pictured(face: Face, photo: str, *, is_private: bool) -> Face:
+    """Return a member's face with the right picture. ``photo`` is the link in their profile."""
+    if face.image_source == "mine":
+        return face
+    if photo and (is_private or not (face.public_name or face.image_source == "owner")):
+        blob, _, key = photo.removesuffix(".boxs").partition("?unbox=")
+        return replace(face, image=BlobId(blob), image_key=key, image_source="owner")
+    if is_private and face.image_source == "others":
+        return replace(face, image=None, image_source=None)
+    return face
+
+
 def _outside_namesakes(
     peer: Viewer, found: Mapping[FeedId, Face], circle: Circle
 ) -> dict[FeedId, Face]:
-    """Tell apart people from the owner's other circles, such as two who could be invited."""
+    """Name and tell apart people from the owner's other circles, such as those to be invited."""
     outsiders = {feed: found[feed] for feed in found.keys() - circle.ever_members - {peer.id}}
-    elsewhere = with_profiles(peer, outsiders, None) if outsiders else {}
+    elsewhere = with_profiles(peer, outsiders, None, is_private=True) if outsiders else {}
     return {
-        feed: replace(found[feed], told_by=face.told_by, has_namesake=True, place=face.place)
+        feed: replace(face, image=found[feed].image, image_key="", circle=None)
         for feed, face in elsewhere.items()
-        if face.told_by and not face.replaced_by
+        if not face.replaced_by and (face.told_by or face.name != found[feed].name)
     }
+
+
+def given_names(peer: Viewer, among: Collection[FeedId]) -> dict[FeedId, list[str]]:
+    """Return each person's names in the private circles in which all of ``among`` are or were."""
+    return _names_in(peer, [e for e in current_circles(peer) if e.ever_members.issuperset(among)])
+
+
+def _names_in(peer: Viewer, circles: Sequence[Circle]) -> dict[FeedId, list[str]]:
+    found: dict[FeedId, list[str]] = {}
+    for circle in circles:
+        for feed, name in peer.circles.names_in(circle).items():
+            found.setdefault(feed, []).append(name)
+    return found
+
+
+def _first(given: Mapping[FeedId, Sequence[str]], feed: FeedId) -> str:
+    return given[feed][0] if feed in given else ""
 
 
 def current_circles(peer: Viewer) -> list[Circle]:
@@ -114,17 +187,26 @@ def _only_circles(circles: Sequence[Circle]) -> dict[FeedId, Circle]:
     return {feed: circle for feed, circle in pairs if counts[feed] == 1}
 
 
-def _names(peer: Viewer, feeds: set[FeedId]) -> dict[FeedId, str]:
+def _names(
+    peer: Viewer, feeds: set[FeedId], given: Mapping[FeedId, Sequence[str]]
+) -> dict[FeedId, str]:
     """Return the names of members. Each is read once, and not for every page."""
     if not feeds:
         return {}
     cache = peer.shared(_Names)
-    given = peer.private_names(), peer.introductions(), peer.asked_names()
-    basis = peer.views.changes(NamesView.name), network_of(peer, peer.id), given
+    network = network_of(peer, peer.id)
+    unindexed = peer.private_names(), peer.introductions(), peer.asked_names()
+    basis = peer.views.changes(NamesView.name), network, unindexed
     kept_for, kept = cache.kept
     known = kept if kept_for == basis else {}
     missing: list[str] = [feed for feed in feeds if feed not in known]
     if missing:
-        known = known | dict.fromkeys(missing, "") | names_of(peer, peer.id, missing)
+        ranked = ranked_names(peer, network, missing)
+        known = known | ranked | asked_names(peer, peer.id, ranked)
         cache.kept = basis, known
-    return {feed: known[feed] for feed in feeds if known[feed]}
+    found = {feed: _first(given, feed) for feed in feeds & given.keys()}
+    for feed in feeds:
+        for name in known[feed][:1]:
+            if feed not in found or (feed != peer.id and peer.id in name.by):
+                found[feed] = name.text
+    return found

@@ -187,7 +187,7 @@ class SetProfile(CircleRequest):
 
     METHOD = "circles.setProfile"
     name: str | None = None
-    """The name in all private circles, for somebody without a public one."""
+    """The name in this circle. For somebody without a public name, it changes in all."""
     place: str | None = None
     """A house number, of at most 20 characters."""
     text: str | None = None

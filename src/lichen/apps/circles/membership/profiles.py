@@ -21,6 +21,7 @@ from lichen.feed.member_profiles import (
     encode_profile,
 )
 from lichen.feed.refs import is_blob_id
+from lichen.people.names import own_name_for
 from lichen.people.namesakes import place_order
 from lichen.sdk import ApiError, Circle, Face, FeedId, MsgId, Peer, clean_line, network_of
 from lichen.text.lines import join_lines
@@ -66,7 +67,7 @@ async def change(peer: Peer, request: api.SetProfile, photo: bytes | None) -> ap
     """Publish what differs, with the file of a new photo. Raises ApiError."""
     key = (await with_own_profile(peer, request.circle)).id
     changes = _changes(request)
-    name = await _new_name(peer, request.name)
+    name = _name(request.name)
     link = None if photo is None else await store_photo(peer, photo)
     if link is not None:
         changes["image"] = encode_unbox_link(link)
@@ -79,7 +80,7 @@ async def change(peer: Peer, request: api.SetProfile, photo: bytes | None) -> ap
             made.append(stored.key)
         if link is not None and is_blob_id(link.target):
             peer.blobs.share(link.target)
-        for each in await asyncio.to_thread(private_circles, peer) if name else ():
+        for each in await asyncio.to_thread(_to_be_told, peer, circle, name) if name else ():
             introduction = await peer.circles.introduce(each, name)
             if introduction is not None:
                 made.append(introduction.key)
@@ -98,8 +99,25 @@ async def with_own_profile(peer: Peer, name: str) -> Circle:
 
 
 def private_circles(peer: Peer) -> list[Circle]:
-    """Return the circles that know the owner by one name."""
+    """Return the owner's private circles."""
     return [each for each in current_circles(peer, peer.circles.joined()) if each.group]
+
+
+def renamed_with(peer: Peer, circle: Circle) -> list[Circle]:
+    """Return the circles in which the owner's name changes if it does in one.
+
+    Without a public name, that is all private ones. With one, a circle of another group may know
+    the owner only by that.
+    """
+    has_public_name = own_name_for(peer, peer.id, peer.id)
+    others = (each for each in private_circles(peer) if each.id != circle.id)
+    return [circle, *(each for each in others if each.group == circle.group or not has_public_name)]
+
+
+def _to_be_told(peer: Peer, circle: Circle, name: str) -> list[Circle]:
+    """Return the circles that get a name. Giving the public name keeps it when that changes."""
+    is_known = name == peer.circles.names_in(circle).get(peer.id)
+    return [] if is_known else renamed_with(peer, circle)
 
 
 def _changes(request: api.SetProfile) -> dict[str, str]:
@@ -111,17 +129,14 @@ def _changes(request: api.SetProfile) -> dict[str, str]:
     return found
 
 
-async def _new_name(peer: Peer, typed: str | None) -> str:
-    """Return a name that differs from the present one, or else nothing. Raises ApiError."""
+def _name(typed: str | None) -> str:
+    """Return a name as one line, or nothing if none was typed. Raises ApiError."""
     if typed is None:
         return ""
     name = clean_line(_line(typed, ASKED_NAME_CHARACTERS_MAX), ASKED_NAME_CHARACTERS_MAX)
     if not name:
         raise ApiError("usage", N_("Choose a name, so that people know you."))
-    face = (await peer.faces([]))[peer.id]
-    if face.public_name and name != face.name:
-        raise ApiError("refused", N_("Circles show the name of your public profile."))
-    return "" if name == face.name else name
+    return name
 
 
 def _line(typed: str, characters_max: int) -> str:

@@ -83,7 +83,7 @@ async def unsettled(
     others = await asyncio.to_thread(access.other_readers, peer, circle)
     staying = {*circle.members, *people} if are_replaced else {*circle.members} - {*people}
     losing = [f for f in dict.fromkeys((*people, *others)) if circle.newest_key(f) not in staying]
-    faces = await peer.faces(losing)
+    faces = await peer.faces(losing, circle=circle)
     matters = [
         Phrase("{name}: {matter}", {"name": faces[feed].name or f"{feed[:9]}…", "matter": each})
         for feed in losing

@@ -2,11 +2,12 @@
 
 from collections.abc import Iterator
 
+from lichen.appkit.member_names import member_faces
 from lichen.apps.circles.events import NAME, News, since
 from lichen.apps.circles.membership.results import name_of
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.circles import replaced_by
-from lichen.sdk import Circle, Peer, names_of, network_of
+from lichen.sdk import Circle, Peer, network_of
 from lichen.sdk.web import segment_of
 from lichen.words import N_
 
@@ -35,7 +36,7 @@ def replacement_news(peer: Peer, circle: Circle) -> Iterator[tuple[News, str, st
                 path = f"/moderation/{segment_of(new)}"
             else:
                 words = N_("{name} admitted a new identity in place of a member", name=NAME)
-            names = names_of(peer, peer.id, [old, new])
+            names = {feed: e.name for feed, e in member_faces(peer, [old, new]).items()}
             both = dict.fromkeys(names.get(feed) or f"{feed[:9]}…" for feed in (old, new))
             text = f"{name_of(circle)}: {' → '.join(both)}"
             yield since(f"replaced {old}", entry.statement, words), text, path

@@ -62,9 +62,9 @@ async def shown(
         people = [*people, *(feed for each in warnings for feed in each.people)]
     unpictured = {each.feed for each in applicants if each.is_request}
     circle = await asyncio.to_thread(_circle_in, visit.peer, data)
-    faces = await visit.peer.faces(people, unpictured=unpictured, circle=circle)
+    faces = await visit.peer.faces(people, unpictured=unpictured, circle=circle, is_private=True)
     if template in _PAGES_OF_KEYS and (earlier := [f for f in faces if faces[f].replaced_by]):
-        own_faces = await visit.peer.faces(earlier)
+        own_faces = await visit.peer.faces(earlier, is_private=True)
         faces |= {feed: own_faces[feed] for feed in earlier}
     network = network_of(visit.peer, visit.peer.id)
     shared = {

@@ -192,7 +192,7 @@ async def show_member(visit: Visit) -> Answer:
 
 async def by_name(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
     """Sort people by name, and put those without one last."""
-    faces = await peer.faces(feeds)
+    faces = await peer.faces(feeds, is_private=True)
     names = {feed: normalize("NFKD", faces[feed].name or "").casefold() for feed in feeds}
     return sorted(feeds, key=lambda feed: (not names[feed], names[feed]))
 

@@ -75,10 +75,11 @@ async def show_form(visit: Visit, error: ApiError | None) -> Answer:
     """Show the owner's profile as a form, and who can read it."""
     peer = visit.peer
     circle = await profiles.with_own_profile(peer, (await circle_at(visit)).id)
+    renamed = await asyncio.to_thread(profiles.renamed_with, peer, circle)
     data = {
         "details": results.circle_summary(peer, circle),
         "profile": circle.profiles.get(peer.id, MemberProfile()),
-        "has_other_circles": len(await asyncio.to_thread(profiles.private_circles, peer)) > 1,
+        "has_other_circles": any(each.group != circle.group for each in renamed),
         "faces": await peer.faces([], circle=circle),
     }
     return shown_form(visit, "circles/profile.html", data, error)

@@ -32,7 +32,7 @@ async def _show(visit: Visit, group: Group, error: ApiError | None = None) -> An
         "group_path": path_of(group.info.root),
         "invited_by": invited_by,
         "fault": error,
-        "faces": await visit.peer.faces(people),
+        "faces": await visit.peer.faces(people, is_private=True),
     }
     return Shown("groups/people.html", data, 400 if error else 200)
 
@@ -71,7 +71,7 @@ async def show_leave(visit: Visit, status: int = 200) -> Answer:
         "group": group,
         "group_path": path_of(group.info.root),
         "unsettled": await visit.peer.groups.unsettled(group.info.id),
-        "faces": await visit.peer.faces(group.first_members),
+        "faces": await visit.peer.faces(group.first_members, is_private=True),
     }
     return Shown("groups/leave.html", data, status)
 
@@ -144,7 +144,7 @@ async def _show_picker(
         "invited_max": INVITED_MAX,
         "note": visit.form.get("text", ""),
         "fault": error,
-        "faces": await peer.faces(people),
+        "faces": await peer.faces(people, is_private=True),
     }
     return Shown(template, {**shown, **data}, 400 if error else 200)
 

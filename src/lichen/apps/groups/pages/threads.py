@@ -69,7 +69,7 @@ async def show_all(visit: Visit) -> Answer:
             "rows": await asyncio.to_thread(rows_of, peer, invitations),
             "chats": items,
             "muted": await asyncio.to_thread(muted_among, visit, items),
-            "faces": await peer.faces(people, unpictured=unknown),
+            "faces": await peer.faces(people, unpictured=unknown, is_private=True),
         },
     )
 

@@ -242,7 +242,7 @@ def _people(peer: Peer, cases: Sequence[Case], items: Sequence[Item]) -> list[Fe
 async def _render(
     visit: Visit, name: str, data: Mapping[str, object], people: list[FeedId], circle: Circle | None
 ) -> Shown:
-    faces = await visit.peer.faces(people, circle=circle)
+    faces = await visit.peer.faces(people, circle=circle, is_private=True)
     status = 400 if data.get("fault") else 200
     return Shown(f"market/lending/{name}.html", {**data, "faces": faces}, status)
 

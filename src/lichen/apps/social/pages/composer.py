@@ -9,6 +9,7 @@ from contextlib import suppress
 
 import msgspec
 
+from lichen.appkit.revealed_names import reviewed
 from lichen.apps.social import content as social
 from lichen.apps.social.api import PublishPost
 from lichen.apps.social.holds import wait_of
@@ -24,6 +25,7 @@ from lichen.feed.threads import ThreadPosition
 from lichen.node.attachments.files import form_text
 from lichen.people.mentions import Choices, Resolved
 from lichen.people.records import Records
+from lichen.people.revealing import Revealed
 from lichen.sdk import ApiError, Peer, StoreError, file_mentions
 from lichen.sdk.web import (
     Answer,
@@ -70,6 +72,8 @@ class Composer(msgspec.Struct, frozen=True):
     was: str = ""
     answers_deleted: bool = False
     """Whether the message being replied to, or else the root, was deleted by its author."""
+    revealed: tuple[Revealed, ...] = ()
+    """The names from private circles that the text would publish."""
 
     @property
     def question(self) -> str:
@@ -224,7 +228,7 @@ async def _show_composer(
             "fault": error,
             "named": people,
             "begun": others,
-            "faces": await visit.peer.faces(shown),
+            "faces": await visit.peer.faces(shown, is_private=False),
         },
         400 if error else 200,
     )
@@ -233,14 +237,16 @@ async def _show_composer(
 async def write(visit: Visit) -> Answer:
     """Publish or preview a form's post, or move it to another thread.
 
-    If a name in it matches several people, the form is shown again to ask which is meant.
+    The form is shown again to ask about a name that matches several people, or that only private
+    circles know.
     """
     try:
         written = await attach_files(visit, is_private=False)
     except ApiError as error:
         return await _show_composer(visit, _typed(visit), error=error)
-    visit = msgspec.structs.replace(visit, form={**visit.form, "text": written.text})
-    composer = _typed(visit)
+    text, revealed = await reviewed(visit, written.text)
+    visit = msgspec.structs.replace(visit, form={**visit.form, "text": text})
+    composer = msgspec.structs.replace(_typed(visit), revealed=revealed)
     act = visit.form.get("act")
     if act == "thread" and composer.root is not None:
         return _reply_to_thread(visit, composer)
@@ -257,8 +263,8 @@ async def write(visit: Visit) -> Answer:
         store = visit.peer
         own = visit.peer.id
         said = await asyncio.to_thread(_resolved, store, own, composer)
-        if said.open_names:
-            return await _show_composer(visit, composer, is_asked=True)
+        if said.open_names or not all(each.is_meant for each in revealed):
+            return await _show_composer(visit, composer, is_asked=bool(said.open_names))
         try:
             path = await _publish(visit, composer, said)
         except ApiError as error:

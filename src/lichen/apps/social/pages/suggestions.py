@@ -5,7 +5,6 @@ stored, and no picture is requested from other peers.
 """
 
 import asyncio
-import re
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
@@ -16,12 +15,16 @@ import msgspec
 from lichen.appkit.member_names import member_faces
 from lichen.apps.social.queries.channels import shown_channels
 from lichen.apps.social.search.people import channels_beginning, people_called
+from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
+from lichen.node.interface.member_faces import current_circles
 from lichen.people import suggestions
 from lichen.people.mentions import resolve
+from lichen.people.names import mention_label
 from lichen.people.namesakes import distinct_name
+from lichen.people.revealing import mention_link
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk import network_of
+from lichen.sdk import Face, network_of
 from lichen.sdk.web import Answer, Sent, Visit, feed_of, segment_of
 from lichen.text.emoji import emoji_beginning
 from lichen.text.lines import clean_line
@@ -32,8 +35,6 @@ SUGGESTIONS_MAX = 6
 PRESENT_MAX = 200
 """The most people on the page who are suggested first: more than a thread shows at once."""
 ID_CHARACTERS = 8
-
-_MARKDOWN_SIGN = re.compile(r"[\\`*_~\[\]<>&|]")
 
 
 class Suggestion(msgspec.Struct, frozen=True):
@@ -50,7 +51,8 @@ class Suggestion(msgspec.Struct, frozen=True):
 async def suggest(visit: Visit) -> Answer:
     """Return JSON suggestions for the field ``typed``; ``present`` lists the people on the page.
 
-    With ``chat``, the text is encrypted, and can have the names that only circles know.
+    With ``chat``, the path of a chat, the text is encrypted and can have the names that only
+    circles know.
     """
     typed = clean_line(visit.form.get("typed", ""), NAME_CHARACTERS_MAX)
     find = {"@": _people, "#": _channels, ":": _emoji}.get(typed[:1])
@@ -71,19 +73,17 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     if not visit.has_public_network:
         left_out |= {*found} - peer.known()
     feeds = [feed for feed in dict.fromkeys(found) if feed not in left_out][:SUGGESTIONS_MAX]
-    seen = member_faces(peer, feeds)
+    circle = _circle_of_chat(visit)
+    seen = member_faces(peer, feeds, circle)
     known = peer.known()
     around = known.union(_present(visit))
     is_chat = "chat" in visit.form
     for feed in feeds:
         face = seen[feed]
-        name = _public_name(visit, feed)
-        if is_chat and face.name and face.source == "owner":
-            name = face.name.removeprefix("@")
-        elif is_chat and face.own_name and face.source == "private":
+        name = mention_label(peer, peer.id, feed)
+        if is_chat and face.own_name and _may_name(visit, feed, face, circle):
             name = face.own_name.removeprefix("@")
-        label = _MARKDOWN_SIGN.sub(r"\\\g<0>", name)
-        link = f"[@{label}]({feed})"
+        link = mention_link(name, feed)
         plain = f"@{name}"
         is_clear = (
             feed in known
@@ -116,18 +116,24 @@ def _present(visit: Visit) -> Iterator[FeedId]:
             yield feed_of(segment)
 
 
-def _public_name(visit: Visit, feed: FeedId) -> str:
-    """Return the name that a feed gave itself, else the viewer's public one, else a short id.
+def _circle_of_chat(visit: Visit) -> Circle | None:
+    peer = visit.peer
+    segments = visit.form.get("chat", "").split("/")
+    for circle in current_circles(peer) if "groups" in segments else ():
+        group = peer.groups.get(circle.readers)
+        if group and segment_of(group.root) in segments:
+            return circle
+    return None
 
-    The name that pages show cannot be used, because it may be private.
+
+def _may_name(visit: Visit, feed: FeedId, face: Face, circle: Circle | None) -> bool:
+    """Return whether a chat may get somebody's own name, which may be from a private circle.
+
+    For a person with a public name, everybody in the chat must be in that circle.
     """
-    rows = visit.peer.views.read(
-        "SELECT author, value FROM abouts"
-        " WHERE subject = ?1 AND field = 'name' AND author IN (?1, ?2)",
-        (feed, visit.peer.id),
-    )
-    names = {author: clean_line(str(value or ""), NAME_CHARACTERS_MAX) for author, value in rows}
-    return (names.get(feed) or names.get(visit.peer.id) or feed[:ID_CHARACTERS]).removeprefix("@")
+    if not face.public_name or (circle and feed in circle.ever_members):
+        return True
+    return face.own_name in visit.peer.given_names([*_present(visit)]).get(feed, ())
 
 
 def _channels(visit: Visit, typed: str) -> Iterator[Suggestion]:

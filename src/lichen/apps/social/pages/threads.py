@@ -117,7 +117,7 @@ async def _cards(
         "causes": causes,
         "shows_hidden": shows_hidden,
         "may_hide": bool(network.hidden or network.choices.words or network.choices.threads),
-        "faces": await visit.peer.faces(named | cards.people_of(page) | named_by(causes.values())),
+        "faces": await visit.peer.faces(named | cards.people_of(page) | named_by(causes.values()), is_private=False),
     }
 
 
@@ -237,7 +237,7 @@ async def show_thread(visit: Visit) -> Answer:
         "social/thread.html",
         {
             "page": page,
-            "faces": await visit.peer.faces(feeds),
+            "faces": await visit.peer.faces(feeds, is_private=False),
             "likes": await asyncio.to_thread(reactions, peer, own, keys),
             "composer": composer,
             "causes": causes,

@@ -102,8 +102,9 @@ def members_matching(peer: Peer, text: str) -> list[tuple[Circle, list[FeedId]]]
     found = []
     for circle in peer.circles.joined() if terms else ():
         members = [] if peer.circles.is_continued(circle) else circle.remaining()
+        given = peer.circles.names_in(circle)
         names = {
-            feed: f"{face.name or ''} {face.own_name or ''}"
+            feed: f"{face.name or ''} {face.own_name or ''} {given.get(feed, '')}"
             for feed, face in faces(peer, peer.id, members).items()
         }
         lines = {feed: f"{each.place} {each.text}" for feed, each in circle.profiles.items()}

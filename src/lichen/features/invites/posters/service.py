@@ -285,7 +285,7 @@ async def list_requests(
     read = peer.circles.poster_requests
     found = await asyncio.to_thread(read, circle, with_declined=request.with_declined)
     earlier = await asyncio.to_thread(peer.circles.replaceable, circle) if found else []
-    faces = await peer.faces([*circle.members, *earlier]) if found else {}
+    faces = await peer.faces([*circle.members, *earlier], is_private=True) if found else {}
     shapes = {feed: {*shapes_of(e.name), *shapes_of(e.own_name)} for feed, e in faces.items()}
     taken = set[str]().union(*(shapes.get(feed, ()) for feed in (peer.id, *circle.members)))
     return [

@@ -1,0 +1,128 @@
+"""Finding the mentions that would publish a name which only private circles know.
+
+Forms ask about each, and offer a mention with the person's public name or id in its place.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.people.mentions import name_key, resolve
+from lichen.people.names import given_names, mention_label, private_names
+from lichen.people.records import Records
+from lichen.text.names import linked_names, places_in
+from lichen.text.pieces import split_text
+
+FIELD_PREFIX = "reveal "
+"""The prefix of the form field that answers the question about a name; the name follows."""
+AS_TYPED = "typed"
+"""The value of such a field if the name is to be published. Otherwise it is a feed id."""
+
+_MARKDOWN_SIGN = re.compile(r"[\\`*_~\[\]<>&|]")
+
+Bearers = Mapping[FeedId, str]
+"""The people who have a name in a circle, each with the label for a public mention."""
+
+
+class Revealed(msgspec.Struct, frozen=True):
+    """A name from a private circle in a public text. ``is_meant`` if the writer has said so."""
+
+    name: str
+    bearers: Bearers
+    is_meant: bool
+    called: Mapping[FeedId, str] = {}
+    """What the viewer calls each bearer, for telling them apart."""
+
+
+def mention_link(label: str, feed: FeedId) -> str:
+    """Return the Markdown of a mention."""
+    escaped = _MARKDOWN_SIGN.sub(r"\\\g<0>", label)
+    return f"[@{escaped}]({feed})"
+
+
+def review_names(
+    store: Records, viewer: FeedId, text: str, form: Mapping[str, str], published: str = ""
+) -> tuple[str, tuple[Revealed, ...]]:
+    """Apply a form's answers to a public text; also return the names from circles that remain.
+
+    Nobody is asked again about a name in the version that is already ``published``.
+    """
+    bearers = _bearers(store, viewer) if "@" in text else {}
+    if not bearers:
+        return text, ()
+    old = {
+        name_key(name)
+        for piece in split_text(published)
+        for _start, _end, name, _people in _mentions(store, viewer, piece, bearers)
+    }
+    answers = {
+        name_key(field.removeprefix(FIELD_PREFIX)): value
+        for field, value in form.items()
+        if field.startswith(FIELD_PREFIX)
+    }
+    remaining: dict[str, Revealed] = {}
+    parts = []
+    for piece in split_text(text):
+        done = 0
+        for start, end, name, people in sorted(_mentions(store, viewer, piece, bearers)):
+            key = name_key(name)
+            answer = FeedId(answers.get(key, ""))
+            if start < done or key in old:
+                continue
+            if answer in people:
+                parts += [piece[done:start], mention_link(people[answer], answer)]
+                done = end
+            else:
+                remaining.setdefault(key, Revealed(name, people, answer == AS_TYPED))
+        parts.append(piece[done:])
+    return "".join(parts), tuple(remaining.values())
+
+
+def _bearers(store: Records, viewer: FeedId) -> dict[str, set[FeedId]]:
+    """Return who has each name in a circle. A name's first words count too."""
+    found: dict[str, set[FeedId]] = {}
+    for feed, names in given_names(store, viewer).items():
+        for key in (key for name in names for key in _beginnings(name)):
+            found.setdefault(key, set()).add(feed)
+    return found
+
+
+def _beginnings(name: str) -> list[str]:
+    words = name_key(name).split()
+    return [" ".join(words[:count]) for count in range(1, len(words) + 1)]
+
+
+def _mentions(
+    store: Records, viewer: FeedId, text: str, bearers: Mapping[str, set[FeedId]]
+) -> Iterator[tuple[int, int, str, Bearers]]:
+    """Yield the start, the end, the name and the bearers of each revealing mention."""
+    # A mention gets the public name in place of the viewer's private one without a question.
+    private = {*map(name_key, private_names(store, viewer).values())}
+
+    def unpublished(name: str, feeds: set[FeedId]) -> Bearers:
+        labels = {feed: mention_label(store, viewer, feed) for feed in sorted(feeds)}
+        is_public = any(name_key(name) in _beginnings(label) for label in labels.values())
+        return {} if is_public or name_key(name) in private else labels
+
+    for start, end, label, target in linked_names(text):
+        name = label.removeprefix("@").replace("\\", "")
+        if people := unpublished(name, bearers.get(name_key(name), set()) & {FeedId(target)}):
+            yield start, end, name, people
+    places = places_in(text)
+    known = resolve(store, viewer, text).named if places else ()
+    others = {
+        name_key(each.name)
+        for each in known
+        if any(f.is_exact and f.feed not in bearers.get(name_key(each.name), ()) for f in each.fits)
+    }
+    for place in places:
+        for end in place.ends:
+            name = text[place.start + 1 : end]
+            if name_key(name) in others:
+                break  # it is somebody else's public name
+            if feeds := bearers.get(name_key(name)):
+                if people := unpublished(name, feeds):
+                    yield place.start, end, name, people
+                break
