@@ -12,13 +12,13 @@ from contextlib import suppress
 
 import msgspec
 
-from lichen.appkit.revealed_names import reviewed
 from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.interface.page import Moved, Sent, Visit, digest_of
 from lichen.people.mentions import Resolved
 from lichen.people.revealing import Revealed
 from lichen.sdk.mentions import Options, choices_in, resolve_names
+from lichen.sdk.revealed_names import reviewed
 from lichen.store.errors import DraftRefused, StoreError
 
 _WRITER = "writer"

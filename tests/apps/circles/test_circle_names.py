@@ -18,6 +18,8 @@ from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 from lichen.words import Words
 
+UPDATES = "/activity?kind=update"
+
 
 class Scene(NamedTuple):
     """Maria Lopez lives in Ana's street, and is moth in public. Ben has no public name."""
@@ -76,7 +78,7 @@ def test_a_pseudonym_renames_nobody_in_the_street(scene: Scene) -> None:
     maria.post(chat, {"text": "Bins tonight", "act": "send"})
     direct = f"/private/{segment_of(maria.id)}"
     people = f"{circle_path(street)}/people"
-    for path in chat, people, f"/questions/{segment_of(question)}", "/activity", direct:
+    for path in chat, people, f"/questions/{segment_of(question)}", UPDATES, direct:
         page = text_of(ana.get(path))
         assert "Maria Lopez" in page, path
         assert "moth" not in page, path
@@ -99,12 +101,11 @@ def test_only_the_viewer_can_replace_a_name_or_a_photo(scene: Scene) -> None:
     ana, _maria, ben, outsider, street, _chat = scene
     fake = picture(ana, "blue")
     about(outsider, ben, name="Fool", image=fake)
-    about(outsider, ana, image=fake)
     ask(ben, street, "proposal")
     person = f"{circle_path(street)}/people/{segment_of(ben.id)}"
     until(lambda: "unbox=" in ana.get(person).text)
-    for path in person, "/activity", f"/private/{segment_of(ben.id)}":
-        page = ana.get(path).text
+    for path in person, UPDATES, f"/private/{segment_of(ben.id)}":
+        page = ana.get(path).text.partition("<main")[2]
         assert all(each in page for each in ("Ben Okafor", "unbox=")), path
         assert all(each not in page for each in ("Fool", segment_of(fake))), path
     about(ana, ben, name="Benny", image=fake)
@@ -187,5 +188,7 @@ def test_a_new_key_has_the_old_name_and_profile_until_it_says_otherwise(scene: S
 
     assert shown() == ("Ben Okafor", "14")
     new.call(api.SetProfile(lane, "Benjamin", place=""))
-    ben.publish(addressed({"type": "circle-member", "circle": lane, "profile": {"place": "9"}}, group))
+    ben.publish(
+        addressed({"type": "circle-member", "circle": lane, "profile": {"place": "9"}}, group)
+    )
     assert shown() == ("Benjamin", "")

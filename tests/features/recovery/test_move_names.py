@@ -24,7 +24,9 @@ def test_the_street_knows_a_new_identity_by_the_old_name(
         choices = {"circle": circle, "shareHistory": True, "local": True}
         made = await OfflineClient(steward).call("invite.friend", choices)
         await OfflineClient(newcomer).call("lichen.join", made["link"], True)
-        await until(lambda: newcomer.keyring.id in steward.peer_for("").circles.get(circle).requests)
+        await until(
+            lambda: newcomer.keyring.id in steward.peer_for("").circles.get(circle).requests
+        )
 
     async def scene() -> None:
         async with peer("ben") as ben, run_app_work(ben):

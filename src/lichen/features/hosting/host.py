@@ -59,6 +59,8 @@ class Host(Part):
         super().__init__(service)
         self.service = service
         self.name = ""
+        self._name_for_members = ""
+        """The name in the owner's private circles. Anybody who visits the site can see ``name``."""
         self._directory = service.home.directory
         self._blobs = self._directory / FOLDER / "blobs"
         self.terms = self._read_terms()
@@ -298,13 +300,16 @@ class Host(Part):
         with self._context.postponed.attempt("read-name"):
             own = self.service.keyring.id  # without waiting for the views, which would fold them
             face = (await asyncio.to_thread(faces, self.service.store, own, [own]))[own]
-            private_names = self.service.peer_for("").asked_names
-            name = face.public_name or (await asyncio.to_thread(private_names)).get(own)
+            peer = self.service.peer_for("")
+            name = face.public_name or (await asyncio.to_thread(peer.asked_names)).get(own)
+            given = (await asyncio.to_thread(peer.given_names)).get(own)
+            self._name_for_members = given[0] if given else ""
             self.name = clean_line(name or self.name, ASKED_NAME_CHARACTERS_MAX)
         self.name = self.name or self.service.keyring.id[:9]
 
     def _terms_for(self, name: str) -> Hosted:
-        return Hosted(self.service.keyring.id, self.name, name, self.terms.quota_bytes, self._blobs)
+        host_name = self._name_for_members or self.name
+        return Hosted(self.service.keyring.id, host_name, name, self.terms.quota_bytes, self._blobs)
 
 
 def hosted_site(service: Service) -> HostedSite:

@@ -159,7 +159,9 @@ class Circles:
     def get(self, circle: str) -> Circle | None:
         """Return a circle; None if its first message is missing or unreadable."""
         found = self._statements.read(circle, circles.read_circle)
-        return self._with_inherited(found) if found and (found.continues or found.replaced) else found
+        return (
+            self._with_inherited(found) if found and (found.continues or found.replaced) else found
+        )
 
     def _with_inherited(self, circle: Circle) -> Circle:
         """Return a circle with the profiles of earlier circles in its group, and of replaced keys.

@@ -98,6 +98,8 @@ def with_profiles(
             face = replace(face, told_by=told[feed], has_namesake=feed != peer.id)
         if feed in imitated and feed != peer.id and not face.is_petname:
             face = replace(face, looks_like=imitated[feed])
+        if face.host and face.host in names:
+            face = replace(face, host_name=names[face.host])
         if feed in shared:
             face = replace(face, circle=shared[feed].id)
         if feed in fellows or feed in profiles:

@@ -89,7 +89,9 @@ async def show(visit: Visit) -> Answer:
         "invitation": invitation,
         "path": row.path,
         "others": others,
-        "faces": await visit.peer.faces(people, unpictured=people - visit.peer.known(), is_private=True),
+        "faces": await visit.peer.faces(
+            people, unpictured=people - visit.peer.known(), is_private=True
+        ),
     }
     return Shown("groups/invitation.html", data)
 

@@ -9,7 +9,6 @@ from contextlib import suppress
 
 import msgspec
 
-from lichen.appkit.revealed_names import reviewed
 from lichen.apps.social import content as social
 from lichen.apps.social.api import PublishPost
 from lichen.apps.social.holds import wait_of
@@ -27,6 +26,7 @@ from lichen.people.mentions import Choices, Resolved
 from lichen.people.records import Records
 from lichen.people.revealing import Revealed
 from lichen.sdk import ApiError, Peer, StoreError, file_mentions
+from lichen.sdk.revealed_names import reviewed
 from lichen.sdk.web import (
     Answer,
     Entry,

@@ -17,7 +17,6 @@ from lichen.apps.social.queries.channels import shown_channels
 from lichen.apps.social.search.people import channels_beginning, people_called
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
-from lichen.node.interface.member_faces import current_circles
 from lichen.people import suggestions
 from lichen.people.mentions import resolve
 from lichen.people.names import mention_label
@@ -81,8 +80,8 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     for feed in feeds:
         face = seen[feed]
         name = mention_label(peer, peer.id, feed)
-        if is_chat and face.own_name and _may_name(visit, feed, face, circle):
-            name = face.own_name.removeprefix("@")
+        if is_chat and (own_name := _name_in_chat(visit, feed, face, circle)):
+            name = own_name.removeprefix("@")
         link = mention_link(name, feed)
         plain = f"@{name}"
         is_clear = (
@@ -119,21 +118,22 @@ def _present(visit: Visit) -> Iterator[FeedId]:
 def _circle_of_chat(visit: Visit) -> Circle | None:
     peer = visit.peer
     segments = visit.form.get("chat", "").split("/")
-    for circle in current_circles(peer) if "groups" in segments else ():
-        group = peer.groups.get(circle.readers)
+    for circle in peer.circles.joined() if "groups" in segments else ():
+        group = peer.groups.get(circle.group) if circle.group else None
         if group and segment_of(group.root) in segments:
             return circle
     return None
 
 
-def _may_name(visit: Visit, feed: FeedId, face: Face, circle: Circle | None) -> bool:
-    """Return whether a chat may get somebody's own name, which may be from a private circle.
+def _name_in_chat(visit: Visit, feed: FeedId, face: Face, circle: Circle | None) -> str | None:
+    """Return somebody's own name, which may be from a private circle, if a chat may have it.
 
     For a person with a public name, everybody in the chat must be in that circle.
     """
+    name = face.name if face.source == "owner" else face.own_name
     if not face.public_name or (circle and feed in circle.ever_members):
-        return True
-    return face.own_name in visit.peer.given_names([*_present(visit)]).get(feed, ())
+        return name
+    return name if name in visit.peer.given_names([*_present(visit)]).get(feed, ()) else None
 
 
 def _channels(visit: Visit, typed: str) -> Iterator[Suggestion]:

@@ -117,7 +117,9 @@ async def _cards(
         "causes": causes,
         "shows_hidden": shows_hidden,
         "may_hide": bool(network.hidden or network.choices.words or network.choices.threads),
-        "faces": await visit.peer.faces(named | cards.people_of(page) | named_by(causes.values()), is_private=False),
+        "faces": await visit.peer.faces(
+            named | cards.people_of(page) | named_by(causes.values()), is_private=False
+        ),
     }
 
 

@@ -47,7 +47,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "requests": shown,
         "ticked": _ticked_among(visit, shown),
         "warning": WARNINGS.get(poster.warning or ""),
-        "faces": await visit.peer.faces(row.host for row in shown if row.host),
+        "faces": await visit.peer.faces((row.host for row in shown if row.host), circle=circle),
         "cautions": cautions,
         "has_others": len(circle.ever_members) > 1 or circle.continues is not None,
         "replacement_path": partial(_replacement_path, circle.id),

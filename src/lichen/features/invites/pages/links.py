@@ -37,7 +37,7 @@ async def show_inviting(visit: OwnVisit, error: ApiError | None) -> Answer:
         "is_public": places["is_public"] or bool(rendezvous.site_addresses(visit.service, linked)),
         "can_replace": found and is_steward and (len(found.ever_members) > 1 or found.continues),
         "replaced": replaced,
-        "faces": await visit.peer.faces([replaced] if replaced else []),
+        "faces": await visit.peer.faces([replaced] if replaced else [], is_private=True),
         "circle": linked,
     }
     return shown_form(visit, "web/invites/inviting.html", data, error)

@@ -46,7 +46,7 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "can_host": RUNS_SERVERS and circle.group is not None and not visit.peer.host,
         "wording": wording,
         "faces": await visit.peer.faces(
-            [*poster.doors, *poster.volunteers, *poster.awaited_hosts, *circle.hosts]
+            [*poster.doors, *poster.volunteers, *poster.awaited_hosts, *circle.hosts], circle=circle
         ),
     }
     return shown_form(visit, "web/invites/poster.html", data, error)
@@ -76,12 +76,13 @@ async def show_sheet(visit: OwnVisit) -> Answer:
     if not link or poster.state != "open" or visit.is_twin:
         return Moved(f"{path}/poster")
     address, _, secret = poster.link.removeprefix("https://").partition("#")
+    circle = await asyncio.to_thread(visit.peer.circles.get, poster.circle)
     data = {
         "title": poster.name,
         "path": path,
         "host": poster.host,
         "host_link": poster.host_link,  # with its scheme, since nothing answers on port 80
-        "faces": await visit.peer.faces(filter(None, [poster.host])),
+        "faces": await visit.peer.faces(filter(None, [poster.host]), circle=circle),
         "standby_link": poster.standby_link,
         "address": address,
         "warning": wording.BROWSER_WARNING if local_host(poster.host_link) else None,

@@ -4,8 +4,8 @@ import asyncio
 
 from msgspec.structs import replace
 
-from lichen.appkit.member_names import member_names
 from lichen.node.interface.page import Visit
+from lichen.people.namesakes import distinct_name
 from lichen.people.revealing import Revealed, review_names
 
 
@@ -19,5 +19,7 @@ async def reviewed(
     await peer.folded()
     await peer.circles.folded()
     text, found = await asyncio.to_thread(review_names, peer, peer.id, text, visit.form, published)
-    called = await asyncio.to_thread(member_names, peer, {f for e in found for f in e.bearers})
+    bearers = {feed for each in found for feed in each.bearers}
+    faces = await peer.faces(bearers, unpictured=bearers, is_private=True) if bearers else {}
+    called = {feed: distinct_name(feed, face, visit.words) for feed, face in faces.items()}
     return text, tuple(replace(each, called=called) for each in found)
