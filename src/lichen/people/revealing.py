@@ -4,7 +4,7 @@ Forms ask about each, and offer a mention with the person's public name or id in
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 import msgspec
 
@@ -32,8 +32,11 @@ class Revealed(msgspec.Struct, frozen=True):
     name: str
     bearers: Bearers
     is_meant: bool
-    called: Mapping[FeedId, str] = {}
-    """What the viewer calls each bearer, for telling them apart."""
+
+
+def bearers_of(revealed: Iterable[Revealed]) -> set[FeedId]:
+    """Return everybody who has one of these names."""
+    return {feed for each in revealed for feed in each.bearers}
 
 
 def mention_link(label: str, feed: FeedId) -> str:
@@ -49,7 +52,7 @@ def review_names(
 
     Nobody is asked again about a name in the version that is already ``published``.
     """
-    bearers = _bearers(store, viewer) if "@" in text else {}
+    bearers = _by_name(store, viewer) if "@" in text else {}
     if not bearers:
         return text, ()
     old = {
@@ -80,7 +83,7 @@ def review_names(
     return "".join(parts), tuple(remaining.values())
 
 
-def _bearers(store: Records, viewer: FeedId) -> dict[str, set[FeedId]]:
+def _by_name(store: Records, viewer: FeedId) -> dict[str, set[FeedId]]:
     """Return who has each name in a circle. A name's first words count too."""
     found: dict[str, set[FeedId]] = {}
     for feed, names in given_names(store, viewer).items():
@@ -115,13 +118,14 @@ def _mentions(
     others = {
         name_key(each.name)
         for each in known
-        if any(f.is_exact and f.feed not in bearers.get(name_key(each.name), ()) for f in each.fits)
+        for fit in each.fits
+        if fit.is_contact and fit.is_exact and fit.feed not in bearers.get(name_key(each.name), ())
     }
     for place in places:
         for end in place.ends:
             name = text[place.start + 1 : end]
             if name_key(name) in others:
-                break  # it is somebody else's public name
+                break  # it is the public name of a contact
             if feeds := bearers.get(name_key(name)):
                 if people := unpublished(name, feeds):
                     yield place.start, end, name, people

@@ -5,6 +5,7 @@ texts apart. A field is saved as the draft ``form PURPOSE ID FIELD``, and ``writ
 of the field identifies the rendered form that saved it last.
 """
 
+import asyncio
 import re
 import secrets
 from collections.abc import Awaitable, Callable, Mapping
@@ -16,9 +17,8 @@ from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.interface.page import Moved, Sent, Visit, digest_of
 from lichen.people.mentions import Resolved
-from lichen.people.revealing import Revealed
+from lichen.people.revealing import Revealed, bearers_of, review_names
 from lichen.sdk.mentions import Options, choices_in, resolve_names
-from lichen.sdk.revealed_names import reviewed
 from lichen.store.errors import DraftRefused, StoreError
 
 _WRITER = "writer"
@@ -98,14 +98,12 @@ class TextForm(msgspec.Struct, frozen=True):
         try:
             if act != "discard":
                 written = await attach_files(self.visit, is_private=self.is_private)
-                text = written.text
-                if not self.is_private:
-                    text, revealed = await reviewed(self.visit, text, self.blank["text"])
-                    typed = msgspec.structs.replace(typed, revealed=revealed)
+                text, revealed = await self._reviewed(written.text)
+                typed = msgspec.structs.replace(typed, revealed=revealed)
                 typed.fields["text"] = text
                 choices = choices_in(self.visit.form)
                 said = await resolve_names(self.visit.peer, text, choices)
-                is_asked = said.open_names or not all(each.is_meant for each in typed.revealed)
+                is_asked = said.open_names or not all(each.is_meant for each in revealed)
                 if act != "publish" or written.has_new or is_asked:
                     self._save(typed.word, typed.fields)
                     return msgspec.structs.replace(typed, said=said)
@@ -125,12 +123,22 @@ class TextForm(msgspec.Struct, frozen=True):
     async def shown(self, typed: FormState) -> dict[str, object]:
         """Return the data for the template."""
         named = typed.said.named if typed.said else ()
+        bearers = bearers_of(typed.revealed)
+        people = bearers.union(fit.feed for each in named for fit in each.fits)
         return {
             "typed": typed,
             "is_private": self.is_private,
             "others": [each for word, each in self.drafts().items() if word != typed.word],
-            "faces": await self.visit.peer.faces(fit.feed for each in named for fit in each.fits),
+            "faces": await self.visit.peer.faces(people, is_private=self.is_private or bool(bearers)),
         }
+
+    async def _reviewed(self, text: str) -> tuple[str, tuple[Revealed, ...]]:
+        if self.is_private:
+            return text, ()
+        peer = self.visit.peer
+        await peer.folded()
+        form = self.visit.form
+        return await asyncio.to_thread(review_names, peer, peer.id, text, form, self.blank["text"])
 
     def _submitted(self) -> FormState:
         form = self.visit.form

@@ -24,9 +24,8 @@ from lichen.feed.threads import ThreadPosition
 from lichen.node.attachments.files import form_text
 from lichen.people.mentions import Choices, Resolved
 from lichen.people.records import Records
-from lichen.people.revealing import Revealed
+from lichen.people.revealing import Revealed, bearers_of, review_names
 from lichen.sdk import ApiError, Peer, StoreError, file_mentions
-from lichen.sdk.revealed_names import reviewed
 from lichen.sdk.web import (
     Answer,
     Entry,
@@ -218,6 +217,10 @@ async def _show_composer(
     if composer.answered is not None:
         shown.add(composer.answered.author)
     shown |= {feed for each in composer.said.named for fit in each.fits for feed in fit.feeds}
+    faces = await visit.peer.faces(shown, is_private=False)
+    if bearers := bearers_of(composer.revealed):
+        private = await visit.peer.faces(bearers, is_private=True)
+        faces |= {feed: private[feed] for feed in bearers - {visit.peer.id}}
     return Shown(
         "social/write.html",
         {
@@ -228,7 +231,7 @@ async def _show_composer(
             "fault": error,
             "named": people,
             "begun": others,
-            "faces": await visit.peer.faces(shown, is_private=False),
+            "faces": faces,
         },
         400 if error else 200,
     )
@@ -244,7 +247,11 @@ async def write(visit: Visit) -> Answer:
         written = await attach_files(visit, is_private=False)
     except ApiError as error:
         return await _show_composer(visit, _typed(visit), error=error)
-    text, revealed = await reviewed(visit, written.text)
+    store = visit.peer
+    own = visit.peer.id
+    if "@" in written.text:
+        await visit.peer.folded()
+    text, revealed = await asyncio.to_thread(review_names, store, own, written.text, visit.form)
     visit = msgspec.structs.replace(visit, form={**visit.form, "text": text})
     composer = msgspec.structs.replace(_typed(visit), revealed=revealed)
     act = visit.form.get("act")
@@ -258,10 +265,6 @@ async def write(visit: Visit) -> Answer:
     if key is not None:
         path = _path_of(composer, key)
     else:
-        if "@" in composer.text:
-            await visit.peer.folded()
-        store = visit.peer
-        own = visit.peer.id
         said = await asyncio.to_thread(_resolved, store, own, composer)
         if said.open_names or not all(each.is_meant for each in revealed):
             return await _show_composer(visit, composer, is_asked=bool(said.open_names))
