@@ -129,7 +129,9 @@ class TextForm(msgspec.Struct, frozen=True):
             "typed": typed,
             "is_private": self.is_private,
             "others": [each for word, each in self.drafts().items() if word != typed.word],
-            "faces": await self.visit.peer.faces(people, is_private=self.is_private or bool(bearers)),
+            "faces": await self.visit.peer.faces(
+                people, is_private=self.is_private or bool(bearers)
+            ),
         }
 
     async def _reviewed(self, text: str) -> tuple[str, tuple[Revealed, ...]]:

@@ -313,7 +313,9 @@ async def render(
     key = account.circle if account and not account.lacks_minutes else None
     circle = await asyncio.to_thread(visit.peer.circles.get, key) if key else None
     data = {
-        "faces": await visit.peer.faces(people, unpictured=unpictured, circle=circle),
+        "faces": await visit.peer.faces(
+            people, unpictured=unpictured, circle=circle, is_private=True
+        ),
         "fault": error,
         "draft": draft,
         "typed": {**(draft.fields if draft else {}), **visit.form},

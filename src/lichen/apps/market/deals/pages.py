@@ -200,7 +200,7 @@ async def _render(
     unpictured: Container[FeedId] = (),
 ) -> Answer:
     shared = {
-        "faces": await visit.peer.faces(people, unpictured=unpictured),
+        "faces": await visit.peer.faces(people, unpictured=unpictured, is_private=True),
         "telling": wording,
         "advice": ADVICE,
         "amount_in": Amount,
