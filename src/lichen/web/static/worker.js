@@ -8,6 +8,7 @@ const START = "/?start"; // as in the manifest
 const DIRECT = "no-worker"; // a page with this parameter is left to the browser
 const LATE_MS = 4000; // then the peer is asked whether it is there
 const SILENCE_MS = 10_000; // for its answer
+const KEPT_SILENCE_MS = 1000; // the same if the page is kept, since that gives way by itself
 const RETRY_NOTICE_MS = 5000; // between a page's message and its reload or link
 const AWAY_MS = 500; // the wait for a page when the one that links to it has no answer either
 const KEPT_PREFIX = "kept ";
@@ -100,12 +101,14 @@ async function unlessSilent(coming, path) {
   const ended = coming.then(() => true);
   const isRetry = () => lastRetry?.path === path && lastRetry.at > startedAt - RETRY_NOTICE_MS;
   if (await Promise.race([ended, pause(AWAY_MS)])) return coming;
-  // A computer that is off may leave connections unanswered, and each kept page would take 14 s.
+  // A computer that is off may leave connections unanswered, and each page would wait for that anew.
   const isAway = awayAt > startedAt - RETRY_NOTICE_MS && !isRetry();
-  if (isAway && (path === OFFLINE_PAGE || (await keptPages().catch(() => null))?.pages[path])) return null;
+  const isKept = (await keptPages().catch(() => null))?.pages[path];
+  if (isAway && (path === OFFLINE_PAGE || isKept)) return null;
+  const silence_ms = isKept ? KEPT_SILENCE_MS : SILENCE_MS;
   while (!(await Promise.race([ended, pause(LATE_MS - AWAY_MS)]))) {
     if (isRetry()) break;
-    if (!(await Promise.race([ended, isPeerThere(), pause(SILENCE_MS)]))) return null;
+    if (!(await Promise.race([ended, isPeerThere(), pause(silence_ms)]))) return null;
   }
   return coming;
 }
