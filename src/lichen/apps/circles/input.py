@@ -490,7 +490,7 @@ def _parse_deadline(text: str, zone: Zone, now_ms: float) -> int:
 
 def _freehand_date(text: str, zone: Zone, now_ms: float, refusal: ApiError) -> Span:
     """Return a date that the released grammar refuses, or raise its refusal."""
-    from lichen.apps.circles.freehand.lines import find_date  # noqa: PLC0415 (rarely needed)
+    from lichen.appkit.freehand.lines import find_date  # noqa: PLC0415 (rarely needed)
 
     if span := find_date(text, zone, now_ms):
         return span

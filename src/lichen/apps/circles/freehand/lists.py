@@ -7,11 +7,11 @@ from typing import assert_never
 
 from msgspec.structs import replace
 
+from lichen.appkit.freehand import clocks, days, lines
+from lichen.appkit.freehand.days import Order
+from lichen.appkit.freehand.lines import Parts
 from lichen.apps.circles import dates, shifts
 from lichen.apps.circles.content import OPTIONS_MAX
-from lichen.apps.circles.freehand import clocks, days, lines
-from lichen.apps.circles.freehand.days import Order
-from lichen.apps.circles.freehand.lines import Parts
 from lichen.apps.circles.input import (
     check_coming,
     coming_shift,

@@ -1,15 +1,16 @@
 """What the forms for dates share: the settings of the calendar, and the page of the preview."""
 
-import re
 from collections.abc import Mapping, Sequence
 
+from lichen.appkit.freehand.days import order_in
 from lichen.apps.circles import preview
 from lichen.apps.circles.content import OPTIONS_MAX, Poll
 from lichen.apps.circles.dates import moment_in, spans_of, zone_of
-from lichen.apps.circles.freehand.days import Order
 from lichen.apps.circles.pages.frame import shown
 from lichen.sdk import FeedId
 from lichen.sdk.web import Shown, Visit
+
+__all__ = ["calendar_of", "order_in", "shown_preview"]
 
 
 def calendar_of(visit: Visit, zone: str, offered: Sequence[str] = ()) -> dict[str, object]:
@@ -23,16 +24,6 @@ def calendar_of(visit: Visit, zone: str, offered: Sequence[str] = ()) -> dict[st
         "most": OPTIONS_MAX,
         "offered": offered,
     }
-
-
-def order_in(locale: str) -> Order:
-    """Return how a region reads 3/4; unknown for plain English, and where the year is first."""
-    from babel.dates import get_date_format  # noqa: PLC0415 (slow to import)
-
-    first = re.findall("[yMd]", get_date_format("short", locale).pattern)[0]
-    if locale == "en" or first == "y":
-        return ""
-    return "month" if first == "M" else "day"
 
 
 async def shown_preview(

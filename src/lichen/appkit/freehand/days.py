@@ -76,6 +76,16 @@ def patterns() -> dict[str, re.Pattern[str]]:
     return {name: re.compile(_BEGIN + _ARTICLE + form) for name, form in forms.items()}
 
 
+def order_in(locale: str) -> Order:
+    """Return how a region reads 3/4; unknown for plain English, and where the year is first."""
+    from babel.dates import get_date_format  # noqa: PLC0415 (slow to import)
+
+    first = re.findall("[yMd]", get_date_format("short", locale).pattern)[0]
+    if locale == "en" or first == "y":
+        return ""
+    return "month" if first == "M" else "day"
+
+
 def order_of(found: re.Match[str]) -> Order:
     """Return the only order in which a slashed date exists, if there is one."""
     first = int(found["first"])

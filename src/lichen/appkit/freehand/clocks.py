@@ -3,7 +3,7 @@
 import re
 from functools import cache
 
-from lichen.apps.circles.dates import DAWN, NOON, Clock, with_halves
+from lichen.appkit.spans import DAWN, NOON, Clock, with_halves
 from lichen.sdk import ApiError
 from lichen.words import N_
 

@@ -4,14 +4,15 @@ import re
 import unicodedata
 from contextlib import suppress
 
-from lichen.apps.circles import dates
-from lichen.apps.circles.content import LINE_CHARACTERS_MAX
-from lichen.apps.circles.dates import Span
-from lichen.apps.circles.freehand import clocks, days
-from lichen.apps.circles.freehand.clocks import DAY
+from lichen.appkit import spans
+from lichen.appkit.freehand import clocks, days
+from lichen.appkit.freehand.clocks import DAY
+from lichen.appkit.spans import Span
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import ApiError, Zone, clean_line, parse_zone
 
+LINE_CHARACTERS_MAX = 200
+"""No option of a poll and no line of a gathering is longer."""
 _TIME = "\ue001"
 _SIGNS = str.maketrans("\u2010\u2012\u2013\u2014\u2212\u060c\u061b\u2019\u00d7", "-----,;'x")
 _VOWEL_MARKS = "[\u064b-\u0652]"
@@ -43,7 +44,7 @@ _COUNTS_OF_SHIFTS = (
 )
 """Without a date, these are part of the name: "Table for 2 people", "Milk 1,5"."""
 _ZONE = re.compile(r" \(?((?i:utc|gmt) ?[+-][\d:]+|[A-Z]{3,4}|[A-Z]\w+/[\w/]+)\)?(?=$|[ ,])")
-_LEFT_OVER = re.compile(rf"^[\d.]+(?: (?:{dates.TO}|&|or|oder|ou?))?$|\d[:/-]\d|^\+\d")
+_LEFT_OVER = re.compile(rf"^[\d.]+(?: (?:{spans.TO}|&|or|oder|ou?))?$|\d[:/-]\d|^\+\d")
 _ALL_DAY = re.compile(
     r"(?i),? \(?(?:all[- ]day|ganzt[aä]gig|todo el d[ií]a|toute la journ[eé]e|o dia todo"
     r"|طوال اليوم)\)?$"
@@ -138,16 +139,16 @@ def has_day(text: str) -> bool:
 
 def span_of(parts: Parts, zone: Zone, now_ms: float, order: days.Order = "") -> Span:
     """Return the date of a line. Raises ApiError."""
-    now = dates.moment_in(now_ms, zone)
+    now = spans.moment_in(now_ms, zone)
     day = days.day_of(parts.days[0], now.date(), order)
     if parts.time is None:
-        return dates.parse_span(str(day), zone, now_ms)
+        return spans.parse_span(str(day), zone, now_ms)
     start, end = clocks.clocks_of(parts.time)
     last_day = days.day_of(parts.days[1], day, order) if parts.days[1:] else None
     zone = parts.zone or zone
-    span = dates.timed_span(day, start, last_day, end, zone, now)
+    span = spans.timed_span(day, start, last_day, end, zone, now)
     has_passed = parts.form == "weekday" and span.start_ms <= now_ms
-    return dates.weeks_later(span, 1, zone) if has_passed else span
+    return spans.weeks_later(span, 1, zone) if has_passed else span
 
 
 def is_date(parts: Parts) -> bool:
