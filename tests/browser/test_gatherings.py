@@ -114,7 +114,7 @@ def test_a_private_gathering_leaves_no_draft_in_the_browser(
     page.get_by_label("Starts").fill("2131-05-17T18:30")
     page.locator("#end").fill("2131-05-17T20:00")
     page.get_by_label("Starts").fill("2131-05-24T18:30")
-    expect(page.locator("#end")).to_have_value("2131-05-24T20:00")
+    expect(page.locator("#end")).to_have_value("2131-05-24 20:00")
     audit_page(page)
     assert "Quince" not in page.evaluate("JSON.stringify(localStorage)")
     page.get_by_role("button", name="Send").click()

@@ -11,7 +11,7 @@ from urllib.parse import quote
 
 from lichen.appkit.forms import form_page, read_form, shown_form
 from lichen.appkit.icalendar import MEDIA_TYPE
-from lichen.apps.gatherings import actions, icalendar, polls, queries, reminders, times
+from lichen.apps.gatherings import actions, form_times, icalendar, polls, queries, reminders, times
 from lichen.apps.gatherings.api import Attend, Cancel, Gathering
 from lichen.apps.gatherings.app import COMPOSER, path_of
 from lichen.apps.gatherings.card import Card
@@ -307,12 +307,17 @@ async def save(visit: Visit) -> Answer:
         if (upload := visit.uploads.get("picture")) is not None:
             is_private = _is_private(old or origin)
             typed["image"] = await actions.add_picture(peer, upload, is_private=is_private)
+        now_ms = visit.now * 1000
+        read, question = await asyncio.to_thread(form_times.read_times, form, visit.words, now_ms)
+        if question:
+            return _form(old, origin, typed, was, question)
+        details = typed | read
         if old is None:
-            published = await actions.create(peer, typed, origin)
+            published = await actions.create(peer, details, origin)
         else:
-            changed = {name for name, text in typed.items() if digest_of(text) != was[name]}
+            changed = {name for name, text in details.items() if digest_of(text) != was[name]}
             names = changed | TIMES if changed & TIMES else changed
-            published = await actions.change(peer, old.id, {name: typed[name] for name in names})
+            published = await actions.change(peer, old.id, {name: details[name] for name in names})
     except ApiError as error:
         return _form(old, origin, typed, was, error)
     # The form's token tells static/drafts.js which draft was published.
@@ -357,8 +362,9 @@ def _form(
     origin: actions.Origin,
     typed: actions.Details,
     was: Mapping[str, str],
-    error: ApiError | None = None,
+    obstacle: ApiError | form_times.Question | None = None,
 ) -> Answer:
+    error = obstacle if isinstance(obstacle, ApiError) else None
     data = {
         "gathering": old,
         "circle": _named(origin.circle),
@@ -369,6 +375,7 @@ def _form(
         "zones": zone_names(),
         "line_max": LINE_CHARACTERS_MAX,
         "fault": error,
+        "question": None if error else obstacle,
     }
     return Shown("gatherings/form.html", data, 400 if error else 200)
 
