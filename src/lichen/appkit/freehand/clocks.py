@@ -3,6 +3,8 @@
 import re
 from functools import cache
 
+from msgspec.structs import replace
+
 from lichen.appkit.spans import DAWN, NOON, Clock, with_halves
 from lichen.sdk import ApiError
 from lichen.words import N_
@@ -24,6 +26,8 @@ _PM = rf"p\.? ?m\.?|م|{_LATER}"
 _MIDDAY = r"noon|midday|mittags?|mediodia|(?<!apres.)midi|meio[- ]dia|(?<!بعد )الظهر|ظهرا"
 _MIDNIGHT = r"midnight|mitternacht|medianoche|minuit|meia[- ]noite|منتصف الليل"
 _UNIT = r"h(?:r?s)?|uhr|horas?|heures?|o'? ?clock|-?ish"
+_UNIT_OF_24_HOURS = r"\d ?(?:h|uhr)"
+"""Who writes 5h or 5 Uhr counts the hours from midnight."""
 _MINUTES_BEFORE = {
     "half(?: past)?": 30,
     "quarter past|viertel nach": 15,
@@ -58,7 +62,7 @@ def _pattern() -> re.Pattern[str]:
     return re.compile(
         rf"(?<![\w/+])(?<!\d[.:])(?:(?<![^\W\d] )(?P<period>{_PERIOD}),? )?(?P<at>{_AT})?"
         rf"(?P<start>{_CLOCK})"
-        rf"(?:(?:{_TO})(?P<last_day>{DAY}+,? (?:{_AT})?)?(?P<end>{_CLOCK}))?(?![\w/]|[.:]\d)"
+        rf"(?:(?P<to>{_TO})(?P<last_day>{DAY}+,? (?:{_AT})?)?(?P<end>{_CLOCK}))?(?![\w/]|[.:]\d)"
     )
 
 
@@ -82,16 +86,43 @@ def is_period(word: str) -> bool:
     return re.fullmatch(_PERIOD, word) is not None and not word.endswith("s")
 
 
-def clocks_of(found: re.Match[str]) -> tuple[Clock, Clock | None]:
-    """Return the start and the end of a time that was found. Raises ApiError."""
+def names_evening(text: str) -> bool:
+    """Return whether a word begins like one for the afternoon or later, as "Abendschicht" does."""
+    return re.search(rf"\b(?:{_LATER}|{_NIGHT})", text) is not None
+
+
+def clocks_of(found: re.Match[str], *, ignores_unit: bool = False) -> tuple[Clock, Clock | None]:
+    """Return the start and the end of a time that was found. Raises ApiError.
+
+    A time with a leading zero, "Uhr" or "h" moves to the afternoon only by a word such as "abends".
+    """
     end = _clock(found["end"]) if found["end"] else None
     period = "" if end and end.has_half else found["period"] or ""
     start = _clock(found["start"], period)
+    has_half = start.has_half or (end is not None and end.has_half)
+    if re.search(_UNIT_OF_24_HOURS, found[0]) and not (has_half or ignores_unit):
+        start = replace(start, is_open=False)
+        end = end and replace(end, is_open=False)
     if end is not None and not found["last_day"]:
-        return with_halves(start, end)
+        return _range(found, start, end)
     if end is None and re.search(f"{_MIDNIGHT}|{_NIGHT}", found[0]) and not start.minutes:
         return Clock(2 * NOON), None
     return _by_day(start), end and _by_day(end)
+
+
+def _range(found: re.Match[str], start: Clock, end: Clock) -> tuple[Clock, Clock]:
+    """Choose the halves of the day. A word before or after a range applies to both its times."""
+    if re.search(rf"\d.*{_PERIOD}$", found["end"]):
+        start = _opened(start)
+    if found["period"]:
+        end = _opened(end)
+    if end.is_open and not start.is_open and end.minutes < start.minutes < NOON:  # 09:00-5:00
+        start = replace(start, has_half=True)
+    return with_halves(start, end)
+
+
+def _opened(clock: Clock) -> Clock:
+    return clock if clock.has_half else replace(clock, is_open=0 < clock.minutes < NOON + 60)
 
 
 def _by_day(clock: Clock) -> Clock:

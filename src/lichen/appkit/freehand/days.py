@@ -65,6 +65,10 @@ def patterns() -> dict[str, re.Pattern[str]]:
         ),
         "dotted": dated(r"(?P<day>\d\d?)\. ?(?P<month>\d\d?)\.(?P<year> ?2\d{3}|\d\d)?"),
         "slashed": dated(SLASHED),
+        "numbered": (
+            rf"(?:(?:{_THIS}|{_NEXT}) )?(?P<weekday>{lone_weekday})(?:[- ]feira)?\.?,? "
+            rf"(?P<article>{_ARTICLE})(?P<day>\d\d?)(?P<ordinal>{_ORDINAL}){_END}"
+        ),
         "near": rf"(?P<near>(?:{'|'.join(_NEAR.values())}){_END}|{_TODAY})",
         "weekday": (
             rf"(?:(?:{_THIS}|{_NEXT}) )?(?P<weekday>{lone_weekday})(?:(?<=\w{{5}})s)?"
@@ -104,14 +108,38 @@ def day_of(found: re.Match[str], today: dt.date, order: Order) -> dt.date:
     if "span" in parts:
         return parse_day(parts["span"], today)
     weekday = _weekdays().get(parts["weekday"] or parts.get("weekday_after", ""))
-    if weekday is not None and "weekday_after" not in parts:
+    if weekday is not None and not parts.keys() & {"day", "first"}:
         ahead = (weekday - today.weekday()) % 7
         return today + dt.timedelta(ahead or (7 if re.search(_NEXT, found[0]) else 0))
-    day = parse_day(_in_digits(found, order), today)
+    is_numbered = "ordinal" in parts
+    day = next_numbered(int(parts["day"]), today) if is_numbered else None
+    day = day or parse_day(found[0] if is_numbered else _in_digits(found, order), today)
     if weekday not in (None, day.weekday()):
         words = N_("The weekday in “{text}” is not that of {day}.", text=found[0], day=day)
         raise ApiError("usage", words)
     return day
+
+
+def is_on_its_weekday(found: re.Match[str], today: dt.date) -> bool:
+    """Return whether a weekday and the numbers after it name the same day."""
+    try:
+        day_of(found, today, "")
+    except ApiError:
+        return False
+    return True
+
+
+def next_numbered(number: int, today: dt.date) -> dt.date | None:
+    """Return the first day from today on that has a number in its month."""
+    coming = (today + dt.timedelta(ahead) for ahead in range(2 * 31))
+    return next((each for each in coming if each.day == number), None)
+
+
+def weekdays_in(name: str) -> dict[str, int]:
+    """Return the weekdays in a name. A short one counts only alone: "Do the dishes" has none."""
+    words = re.findall(r"[^\W\d]{5,}", name)
+    words += [each.strip(" .()") for each in re.split("[,;|]", name)]
+    return {each: _weekdays()[each] for each in words if each in _weekdays()}
 
 
 def _in_digits(found: re.Match[str], order: Order) -> str:

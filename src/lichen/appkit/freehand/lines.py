@@ -1,5 +1,6 @@
 """Reads one line: a day, a time, a name and a number of people, in any order."""
 
+import datetime as dt
 import re
 import unicodedata
 from contextlib import suppress
@@ -50,6 +51,10 @@ _ALL_DAY = re.compile(
     r"|طوال اليوم)\)?$"
 )
 _NAME_BESIDE_TIME = re.compile(r"(?<=[a-z] )A(?= (?!las? ))|(?<=[\dhmr] )[A-Z]\w+")
+_AT_ONLY = ("a la", "a las", "الساعة")
+"""Between a bare number and a time, these words mean "at"."""
+AT_OR_TO = ("a", "as")
+"""These mean "at" in "samedi 16 à 18h", and "to" in "samedi 10 à 12h"."""
 _OFFSET = re.compile(r":\d\d -0\d")
 
 
@@ -79,6 +84,28 @@ def tidied(line: str) -> str:
     return _EMPHASIS.sub(r"\1", _BULLET.sub("", text)).strip(" ,;|\u060c")
 
 
+def as_row(line: str) -> str:
+    """Return a dated row of a table with ", " between its cells, and any other line unchanged."""
+    for separator in "[;|\u061b]", "[,\u060c]":
+        cells = [each.strip() for each in re.split(separator, line)]
+        if len(cells) > 2 and any(map(find_parts, cells)):
+            return ", ".join(filter(None, cells))
+    return line
+
+
+def with_range(line: str) -> str:
+    """Join a start and an end that stand in two cells of a row."""
+    plain = folded(line)
+    pattern = next((each for each in days.patterns().values() if each.search(plain)), None)
+    masked = _masked(pattern, plain) if pattern else plain
+    match clocks.find_times(masked):
+        case [start, end] if not (start["end"] or end["end"]):
+            between = masked[start.end() : end.start()]
+            if gap := re.fullmatch(rf"( ?[,;|] ?)(?:{DAY}+,? )?", between):
+                return f"{line[: start.end()]} - {line[start.end() + len(gap[1]) :]}"
+    return line
+
+
 def has_bullet(line: str) -> bool:
     """Return whether a pasted line begins with a mark that ``tidied`` removes."""
     return _BULLET.match(line.replace("\t", " ").strip()) is not None
@@ -101,8 +128,16 @@ def split_count(line: str) -> tuple[str, str]:
     return line, ""
 
 
-def find_parts(line: str) -> Parts | None:
-    """Return the parts of a line; None unless it has one date, and nothing of another."""
+def names_people(text: str) -> bool:
+    """Return whether a text has a word for people, as "two helpers" has."""
+    return re.search(rf"\b{_PEOPLE}(?:ان|ين)?\b", folded(text)) is not None
+
+
+def find_parts(line: str, today: dt.date | None = None) -> Parts | None:
+    """Return the parts of a line; None unless it has one date, and nothing of another.
+
+    With ``today``, the calendar decides whether a number after a weekday is a day or a time.
+    """
     text = re.sub(_VOWEL_MARKS, "", line).removeprefix("-").removeprefix("*")
     text, zone = _split_zone(_ALL_DAY.sub("", text))
     plain = folded(_NAME_BESIDE_TIME.sub(_disguised, text))
@@ -110,9 +145,9 @@ def find_parts(line: str) -> Parts | None:
         return None
     for form, pattern in days.patterns().items():
         found = list(pattern.finditer(plain))
-        if not found:
+        if not found or not _is_likeliest(form, found[0], today):
             continue
-        masked = pattern.sub(lambda each: DAY * len(each[0]), plain)
+        masked = _masked(pattern, plain)
         times = clocks.find_times(masked)
         time = times[0] if times else None
         if len(times) > 1 or len(found) != (2 if time and time["last_day"] else 1):
@@ -130,6 +165,34 @@ def find_parts(line: str) -> Parts | None:
     return None
 
 
+def time_after(weekday: re.Match[str]) -> re.Match[str] | None:
+    """Return the time that the number after a weekday would begin, if it were no day."""
+    position = weekday.start("day") if "day" in weekday.groupdict() else weekday.end() + 1
+    times = clocks.find_times(DAY * (position - 1) + weekday.string[position - 1 :])
+    return next((each for each in times if each.start("start") == position), None)
+
+
+def _is_likeliest(form: str, found: re.Match[str], today: dt.date | None) -> bool:
+    """Return whether a pattern rightly takes the number after a weekday for a day, or leaves it."""
+    if form not in ("numbered", "weekday") or (time := time_after(found)) is None:
+        return True
+    if form == "weekday":  # "Sa 16.01" is a day, but "Sa 16.30" a time
+        day = days.patterns()["decimal"].match(found.string, found.start())
+        is_bare = day is not None and day.end() == time.end()
+        return not (day and is_bare and today and days.is_on_its_weekday(day, today))
+    if not time["start"].isdecimal():
+        return False
+    to = (time["to"] or "").strip()
+    if to in _AT_ONLY or found["article"] not in ("", "في "):
+        return True
+    may_be_at = to in AT_OR_TO and not (to == "a" and time["end"].isdecimal())
+    return may_be_at and (today is None or days.is_on_its_weekday(found, today))
+
+
+def _masked(pattern: re.Pattern[str], plain: str) -> str:
+    return pattern.sub(lambda each: DAY * len(each[0]), plain)
+
+
 def has_day(text: str) -> bool:
     """Return whether a text has a day with its month, which cannot be a fraction or an amount."""
     plain = re.sub(r"\b\d\d?-(?=\d\d?\.? [^\W\d])", "", folded(text))  # as in 9-11 Jan
@@ -137,13 +200,15 @@ def has_day(text: str) -> bool:
     return any(days.patterns()[form].search(plain) for form in forms)
 
 
-def span_of(parts: Parts, zone: Zone, now_ms: float, order: days.Order = "") -> Span:
+def span_of(
+    parts: Parts, zone: Zone, now_ms: float, order: days.Order = "", *, ignores_unit: bool = False
+) -> Span:
     """Return the date of a line. Raises ApiError."""
     now = spans.moment_in(now_ms, zone)
     day = days.day_of(parts.days[0], now.date(), order)
     if parts.time is None:
         return spans.parse_span(str(day), zone, now_ms)
-    start, end = clocks.clocks_of(parts.time)
+    start, end = clocks.clocks_of(parts.time, ignores_unit=ignores_unit)
     last_day = days.day_of(parts.days[1], day, order) if parts.days[1:] else None
     zone = parts.zone or zone
     span = spans.timed_span(day, start, last_day, end, zone, now)
@@ -158,7 +223,7 @@ def is_date(parts: Parts) -> bool:
 
 def find_date(text: str, zone: Zone, now_ms: float) -> Span | None:
     """Return the date that is the whole of a text, unless it needs a preview."""
-    parts = find_parts(tidied(text))
+    parts = find_parts(tidied(text), spans.moment_in(now_ms, zone).date())
     if parts and is_date(parts) and parts.form != "decimal":
         with suppress(ApiError):
             return span_of(parts, zone, now_ms)

@@ -7,7 +7,7 @@ from typing import assert_never
 
 from msgspec.structs import replace
 
-from lichen.appkit.freehand import clocks, days, lines
+from lichen.appkit.freehand import clocks, days, doubts, lines, reader
 from lichen.appkit.freehand.days import Order
 from lichen.appkit.freehand.lines import Parts
 from lichen.apps.circles import dates, shifts
@@ -15,19 +15,20 @@ from lichen.apps.circles.content import OPTIONS_MAX
 from lichen.apps.circles.input import (
     check_coming,
     coming_shift,
+    parse_dates,
     parse_line,
     parse_slot,
     wrong_count,
 )
 from lichen.apps.circles.kinds import Kind
 from lichen.feed.boxes.hidden import Hidden
-from lichen.sdk import ApiError, Zone, parse_zone
+from lichen.sdk import ApiError, Zone
 from lichen.words import N_
 
-_EXACT = re.compile(r"(?:^|, )\d{4}-\d\d-\d\d(?: \d\d:\d\d(?:-\d\d:\d\d)?)?$")
-"""What the calendar of the form writes, and what a poll that is asked again has."""
-_TWO_CELLS = re.compile(r"(?i)(:\d\d|\d ?[ap]m) ?[,;|] ?(\d\d?(?::\d\d| ?[ap]m))")
-"""A start and an end in two columns of a table."""
+_LIKE_COUNT = re.compile(r"(?:^|, | (?=\())\(?(?P<words>(?P<number>\d{1,3}) [^\W\d]{3,})\)?(?=$|,)")
+"""A number and one word, apart from the rest of a shift's name: "4 vagas"."""
+_JOB_WITH_COUNT = re.compile(r"(.*?[^\W\d].*?)(?<! for)[ ,:(-]+(\d{1,3}) [^\W\d]{3,}\)?")
+_LIKE_DAY = re.compile(r"\d/\d\d?/\d|\b(?:1[3-9]|[23]\d)[./](?:0?[1-9]|1[0-2])\b(?! [^\W\d])")
 _HEADING = re.compile(r"\D+:|(?=.*[,;|])\D*\b(?:date|datum|fecha|data|التاريخ)\b\D*")
 
 
@@ -50,33 +51,45 @@ class Reader(Hidden, frozen=True):
     def read_dates(self, typed: Sequence[str]) -> Reading:
         """Return the options of a date poll. Raises ApiError."""
         texts = [each for line in _items(typed) for each in _dates_in(line)]
-        found = [*map(_date_parts, texts)]
+        found = [reader.date_parts(each, self.zone, self.now_ms) for each in texts]
         order, notices = self._order_in(found)
-        self._refuse_unread([text for text, parts in zip(texts, found, strict=True) if not parts])
-        options = [
-            dates.encode_span(self._span(text, parts, order), self.zone) if parts else _by_day(text)
-            for text, parts in zip(texts, found, strict=True)
-        ]
+        unread = [text for text, parts in zip(texts, found, strict=True) if not parts]
+        reader.refuse_unread(unread, self.zone, self.now_ms)
+        options = []
+        for text, parts in zip(texts, found, strict=True):
+            if parts is None:
+                options.append(reader.by_day(text))
+                continue
+            options.append(dates.encode_span(self._span(text, parts, order), self.zone))
+            notices += doubts.about_date(text, parts, self.zone, self.now_ms, order)
         return Reading(options, notices)
 
     def read_slots(self, typed: Sequence[str], *, needs_dates: bool = False) -> Reading:
         """Return shifts if every line has a date, and else the lines as jobs. Raises ApiError."""
-        slots = [*map(lines.split_count, _items(typed))]
+        items = _items(typed)
+        slots = [*map(_slot_in, items)]
         found = [self._shift_parts(text) for text, _needed in slots]
         order, notices = self._order_in(found)
         options = []
         undated = []
-        for (text, needed), parts in zip(slots, found, strict=True):
-            if label := self._label(text, parts, order):
-                options.append(f"{label} = {needed or (parts and parts.needed) or 1}")
-            else:
+        for item, (text, needed), parts in zip(items, slots, found, strict=True):
+            if (shift := self._shift(text, parts, order)) is None:
                 undated.append(text)
+                continue
+            if parts:
+                notices += doubts.about_date(item, parts, self.zone, self.now_ms, order)
+            shift, guesses = _with_count(item, shift, needed, parts.needed if parts else "")
+            notices += guesses
+            if not _is_exact(item):
+                notices += doubts.about_name(item, shift.name, shift.span, self.zone)
+            options.append(f"{shifts.label_of(shift, self.zone)} = {shift.needed}")
         if not undated:
             return Reading(options, notices)
         if self.is_weekly or needs_dates:  # the first line without a date is refused
             return Reading([*options, *undated], [])
         doubtful = undated if options else filter(_looks_dated, undated)
-        return Reading(jobs_in(typed), [*map(_undated, doubtful)][:1])
+        notices = [*map(_undated, doubtful)][:1]
+        return Reading(jobs_in(typed), notices or [*filter(None, map(_count_doubt, items))])
 
     def doubts(self, kind: Kind, typed: Sequence[str]) -> list[str]:
         """Return a notice for each line that the released grammar may misread."""
@@ -85,7 +98,7 @@ class Reader(Hidden, frozen=True):
             texts = [*filter(None, map(parse_line, typed[:OPTIONS_MAX]))]
             match kind:
                 case Kind.DATE:
-                    notices += filter(None, map(self._date_doubt, texts))
+                    notices += (each for text in texts for each in self._date_doubts(text))
                 case Kind.SIGN_UP:
                     notices += self._slot_doubts(texts)
                 case Kind.PROPOSAL | Kind.CHOICE | Kind.PLEDGE | Kind.TASK:
@@ -94,39 +107,38 @@ class Reader(Hidden, frozen=True):
                     assert_never(kind)
         return notices
 
-    def _refuse_unread(self, texts: Sequence[str]) -> None:
-        """Raise ApiError with the words beside a day that the released grammar refuses too."""
-        unread = []
-        for text in texts:
-            try:
-                dates.parse_span(text, self.zone, self.now_ms)
-            except ApiError:
-                if (parts := lines.find_parts(text)) and parts.name:
-                    unread.append(parts.name)
-        if unread:
-            words = N_("This part of a date is not understood: {text}", text="; ".join(unread))
-            raise ApiError("usage", words, N_("Write a day with its month, and a time like 15:00."))
-
-    def _date_doubt(self, text: str) -> str:
+    def _date_doubts(self, text: str) -> list[str]:
+        """Name another reading than the released one, or else the guesses of both."""
         with suppress(ApiError):
-            read = dates.encode_span(dates.parse_span(text, self.zone, self.now_ms), self.zone)
-            meant = self.read_dates([text]).options[0]
-            other = dates.encode_span(dates.parse_span(meant, self.zone, self.now_ms), self.zone)
-            if other != read:
-                return _read_otherwise(text, read, other)
-        return ""
+            (span,) = parse_dates([text], self.zone, self.now_ms)
+            try:
+                reading = self.read_dates([text])
+            except ApiError as refusal:
+                return [refusal.message]
+            (meant,) = parse_dates(reading.options, self.zone, self.now_ms)
+            if meant == span:
+                return reading.notices
+            read, other = (dates.encode_span(each, self.zone) for each in (span, meant))
+            return [doubts.read_otherwise(text, read, other)]
+        return []
 
     def _slot_doubts(self, texts: Sequence[str]) -> Iterator[str]:
         slots = [*map(parse_slot, texts)]
-        labels = [self._label(name, None, "") for name, _needed in slots]
-        for text, label, (name, needed) in zip(texts, labels, slots, strict=True):
-            if not label and (any(labels) or _looks_dated(name)):
+        found = [self._shift(name, None, "") for name, _needed in slots]
+        for text, shift, (name, needed) in zip(texts, found, slots, strict=True):
+            is_undated = not shift and (any(found) or _looks_dated(name))
+            if is_undated:
                 yield _undated(text)
-            with suppress(ApiError):
-                read = f"{label or name} = {needed}"
-                for other in self.read_slots([text]).options:
-                    if other not in (read, text):
-                        yield _read_otherwise(text, read, other)
+            try:
+                reading = self.read_slots([text])
+            except ApiError as refusal:
+                yield from [refusal.message] if shift else []
+                continue
+            read = f"{shifts.label_of(shift, self.zone) if shift else name} = {needed}"
+            others = [each for each in reading.options if each not in (read, text)]
+            yield from (doubts.read_otherwise(text, read, each) for each in others)
+            if not (others or is_undated):
+                yield from reading.notices
 
     def _span(self, text: str, parts: Parts, order: Order) -> dates.Span:
         span = lines.span_of(parts, self.zone, self.now_ms, order)
@@ -135,29 +147,31 @@ class Reader(Hidden, frozen=True):
         check_coming(text, span, self.zone, self.now_ms)
         return span
 
-    def _label(self, text: str, parts: Parts | None, order: Order) -> str:
-        """Return the label of a shift, or nothing. Without a time, a wrong date may be a name."""
+    def _shift(self, text: str, parts: Parts | None, order: Order) -> shifts.Shift | None:
+        """Return the shift of a slot, or None. Without a time, a wrong date may be a name."""
         if parts is None:
-            shift = coming_shift(text, self.zone, self.now_ms, is_weekly=self.is_weekly)
-            return shifts.label_of(shift, self.zone) if shift else ""
+            return coming_shift(text, self.zone, self.now_ms, is_weekly=self.is_weekly)
         try:
             span = self._span(text, parts, order)
         except ApiError:
             if parts.time:
                 raise
-            return ""
-        return shifts.label_of(shifts.Shift(parts.name or parts.period, span), self.zone)
+            return None
+        return shifts.Shift(parts.name or parts.period, span)
 
     def _shift_parts(self, text: str) -> Parts | None:
         """Return the parts of a slot, unless its day may be any Saturday, or "1/2 cake"."""
-        parts = None if _EXACT.search(text) else lines.find_parts(_TWO_CELLS.sub(r"\1-\2", text))
+        today = dates.moment_in(self.now_ms, self.zone).date()
+        parts = None if reader.EXACT.search(text) else lines.find_parts(text, today)
         if parts is None or parts.form == "weekday":
             return parts if self.is_weekly else None
         if parts.time or lines.has_day(text):
             return parts
+        day = parts.days[0]
+        if parts.form == "numbered":  # "Do 3 loads" is a job
+            return parts if day.end() == len(day.string) else None
         if parts.form != "slashed":
             return None
-        day = parts.days[0]
         is_fraction = re.match(r" [^\W\d]", day.string[day.end() :]) and not days.order_of(day)
         return None if is_fraction and not (day["year"] or day["weekday"]) else parts
 
@@ -226,20 +240,44 @@ def _starts_with_day(item: str, rest: str) -> bool:
     return not (parts.name and lines.find_parts(rest))
 
 
-def _date_parts(text: str) -> Parts | None:
-    parts = None if _EXACT.match(text) else lines.find_parts(text)
-    if parts and parts.time and parts.name and text.endswith(f" {parts.name}"):
-        with suppress(ApiError):  # a date has no name, so this may be a city
-            return replace(parts, name="", zone=parse_zone(parts.name))
-    return parts if parts and lines.is_date(parts) else None
+def _is_exact(slot: str) -> bool:
+    """Return whether a slot is written as Lichen writes it, so that its name is surely one."""
+    label, sign, _needed = slot.rpartition(" = ")
+    return bool(sign and reader.EXACT.search(label))
 
 
-def _by_day(text: str) -> str:
-    """Write a time without a day in 24 hours, and leave any other text as it is."""
-    for time in clocks.find_times(lines.folded(text)):
-        if len(time[0]) == len(text) and not time["end"] and "." not in text:
-            return str(clocks.clocks_of(time)[0])
-    return text
+def _slot_in(line: str) -> tuple[str, str]:
+    """Return a line or a row without its number of people, and that number."""
+    return lines.split_count(line if _is_exact(line) else lines.with_range(lines.as_row(line)))
+
+
+def _with_count(
+    text: str, shift: shifts.Shift, stated: str, bare: str
+) -> tuple[shifts.Shift, list[str]]:
+    """Return a shift with its number of people, and a notice if that is a guess.
+
+    ``bare`` is a number after the time. One with two digits may be the minutes: 18h 30.
+    """
+    if stated:
+        name = ", ".join(filter(None, [shift.name, bare]))
+        return replace(shift, name=name, needed=int(stated)), []
+    if bare:
+        return replace(shift, needed=int(bare)), [_as_count(text, bare)] if bare[1:] else []
+    found = _LIKE_COUNT.search(shift.name)
+    if found is None or text.startswith(found["words"]):  # "3 cakes, 9 Jul"
+        return shift, []
+    name = (shift.name[: found.start()] + shift.name[found.end() :]).removeprefix(", ")
+    return replace(shift, name=name, needed=int(found["number"])), [_as_count(text, found["words"])]
+
+
+def _as_count(text: str, part: str) -> str:
+    return N_("In “{text}”, “{part}” is read as the number of people.", text=text, part=part)
+
+
+def _count_doubt(job: str) -> str:
+    """Return a notice for a job that ends like "4 vagas", which may as well be "2 litres"."""
+    found = None if lines.split_count(job)[1] else _JOB_WITH_COUNT.fullmatch(job)
+    return doubts.read_otherwise(job, f"{job} = 1", f"{found[1]} = {found[2]}") if found else ""
 
 
 def _dates_in(line: str) -> list[str]:
@@ -251,19 +289,16 @@ def _dates_in(line: str) -> list[str]:
 
 
 def _looks_dated(text: str) -> bool:
+    """Return whether a text has a day in digits or a time of day, even if it cannot be read."""
+    plain = lines.folded(text)
     parts = lines.find_parts(lines.split_count(text)[0])
-    has_numbers = re.search(r"\d.* \d[\d:.]* ?(?:- ?\d|:\d\d|[ap]m\b)", lines.folded(text))
-    return lines.has_day(text) or bool(has_numbers or (parts and parts.time))
+    has_time = any(re.search(r"\d", each[0]) for each in clocks.find_times(plain))
+    has_numbers = re.search(r"\d.* \d[\d:.]* ?(?:- ?\d|:\d\d|[ap]m\b)", plain)
+    has_parts = parts and (parts.time or parts.form == "numbered")
+    return bool(
+        lines.has_day(text) or has_time or has_numbers or has_parts or _LIKE_DAY.search(plain)
+    )
 
 
 def _undated(text: str) -> str:
     return N_("“{text}” has no clear date, so this is a list of jobs without dates.", text=text)
-
-
-def _read_otherwise(text: str, read: str, other: str) -> str:
-    return N_(
-        "“{text}” is read as “{read}”. If you mean “{other}”, write that.",
-        text=text,
-        read=read,
-        other=other,
-    )

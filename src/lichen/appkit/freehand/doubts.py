@@ -1,0 +1,118 @@
+"""Notices for what the reader has guessed in a line, and for what it has left unused."""
+
+import datetime as dt
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+
+from lichen.appkit import spans
+from lichen.appkit.freehand import clocks, days, lines
+from lichen.appkit.freehand.lines import Parts
+from lichen.appkit.spans import NOON, Span
+from lichen.sdk import ApiError, Zone
+from lichen.words import N_
+
+_TUESDAY = 1
+
+
+def about_date(
+    text: str, parts: Parts, zone: Zone, now_ms: float, order: days.Order
+) -> Iterator[str]:
+    """Yield a notice for each number of a date that may be meant otherwise. Raises ApiError."""
+    today = spans.moment_in(now_ms, zone).date()
+    span = lines.span_of(parts, zone, now_ms, order)
+    if number := _guessed_day(parts):
+        yield N_("In “{text}”, {number} is read as the day of the month.", text=text, number=number)
+    if number := _guessed_time(parts, today):
+        yield N_("In “{text}”, {number} is read as part of the time.", text=text, number=number)
+    read = spans.encode_span(span, zone)
+    if tuesday := _tuesday_instead(parts, today):
+        other = re.sub(r"^\S+", str(tuesday), read)
+        if other != read:
+            yield read_otherwise(text, read, other)
+    with suppress(ApiError):
+        later = lines.span_of(parts, zone, now_ms, order, ignores_unit=True)
+        if later != span:
+            yield read_otherwise(text, read, spans.encode_span(later, zone))
+        elif _may_be_evening(parts):
+            yield read_otherwise(text, read, spans.encode_span(_half_a_day_later(span), zone))
+
+
+def about_name(text: str, name: str, span: Span, zone: Zone) -> Iterator[str]:
+    """Yield a notice if the name of a shift has a number, or a weekday that is not its own."""
+    day = spans.moment_in(span.start_ms, zone).date()
+    if {*days.weekdays_in(lines.folded(name)).values()} - {day.weekday()}:
+        yield N_("The weekday in “{text}” is not that of {day}.", text=text, day=day)
+    pieces = name.split(", ")
+    if unused := [each for each in pieces if re.search(r"\d", each) or lines.names_people(each)]:
+        yield N_(
+            "In “{text}”, “{part}” is read as a name, not as a time or a number of people.",
+            text=text,
+            part=", ".join(unused),
+        )
+
+
+def read_otherwise(text: str, read: str, other: str) -> str:
+    """Return the notice for a text that has a second reading."""
+    return N_(
+        "“{text}” is read as “{read}”. If you mean “{other}”, write that.",
+        text=text,
+        read=read,
+        other=other,
+    )
+
+
+def _guessed_day(parts: Parts) -> str:
+    """Return a day without a month, if it may be an hour or the next word may be its month."""
+    if parts.form != "numbered":
+        return ""
+    day = parts.days[0]
+    is_followed_by_time = parts.time and not day.string[day.end() : parts.time.start()].strip(" ,-")
+    has_next_word = re.match(r" [^\W\d]", day.string[day.end() :]) and not is_followed_by_time
+    time = lines.time_after(day)
+    may_be_hour = (time["to"] or "").strip() in lines.AT_OR_TO if time else not parts.time
+    is_bare = not (day["article"] or day["ordinal"]) and int(day["day"]) <= 24
+    return day["day"] if has_next_word or (is_bare and may_be_hour) else ""
+
+
+def _guessed_time(parts: Parts, today: dt.date) -> str:
+    """Return a number of the time that may be a day, or belong to the word after it."""
+    time = parts.time
+    if time is None:
+        return ""
+    minutes = re.search(r" (?:h|uhr) (\d\d)$", time[0])  # 18 Uhr 12 Plätze
+    if minutes and re.match(r" [^\W\d]", time.string[time.end() :]):
+        return minutes[1]
+    day = parts.days[0]
+    if parts.form != "weekday" or time.start("start") != day.end() + 1:
+        return ""
+    if re.fullmatch(r"\d\d?\.(?:0[1-9]|1[0-2])", time[0]):
+        return time[0]
+    numbered = days.patterns()["numbered"].match(day.string, day.start())
+    if not (numbered and time["start"].isdecimal() and time["to"]):
+        return ""
+    may_be_day = time["to"] == " - " and days.is_on_its_weekday(numbered, today)
+    return time["start"] if may_be_day or time["to"].strip() in lines.AT_OR_TO else ""
+
+
+def _tuesday_instead(parts: Parts, today: dt.date) -> dt.date | None:
+    """Return the Tuesday that "mar. 12" is in French and Spanish, where English has March."""
+    found = parts.days[0]
+    if parts.form != "month first" or found["month"] != "mar" or found["weekday"] or found["year"]:
+        return None
+    day = days.next_numbered(int(found["day"]), today)
+    return day if day and day.weekday() == _TUESDAY else None
+
+
+def _may_be_evening(parts: Parts) -> bool:
+    """Return whether only the name says that a shift is late, as in "Evening bar 7-9"."""
+    if parts.time is None or not clocks.names_evening(lines.folded(parts.name)):
+        return False
+    start, _end = clocks.clocks_of(parts.time)
+    is_stated = start.has_half or re.search(r"^0|[ap]\.? ?m\.?$", parts.time[0])
+    return start.minutes < NOON and not is_stated
+
+
+def _half_a_day_later(span: Span) -> Span:
+    shift_ms = NOON * spans.MINUTE_MS
+    return Span(span.start_ms + shift_ms, span.end_ms and span.end_ms + shift_ms)
