@@ -141,7 +141,7 @@ def test_a_typed_zone_is_kept_by_later_changes(visit: Visit, zone: str, shown: s
     async def scene(site: Any) -> None:
         key = (await site.call("gatherings.create", {**SWAP, "zone": zone}))["id"]
         form = fields_in(await site.get(f"{path_of(key)}/edit"))
-        assert (form["start"], form["zone"]) == (SWAP["start"], shown)
+        assert (form["start"], form["zone"]) == ("2131-05-17 18:30", shown)
         for same in ({"zone": shown}, {"zone": zone}, {"start": "17.5.2131 6:30 pm"}):
             assert (await site.call("gatherings.edit", {"id": key, **same}))["contents"] == []
 
@@ -157,7 +157,7 @@ def test_an_old_form_does_not_undo_other_changes(visit: Visit) -> None:
         await site.post(path, {**form, "location": "Hall"})
         assert site.own_messages()[-1].keys() == {"type", "about", "location", "branch"}
         form = fields_in(await site.get(path))
-        assert (form["end"], form["zone"]) == ("2131-06-01T12:30", "Asia/Tokyo")
+        assert (form["end"], form["zone"]) == ("2131-06-01 12:30", "Asia/Tokyo")
         await site.post(path, {**form, "end": "", "location": ""})
         one = await site.call("gatherings.get", {"id": key})
         assert (one["endMs"], one["location"]) == (None, "")

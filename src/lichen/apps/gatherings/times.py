@@ -38,11 +38,18 @@ def encode_zone(zone: str, epoch_ms: int) -> str:
 def parse_time(text: str, zone: str, start_ms: int | None = None) -> int:
     """Parse a date and time. A time alone is its next occurrence after the start.
 
-    Raises ApiError.
+    What the released grammar refuses is read as in a poll. Raises ApiError.
     """
+    now = dt.datetime.now(dt.UTC)
     start = None if start_ms is None else _in_zone(start_ms, zone)
-    moment = sdk.parse_time(text, sdk.parse_zone(zone), dt.datetime.now(dt.UTC), start)
-    return int(moment.timestamp()) * 1000
+    try:
+        return int(sdk.parse_time(text, sdk.parse_zone(zone), now, start).timestamp()) * 1000
+    except sdk.ApiError:
+        from lichen.appkit.freehand.reader import find_time  # noqa: PLC0415 (rarely needed)
+
+        if found_ms := find_time(text, start_ms, sdk.parse_zone(zone), now.timestamp() * 1000):
+            return found_ms
+        raise
 
 
 def encode_time(epoch_ms: int | None, zone: str) -> str:

@@ -1,17 +1,48 @@
-// When the start of a gathering is changed, its end moves along. A whole day that gets a time loses its end.
+// A calendar beside the start and the end of a gathering, which are typed as text.
+// When the start is changed, the end moves along. A whole day that gets a time loses its end.
 
 const DAY_MS = 86_400_000;
+const EXACT = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d$/;
 const [start, end] = ["start", "end"].map((id) => document.getElementById(id));
-const startsAtMidnight = () => start.valueAsNumber % DAY_MS === 0;
+const exactIn = (field) => (EXACT.test(field.value) ? field.value.replace(" ", "T") : "");
+const msIn = (field) => (exactIn(field) ? Date.parse(`${exactIn(field)}Z`) : NaN);
+const startsAtMidnight = () => msIn(start) % DAY_MS === 0;
 let lengthMs = NaN;
 let isWholeDay = false;
 
-start?.addEventListener("focus", () => {
-  lengthMs = end.valueAsNumber - start.valueAsNumber;
+function write(field, exact) {
+  field.value = exact.slice(0, 16).replace("T", " ");
+  field.dispatchEvent(new Event("input", { bubbles: true }));
+}
+
+function measure() {
+  lengthMs = msIn(end) - msIn(start);
   isWholeDay = lengthMs === DAY_MS && startsAtMidnight();
-});
-start?.addEventListener("input", () => {
-  if (!(start.value && lengthMs > 0)) return;
-  if (isWholeDay && !startsAtMidnight()) end.value = "";
-  else end.valueAsNumber = start.valueAsNumber + lengthMs;
-});
+}
+
+function moveEnd() {
+  if (!(lengthMs > 0) || Number.isNaN(msIn(start))) return;
+  write(end, isWholeDay && !startsAtMidnight() ? "" : new Date(msIn(start) + lengthMs).toISOString());
+}
+
+function addCalendar(field) {
+  const button = field.nextElementSibling;
+  const picker = button.querySelector("input");
+  button.hidden = false;
+  picker.addEventListener("pointerdown", () => {
+    measure();
+    picker.value = exactIn(field) || exactIn(start);
+  });
+  picker.addEventListener("click", () => picker.showPicker?.());
+  picker.addEventListener("input", (event) => {
+    event.stopPropagation(); // a draft has only the text field
+    write(field, picker.value);
+  });
+}
+
+if (start) {
+  start.addEventListener("focus", measure);
+  start.addEventListener("input", moveEnd);
+  addCalendar(start);
+  addCalendar(end);
+}
