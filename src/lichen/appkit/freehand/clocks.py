@@ -86,6 +86,17 @@ def is_period(word: str) -> bool:
     return re.fullmatch(_PERIOD, word) is not None and not word.endswith("s")
 
 
+def begins_bare(found: re.Match[str]) -> bool:
+    """Return whether a time begins with a number that may be a day: "16", "16 por la tarde"."""
+    return re.fullmatch(r"\d\d?(?: (?:por la|am?) \D+)?", found["start"]) is not None
+
+
+def may_be_two(found: re.Match[str]) -> bool:
+    """Return whether a range has "and" without "between": "10 and 14", "a las 5 y 20"."""
+    has_and = re.fullmatch(r"(?:and|und|y|et?|و)(?: .*)?", (found["to"] or "").strip())
+    return bool(has_and) and not re.search("between|zwischen|entre|بين", found["at"] or "")
+
+
 def names_evening(text: str) -> bool:
     """Return whether a word begins like one for the afternoon or later, as "Abendschicht" does."""
     return re.search(rf"\b(?:{_LATER}|{_NIGHT})", text) is not None
@@ -150,6 +161,8 @@ def _half(words: str, hour: int) -> str:
     """Return "am" or "pm" if the words beside an hour end with the half of the day."""
     if re.search(rf"(?:{_NIGHT})$", words):
         return "am" if hour == 12 or hour * 60 < DAWN else "pm"
+    if hour == 12 and re.search(r"(?:morning|morgens?|vormittags?|manana|manha)$", words):
+        return "pm"  # 8-12 Uhr vormittags
     if re.search(rf"\b(?:{_AM})$", words) or (hour == 11 and re.search(_MIDDAY, words)):
         return "am"
     return "pm" if re.search(rf"\b(?:{_PM})$", words) else ""

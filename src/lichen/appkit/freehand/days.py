@@ -66,8 +66,8 @@ def patterns() -> dict[str, re.Pattern[str]]:
         "dotted": dated(r"(?P<day>\d\d?)\. ?(?P<month>\d\d?)\.(?P<year> ?2\d{3}|\d\d)?"),
         "slashed": dated(SLASHED),
         "numbered": (
-            rf"(?:(?:{_THIS}|{_NEXT}) )?(?P<weekday>{lone_weekday})(?:[- ]feira)?\.?,? "
-            rf"(?P<article>{_ARTICLE})(?P<day>\d\d?)(?P<ordinal>{_ORDINAL}){_END}"
+            rf"(?:(?:{_THIS}|{_NEXT}) )?(?P<weekday>{lone_weekday})(?:[- ]feira)?\.?"
+            rf"(?: (?:{_NEXT}))?,? (?P<article>{_ARTICLE})(?P<day>\d\d?)(?P<ordinal>{_ORDINAL}){_END}"
         ),
         "near": rf"(?P<near>(?:{'|'.join(_NEAR.values())}){_END}|{_TODAY})",
         "weekday": (
@@ -135,11 +135,11 @@ def next_numbered(number: int, today: dt.date) -> dt.date | None:
     return next((each for each in coming if each.day == number), None)
 
 
-def weekdays_in(name: str) -> dict[str, int]:
-    """Return the weekdays in a name. A short one counts only alone: "Do the dishes" has none."""
-    words = re.findall(r"[^\W\d]{5,}", name)
-    words += [each.strip(" .()") for each in re.split("[,;|]", name)]
-    return {each: _weekdays()[each] for each in words if each in _weekdays()}
+def weekdays_in(name: str) -> set[int]:
+    """Return the weekdays in a name. A short one must come last: "Do the dishes" has none."""
+    words = re.findall(r"[^\W\d]{5,}|[^\W\d]+(?=[.)]*(?:$|[,;|]))", name)
+    words += re.findall(r"\b(?:\w+?(?:tag|day)|mittwoch)|\w{5,}(?=s\b)", name)  # Sonntagsdienst
+    return {_weekdays()[each] for each in words if each in _weekdays()}
 
 
 def _in_digits(found: re.Match[str], order: Order) -> str:

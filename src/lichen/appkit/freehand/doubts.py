@@ -13,6 +13,7 @@ from lichen.sdk import ApiError, Zone
 from lichen.words import N_
 
 _TUESDAY = 1
+_HALF_DAY_MS = NOON * spans.MINUTE_MS
 
 
 def about_date(
@@ -25,6 +26,8 @@ def about_date(
         yield N_("In “{text}”, {number} is read as the day of the month.", text=text, number=number)
     if number := _guessed_time(parts, today):
         yield N_("In “{text}”, {number} is read as part of the time.", text=text, number=number)
+    if parts.time and clocks.may_be_two(parts.time):
+        yield N_("The times in “{text}” are read as a start and an end.", text=text)
     read = spans.encode_span(span, zone)
     if tuesday := _tuesday_instead(parts, today):
         other = re.sub(r"^\S+", str(tuesday), read)
@@ -34,6 +37,8 @@ def about_date(
         later = lines.span_of(parts, zone, now_ms, order, ignores_unit=True)
         if later != span:
             yield read_otherwise(text, read, spans.encode_span(later, zone))
+        elif until_noon := _until_noon(parts, span):
+            yield read_otherwise(text, read, spans.encode_span(until_noon, zone))
         elif _may_be_evening(parts):
             yield read_otherwise(text, read, spans.encode_span(_half_a_day_later(span), zone))
 
@@ -41,7 +46,7 @@ def about_date(
 def about_name(text: str, name: str, span: Span, zone: Zone) -> Iterator[str]:
     """Yield a notice if the name of a shift has a number, or a weekday that is not its own."""
     day = spans.moment_in(span.start_ms, zone).date()
-    if {*days.weekdays_in(lines.folded(name)).values()} - {day.weekday()}:
+    if days.weekdays_in(lines.folded(name)) - {day.weekday()}:
         yield N_("The weekday in “{text}” is not that of {day}.", text=text, day=day)
     pieces = name.split(", ")
     if unused := [each for each in pieces if re.search(r"\d", each) or lines.names_people(each)]:
@@ -70,9 +75,13 @@ def _guessed_day(parts: Parts) -> str:
     is_followed_by_time = parts.time and not day.string[day.end() : parts.time.start()].strip(" ,-")
     has_next_word = re.match(r" [^\W\d]", day.string[day.end() :]) and not is_followed_by_time
     time = lines.time_after(day)
-    may_be_hour = (time["to"] or "").strip() in lines.AT_OR_TO if time else not parts.time
+    may_be_hour = _may_be_range(time) if time else not parts.time
     is_bare = not (day["article"] or day["ordinal"]) and int(day["day"]) <= 24
     return day["day"] if has_next_word or (is_bare and may_be_hour) else ""
+
+
+def _may_be_range(time: re.Match[str]) -> bool:
+    return (time["to"] or "").strip() in lines.AT_OR_TO or not time["start"].isdecimal()
 
 
 def _guessed_time(parts: Parts, today: dt.date) -> str:
@@ -84,15 +93,33 @@ def _guessed_time(parts: Parts, today: dt.date) -> str:
     if minutes and re.match(r" [^\W\d]", time.string[time.end() :]):
         return minutes[1]
     day = parts.days[0]
-    if parts.form != "weekday" or time.start("start") != day.end() + 1:
+    if parts.form not in ("weekday", "near") or time.start("start") != day.end() + 1:
         return ""
     if re.fullmatch(r"\d\d?\.(?:0[1-9]|1[0-2])", time[0]):
         return time[0]
-    numbered = days.patterns()["numbered"].match(day.string, day.start())
-    if not (numbered and time["start"].isdecimal() and time["to"]):
+    if not clocks.begins_bare(time):
         return ""
-    may_be_day = time["to"] == " - " and days.is_on_its_weekday(numbered, today)
-    return time["start"] if may_be_day or time["to"].strip() in lines.AT_OR_TO else ""
+    number = time["start"].split()[0]
+    named = days.day_of(day, today, "")
+    meant = days.next_numbered(int(number), today)
+    fits = meant == named or (
+        parts.form == "weekday" and meant and meant.weekday() == named.weekday()
+    )
+    if time["to"] == "-":  # "Sat 9-11" is a range, unless 11 is the month
+        fits = fits and meant and time["end"].lstrip("0") == str(meant.month)
+    may_be_at = parts.form == "weekday" and (time["to"] or "").strip() in lines.AT_OR_TO
+    return number if fits or may_be_at else ""
+
+
+def _until_noon(parts: Parts, span: Span) -> Span | None:
+    """Return what many mean by "9-12am", which ends at midnight."""
+    time = parts.time
+    if not (time and span.end_ms and re.fullmatch(r"12(?::00)? ?a\.? ?m\.?", time["end"] or "")):
+        return None
+    if re.search(r"p\.? ?m|^1[2-9]|^2\d", time["start"]):
+        return None
+    is_long = span.end_ms - span.start_ms > _HALF_DAY_MS
+    return Span(span.start_ms - (0 if is_long else _HALF_DAY_MS), span.end_ms - _HALF_DAY_MS)
 
 
 def _tuesday_instead(parts: Parts, today: dt.date) -> dt.date | None:
@@ -114,5 +141,4 @@ def _may_be_evening(parts: Parts) -> bool:
 
 
 def _half_a_day_later(span: Span) -> Span:
-    shift_ms = NOON * spans.MINUTE_MS
-    return Span(span.start_ms + shift_ms, span.end_ms and span.end_ms + shift_ms)
+    return Span(span.start_ms + _HALF_DAY_MS, span.end_ms and span.end_ms + _HALF_DAY_MS)

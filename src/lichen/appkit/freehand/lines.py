@@ -53,7 +53,7 @@ _ALL_DAY = re.compile(
 _NAME_BESIDE_TIME = re.compile(r"(?<=[a-z] )A(?= (?!las? ))|(?<=[\dhmr] )[A-Z]\w+")
 _AT_ONLY = ("a la", "a las", "الساعة")
 """Between a bare number and a time, these words mean "at"."""
-AT_OR_TO = ("a", "as")
+AT_OR_TO = ("a", "as", "ao")
 """These mean "at" in "samedi 16 à 18h", and "to" in "samedi 10 à 12h"."""
 _OFFSET = re.compile(r":\d\d -0\d")
 
@@ -86,7 +86,7 @@ def tidied(line: str) -> str:
 
 def as_row(line: str) -> str:
     """Return a dated row of a table with ", " between its cells, and any other line unchanged."""
-    for separator in "[;|\u061b]", "[,\u060c]":
+    for separator in "[;|\u061b]", "[,\u060c](?! )":  # "1,5 l milk, 9 Jul" is no row
         cells = [each.strip() for each in re.split(separator, line)]
         if len(cells) > 2 and any(map(find_parts, cells)):
             return ", ".join(filter(None, cells))
@@ -180,12 +180,12 @@ def _is_likeliest(form: str, found: re.Match[str], today: dt.date | None) -> boo
         day = days.patterns()["decimal"].match(found.string, found.start())
         is_bare = day is not None and day.end() == time.end()
         return not (day and is_bare and today and days.is_on_its_weekday(day, today))
-    if not time["start"].isdecimal():
+    if not clocks.begins_bare(time):
         return False
     to = (time["to"] or "").strip()
-    if to in _AT_ONLY or found["article"] not in ("", "في "):
+    if found["article"] not in ("", "في ") or (to in _AT_ONLY and time["start"].isdecimal()):
         return True
-    may_be_at = to in AT_OR_TO and not (to == "a" and time["end"].isdecimal())
+    may_be_at = to in (*_AT_ONLY, *AT_OR_TO) and not (to == "a" and time["end"].isdecimal())
     return may_be_at and (today is None or days.is_on_its_weekday(found, today))
 
 

@@ -27,7 +27,7 @@ from lichen.words import N_
 
 _LIKE_COUNT = re.compile(r"(?:^|, | (?=\())\(?(?P<words>(?P<number>\d{1,3}) [^\W\d]{3,})\)?(?=$|,)")
 """A number and one word, apart from the rest of a shift's name: "4 vagas"."""
-_JOB_WITH_COUNT = re.compile(r"(.*?[^\W\d].*?)(?<! for)[ ,:(-]+(\d{1,3}) [^\W\d]{3,}\)?")
+_JOB_WITH_COUNT = re.compile(r"(\D.*?)(?<! for)[ ,:(-]+(\d{1,3}) [^\W\d]{3,}\)?")
 _LIKE_DAY = re.compile(r"\d/\d\d?/\d|\b(?:1[3-9]|[23]\d)[./](?:0?[1-9]|1[0-2])\b(?! [^\W\d])")
 _HEADING = re.compile(r"\D+:|(?=.*[,;|])\D*\b(?:date|datum|fecha|data|التاريخ)\b\D*")
 
