@@ -245,7 +245,8 @@ def test_a_circle_offers_the_form_and_shows_its_gatherings(visit: Play) -> None:
             chosen = {**SUPPER, "circle": key, "zone": "Asia/Tokyo"}
             page = (await site.post(composer.path, chosen)).text
             form = dict(re.findall(r'<input[^>]* name="([^"]+)" value="([^"]*)"', page))
-            assert (form | chosen, len(site.own_messages())) == (form, count)
+            shown = {**chosen, "start": "2131-05-17 18:30"}
+            assert (form | shown, len(site.own_messages())) == (form, count)
             assert readers in page
             await site.post("/gatherings/new", form)
             await create(site, circle=key, start="2021-05-17 10:00")
