@@ -17,7 +17,7 @@ NOW_MS = dt.datetime(2027, 1, 4, 10, tzinfo=dt.UTC).timestamp() * 1000
 
 
 def read(start: str, end: str = "", language: str = "en") -> list[str]:
-    form = {"start": start, "end": end, "zone": "UTC"}
+    form = {"start": start, "end": end, "zone": "UTC", "seen": ""}
     details, question = read_times(form, words_for(language), NOW_MS)
     assert question is not None
     return [details[name][5:16] for name in ("start", "end")]
@@ -78,9 +78,14 @@ def test_a_method_takes_these_spellings_and_keeps_its_own() -> None:
             moment(typed)
 
 
+def test_a_program_that_posts_the_form_is_not_asked() -> None:
+    form = {"start": "9 Jan 3:30", "end": "noon"}
+    assert read_times({**form, "zone": "UTC"}, words_for("en"), NOW_MS) == (form, None)
+
+
 def test_only_the_reading_that_was_shown_is_signed(visit: Callable[[Any], None]) -> None:
     async def scene(site: Any) -> None:
-        form = {"title": "Swap", "start": "9 Jan 2031 3:30", "zone": "UTC"}
+        form = {"title": "Swap", "start": "9 Jan 2031 3:30", "zone": "UTC", "seen": ""}
         page = await site.post("/gatherings/new", form)
         assert "Is this the right time?" in page.text
         assert 'value="9 Jan 2031 3:30"' in page.text

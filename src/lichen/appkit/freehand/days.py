@@ -67,7 +67,8 @@ def patterns() -> dict[str, re.Pattern[str]]:
         "slashed": dated(SLASHED),
         "numbered": (
             rf"(?:(?:{_THIS}|{_NEXT}) )?(?P<weekday>{lone_weekday})(?:[- ]feira)?\.?"
-            rf"(?: (?:{_NEXT}))?,? (?P<article>{_ARTICLE})(?P<day>\d\d?)(?P<ordinal>{_ORDINAL}){_END}"
+            rf"(?: (?:{_NEXT}))?,? (?P<article>{_ARTICLE})"
+            rf"(?P<day>\d\d?)(?P<ordinal>{_ORDINAL}){_END}"
         ),
         "near": rf"(?P<near>(?:{'|'.join(_NEAR.values())}){_END}|{_TODAY})",
         "weekday": (

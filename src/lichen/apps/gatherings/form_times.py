@@ -1,12 +1,11 @@
 """The start and the end that are typed into the form, read like the dates of a poll.
 
-Unless they are beyond doubt, the form shows how they were read before anything is signed. It then
+Unless its calendar wrote them, the form shows how they were read before anything is signed. It then
 carries that reading, because "tomorrow" means another day after midnight.
 """
 
 import re
 from collections.abc import Mapping
-from contextlib import suppress
 
 import msgspec
 
@@ -42,6 +41,8 @@ def read_times(
         return {name: _EXACT.sub(r"\1T\2", text) for name, text in typed.items()}, None
     name = form.get("zone", "").strip()
     zone = parse_zone(name) if name else local_zone(is_needed=True)
+    if "seen" not in form and _suits_method(start, end, zone):  # a program expects no question
+        return typed, None
     start_ms, end_ms, notices = _read(start, end, zone, now_ms, order_in(words.locale))
     details = {
         "start": times.encode_exact(start_ms),
@@ -49,8 +50,7 @@ def read_times(
         "zone": zone.name,
     }
     seen = f"{start_ms} {end_ms or ''}"
-    is_plain = not notices and _released(start, end, zone) == (start_ms, end_ms)
-    if is_plain or form.get("seen") == seen:
+    if form.get("seen") == seen:
         return details, None
     return details, Question(times.format_span(words, start_ms, end_ms, zone.name), notices, seen)
 
@@ -74,10 +74,12 @@ def _read(
     return span.start_ms, end_ms, notices
 
 
-def _released(start: str, end: str, zone: Zone) -> tuple[int, int | None] | None:
-    """Return what a command makes of a start with its year and of an end, or None."""
-    if re.search(r"\d{4}", start):
-        with suppress(ApiError):
-            start_ms = times.parse_time(start, zone.name)
-            return start_ms, times.parse_time(end, zone.name, start_ms) if end else None
-    return None
+def _suits_method(start: str, end: str, zone: Zone) -> bool:
+    """Return whether the methods take a start and an end."""
+    try:
+        start_ms = times.parse_time(start, zone.name)
+        if end:
+            times.parse_time(end, zone.name, start_ms)
+    except ApiError:
+        return False
+    return True
