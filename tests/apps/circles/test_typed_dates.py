@@ -95,6 +95,12 @@ def test_a_method_keeps_its_reading_and_names_the_other(typed: str, read: str, o
     assert f"If you mean “{other}”" in reading.notices[0]
 
 
+def test_a_weekly_shift_may_have_its_number_of_people_after_the_weekday() -> None:
+    reading = Reader(ZONE, NOW_MS, is_weekly=True).read_slots(["Lixo sábado 4 vagas"])
+    assert reading.options == ["Lixo, 2027-01-09 = 4"]
+    assert "number of people" in reading.notices[0]
+
+
 def test_a_deadline_takes_a_weekday_with_its_number() -> None:
     def deadline(typed: str) -> str:
         request = api.Ask("proposal", "Fair", until=typed, zone=ZONE.name)

@@ -174,7 +174,11 @@ def time_after(weekday: re.Match[str]) -> re.Match[str] | None:
 
 def _is_likeliest(form: str, found: re.Match[str], today: dt.date | None) -> bool:
     """Return whether a pattern rightly takes the number after a weekday for a day, or leaves it."""
-    if form not in ("numbered", "weekday") or (time := time_after(found)) is None:
+    if form not in ("numbered", "weekday"):
+        return True
+    if (time := time_after(found)) is None:
+        if today and form == "numbered" and _may_count(found):
+            return days.is_on_its_weekday(found, today)
         return True
     if form == "weekday":  # "Sa 16.01" is a day, but "Sa 16.30" a time
         day = days.patterns()["decimal"].match(found.string, found.start())
@@ -187,6 +191,14 @@ def _is_likeliest(form: str, found: re.Match[str], today: dt.date | None) -> boo
         return True
     may_be_at = to in (*_AT_ONLY, *AT_OR_TO) and not (to == "a" and time["end"].isdecimal())
     return may_be_at and (today is None or days.is_on_its_weekday(found, today))
+
+
+def _may_count(found: re.Match[str]) -> bool:
+    """Return whether the number after a weekday may belong to the next word: "Sat 4 vagas"."""
+    rest = found.string[found.end() :]
+    has_time_next = any(each.start() == 1 for each in clocks.find_times(rest))
+    is_bare = not (found["article"] or found["ordinal"])
+    return is_bare and not has_time_next and re.match(r" [^\W\d]", rest) is not None
 
 
 def _masked(pattern: re.Pattern[str], plain: str) -> str:
