@@ -267,6 +267,7 @@ def _with_count(
     if found is None or text.startswith(found["words"]):  # "3 cakes, 9 Jul"
         return shift, []
     name = (shift.name[: found.start()] + shift.name[found.end() :]).removeprefix(", ")
+    name = name or found["words"].split()[1]  # "9 Jul, 3 cakes" keeps its only name
     return replace(shift, name=name, needed=int(found["number"])), [_as_count(text, found["words"])]
 
 
