@@ -28,7 +28,8 @@ gossip.reconnect gossip.remove groups.invitations groups.isHost groups.list grou
 groups.messages groups.threads groups.unsettled groups.writeAnyway host.checkTakeOver invite.preview
 invite.refuse invite.revoke lichen.addRadio lichen.allowPrivateLink lichen.answerHostQuestion
 lichen.backUpNow lichen.backup lichen.checkHostMove lichen.circleSites lichen.closeHostAddress
-lichen.compact lichen.confirmOnlyCopy lichen.continueBranch lichen.createToken lichen.deleteMember
+lichen.compact lichen.confirmDeleting
+lichen.confirmOnlyCopy lichen.continueBranch lichen.createToken lichen.deleteMember
 lichen.endHosting lichen.feedLimit lichen.fsck lichen.hear lichen.hostOnWifi lichen.hostPoster
 lichen.hostQuestion lichen.hostedMembers lichen.hosting lichen.identityStatus lichen.importFile
 lichen.importIdentity lichen.inviteMember lichen.lan lichen.lastMove lichen.liftGuard

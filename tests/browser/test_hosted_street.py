@@ -234,11 +234,11 @@ class Story:
 
     def she_moves_out(self) -> Path:
         phone, backup = self.phone, self.street.folder / "download"
-        tap(phone, "Move out")
+        tap(phone, "Change host")
         phone.get_by_label("no longer read or write here").check()
         audit(phone)
-        tap(phone, "Move out")
-        expect(phone.get_by_role("main")).to_contain_text("You have moved out", timeout=SLOW_MS)
+        tap(phone, "Change host")
+        expect(phone.get_by_role("main")).to_contain_text("no longer hosts you", timeout=SLOW_MS)
         audit(phone)
         with phone.expect_download(timeout=SLOW_MS) as download:
             tap(phone, "Download my backup")
@@ -327,7 +327,7 @@ def replace_the_computer(street: HostedStreet, phone: WebKit) -> None:
 def end_hosting(street: HostedStreet, phone: WebKit) -> None:
     street.follow_guide("host end")
     phone.go(street.link_in(street.follow_guide("host invite")))
-    phone.sees("First move out at your old host")
+    phone.sees("at your old host")
     assert street.ana.command("host members") == []
     assert "restored: 0" in street.follow_guide("host restore"), "the deleted stay deleted"
 

@@ -40,7 +40,7 @@ async def visit(street: Street, person: Person) -> None:
 
 
 async def move_out(street: Street, person: Person) -> None:
-    """Choose Move out at the host's site."""
+    """Choose “Change host” at the host's site."""
     async with phone_of(street, person, street.host) as phone:
         await phone.post("/account/move-out", data={"sure": person.feed})
 

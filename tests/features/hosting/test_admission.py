@@ -103,7 +103,7 @@ async def test_links_need_their_token_and_end(
     link = (await street.ask(api.InviteMember("Dan"))).link
     for each in f"/sign-in/{'0' * 32}", f"/move-here/{'0' * 32}", replaced:
         assert "does not work" in await phone.reads(each), each
-    assert "I have moved out" in await phone.reads(link)
+    assert "I have done that" in await phone.reads(link)
     skip_days(8, monkeypatch)
     assert "does not work" in await phone.reads(link)
 

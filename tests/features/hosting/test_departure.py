@@ -32,13 +32,13 @@ async def test_a_move_to_another_host(
     bea.member.move_out()
     (last,), _ = await asyncio.gather(publishing, bea.move_out())
     assert street.service.store.log.received(feed) == last.sequence
-    with pytest.raises(ApiError, match="moving out"):
+    with pytest.raises(ApiError, match="leaving this host"):
         await service.publish([POST])
     with pytest.raises(ApiError, match="hosted member"):
         await Service(Home(folder), Settings(), (), LOCAL_API).open()
     await street.restart()
     await street.host.check()
-    assert "You have moved out" in await bea.reads("/")
+    assert "Ana no longer hosts you" in await bea.reads("/")
     assert (await bea.http.get("/account/backup.zip")).content.startswith(b"PK")
     words = await bea.words()
 
@@ -70,7 +70,7 @@ async def test_a_move_to_another_host(
 
 async def test_removal_and_the_end_of_hosting(street: Street) -> None:
     bea, cy = await street.join("Bea"), await street.join("Cy Young")
-    with pytest.raises(ApiError, match="has not moved out"):
+    with pytest.raises(ApiError, match="has not left this host"):
         await street.ask(api.DeleteMember("cy"))
     assert (await street.ask(api.RemoveMember("cy"))).state == "removed"
     assert "Ana no longer hosts you" in await cy.reads("/")

@@ -104,7 +104,7 @@ async def test_who_has_seen_their_words_answers_after_an_absence(
     assert await try_to_sign(bea.service) == "signed"
 
     skip_days(2)
-    assert "move out here" in await bea.sends("/publishing/words", answer="yes")
+    assert "leave this host" in await bea.sends("/publishing/words", answer="yes")
     assert "checked your newest" in await try_to_sign(bea.service)
     await confirm(bea)
     assert await try_to_sign(bea.service) == "signed"

@@ -39,7 +39,7 @@ async def test_damaged_links_lead_to_their_pages(street: Street) -> None:
     assert "incomplete or mistyped" in await other.reads(circle[:-5])
 
     link = (await street.ask(api.InviteMember("Cy"))).link
-    assert "I have moved out" in await stranger.reads(f"{link}_/")
+    assert "I have done that" in await stranger.reads(f"{link}_/")
     assert 'name="words"' in (await stranger.http.get(f"{link}_/?words")).text
 
 

@@ -97,7 +97,7 @@ async def test_nothing_is_signed_from_the_moment_of_moving_out(
 
     monkeypatch.setattr(service.gate, "wait_written", sign_and_wait)
     await bea.move_out()
-    assert ["moving out" in each for each in outcomes] == [True]
+    assert ["leaving this host" in each for each in outcomes] == [True]
 
     assert (await street.ask(api.RemoveMember("Bea"))).state == "left"
     await bea.sends(street.link, name="Bea")
@@ -115,7 +115,7 @@ async def test_nothing_is_signed_if_moving_out_continues_after_a_restart(
     await street.restart(lambda: records.save_record(folder, leaving))
     await street.until(lambda: bea.member.record.state == "left")
     assert "signed" not in opened
-    assert ["moving out" in each for each in listening] == [True]
+    assert ["leaving this host" in each for each in listening] == [True]
 
 
 async def test_a_missing_key_is_not_replaced(street: Street) -> None:

@@ -60,19 +60,17 @@ async def test_every_site_tells_a_hosted_key_to_move_out(laptops: Laptops, until
     bea = await laptops.start("Bea", phone.member.identity())
     await until(lambda: has_all_of(dan, phone))
     for text in (ana.link, ana.origin, site_address(ana.origin, feed_of(ana))):
-        with pytest.raises(ApiError, match=r"(?i)still runs your Lichen. move out there first"):
+        with pytest.raises(ApiError, match=r"(?i)still runs your Lichen. leave that host first"):
             await bea.call("lichen.join", text)
     await laptops.stop(ana)
     for text in (dan.origin, site_address(dan.origin, feed_of(dan))):
-        with pytest.raises(ApiError, match=r"(?i)lists you at a host. move out there first"):
+        with pytest.raises(ApiError, match=r"(?i)lists you at a host. leave that host first"):
             await bea.call("lichen.join", text)
     assert bea.service.store.log.count() == 0
 
     async with bea.browser() as browser:
         form = {"address": dan.origin}
-        assert "I have moved out there" in text_of(
-            await browser.post("/network/connect", data=form)
-        )
+        assert "I have left that host" in text_of(await browser.post("/network/connect", data=form))
         page = await browser.post("/network/connect", data=form | {"moved-out": "on"})
         assert "You are connected to your circle" in text_of(page)
     await until(lambda: bea.service.circle_feeds.needs.streets)
@@ -81,7 +79,7 @@ async def test_every_site_tells_a_hosted_key_to_move_out(laptops: Laptops, until
     await laptops.start("Ana")  # which knows better
     await until(lambda: "site-hosted-here" in failures(bea))
     [warning] = (await bea.call("lichen.health"))["problems"]
-    assert "Move out there first" in warning["words"]
+    assert "Leave that host first" in warning["words"]
 
 
 async def test_whoever_moved_out_needs_only_their_backup(

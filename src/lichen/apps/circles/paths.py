@@ -3,6 +3,8 @@
 from lichen.feed.message import MsgId
 from lichen.sdk.web import segment_of
 
+MOVING_AWAY = "/circles/moving-away"
+
 
 def circle_path(key: MsgId) -> str:
     """Return the path of a circle."""

@@ -137,6 +137,7 @@ APP = App(
     on_sync=later("lichen.apps.market.accounts.gaps:request_feeds"),
     open_in_group=later("lichen.apps.market.matters:open_in_group"),
     open_with_member=later("lichen.apps.market.matters:open_with_member"),
+    on_moving_away=later("lichen.apps.market.offers.departure:remove_offers"),
     circle_part=later("lichen.apps.market.lending.pages:show_circle_part"),
     home_part=_home_part,
     composers=(

@@ -101,6 +101,10 @@ class MemberRow(Record, Hidden, frozen=True):
     """Another identity has their place in one of the host's circles."""
     is_stolen: bool = False
     """That circle has also removed this key for good, so its browsers were signed out."""
+    asks_to_delete: bool = False
+    """They have asked on the Wi-Fi to move away and delete their posts, which the host confirms."""
+    circles: tuple[str, ...] = ()
+    """The names of the host's circles that they are in."""
 
 
 class MemberLink(Record, Hidden, frozen=True):
@@ -312,6 +316,16 @@ class DeleteMember(OwnRequest[MemberRow]):
     METHOD = "lichen.deleteMember"
 
     member: str
+
+
+class ConfirmDeleting(OwnRequest[MemberRow]):
+    """Let a member move away and delete their posts, as they have asked on the Wi-Fi."""
+
+    METHOD = "lichen.confirmDeleting"
+
+    member: str
+    agrees: bool = True
+    """False drops their request."""
 
 
 class RestoreMembers(OwnRequest[int]):

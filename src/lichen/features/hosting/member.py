@@ -14,6 +14,7 @@ import contextvars
 import time
 from collections.abc import Callable
 from contextlib import AsyncExitStack, ExitStack, suppress
+from functools import partial
 from pathlib import Path
 
 import msgspec
@@ -24,6 +25,7 @@ from lichen.api.requests.health import LiftGuard
 from lichen.api.sessions import LOCAL_API
 from lichen.features.hosting import limits, minutes, records, wording
 from lichen.features.hosting.hold import Hold
+from lichen.features.hosting.moving_away import when_moved_away
 from lichen.features.hosting.records import MemberRecord
 from lichen.features.invites.posters.host import enter_admitted, has_entered
 from lichen.feed.identity import Identity
@@ -198,10 +200,12 @@ class Member(Source):
             self._loops.start_once("peer", N_("Hosting"), self._run, context=contextvars.Context())
         self._notify()
 
-    def move_out(self, *, is_removed: bool = False) -> None:
+    def move_out(self, *, is_removed: bool = False, has_moved_away: bool = False) -> None:
         """End publishing for good, and begin to hand over. Raises ApiError."""
         if self.record.state == "active":
-            self.change(state="leaving", is_removed=is_removed, ask=None)
+            self.change(
+                state="leaving", is_removed=is_removed, has_moved_away=has_moved_away, ask=None
+            )
 
     def withdraw_request(self) -> None:
         """Give up the request of somebody who has not been admitted, also on a full disk."""
@@ -431,7 +435,11 @@ class Member(Source):
             async with AsyncExitStack() as turn:
                 await turn.enter_async_context(self._shared.first_syncs)
                 await self._enter(service, turn)
-        async with self._shared.links.connect(service), run_app_work(service):
+        async with (
+            self._shared.links.connect(service),
+            run_app_work(service),
+            when_moved_away(service, partial(self.move_out, has_moved_away=True)),
+        ):
             self.service = service
             self.wake()
             with self.on_stop:

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from lichen.features.hosting import paths
 from lichen.features.hosting.addresses import host_of
 from lichen.features.hosting.host import NO_ADDRESS, Host
+from lichen.features.hosting.moving_away import asks_to_delete
 from lichen.features.hosting.newcomers import poster_warnings, seats_warning
 from lichen.features.hosting.problems import DISK_FULL, backup_problem, untried_warning
 from lichen.features.hosting.words_requests import open_request
@@ -80,6 +81,9 @@ def notices_for(service: Service) -> Iterator[Notice]:
     if any(open_request(each.folder, each.record) for each in host.roster.all()):
         text = N_("A neighbour asks to see their recovery words on this screen.")
         yield Notice(text, N_("Recovery words"), paths.WORDS)
+    if any(asks_to_delete(each.service) for each in host.roster.all()):
+        text = N_("A neighbour who is moving away waits for you to confirm.")
+        yield Notice(text, N_("Members"), f"{paths.HOSTING}#members")
 
 
 def _poster_notices(service: Service) -> Iterator[Notice]:

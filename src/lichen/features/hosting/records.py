@@ -172,6 +172,8 @@ class MemberRecord(Hidden, frozen=True):
     is_used_elsewhere: bool = False
     """The reason for that is a message which this peer has not signed."""
     is_removed: bool = False
+    has_moved_away: bool = False
+    """Hosting has ended because they moved away from their last circle."""
     has_words: bool = False
     has_seen_words: bool = True
     """The words may have been shown, checked or not. Records of 0.3.0 do not say."""

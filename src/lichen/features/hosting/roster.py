@@ -156,7 +156,7 @@ class Roster:
     async def delete(self, member: Member) -> None:
         """Delete the folder of somebody whose peer does not run. Raises ApiError."""
         if member.record.state not in ("asking", "left"):
-            words = N_("{name} has not moved out.", name=member.record.name)
+            words = N_("{name} has not left this host.", name=member.record.name)
             raise ApiError("refused", words, N_("Remove them first."))
         await self.files.take_over(member.folder)
         if self.members.pop(member.folder.name, None) is not None:

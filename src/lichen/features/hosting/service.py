@@ -30,6 +30,7 @@ from lichen.words.words import DAY_S
 if TYPE_CHECKING:
     from lichen.features.hosting import (
         missing_site,
+        moving_away,
         problems,
         records,
         restore,
@@ -40,6 +41,7 @@ if TYPE_CHECKING:
     from lichen.features.hosting.member import Member
 else:  # most peers host nobody
     missing_site = later("lichen.features.hosting.missing_site")
+    moving_away = later("lichen.features.hosting.moving_away")
     problems = later("lichen.features.hosting.problems")
     records = later("lichen.features.hosting.records")
     restore = later("lichen.features.hosting.restore")
@@ -229,6 +231,13 @@ async def delete_member(service: Service, request: api.DeleteMember) -> api.Memb
     return await _row_of(service, member)
 
 
+async def confirm_deleting(service: Service, request: api.ConfirmDeleting) -> api.MemberRow:
+    """Answer a member's request to delete their posts. Raises ApiError."""
+    member = await _host(service).roster.named(request.member)
+    moving_away.answer_deleting(member.service, agrees=request.agrees)
+    return await _row_of(service, member)
+
+
 async def restore_members(service: Service, request: api.RestoreMembers) -> int:
     """Restore members from the host's backups. All peers pause meanwhile. Raises ApiError."""
 
@@ -292,7 +301,19 @@ async def _row_of(service: Service, member: "Member") -> api.MemberRow:
         place=await asyncio.to_thread(_place_of, service, member),
         is_replaced=await asyncio.to_thread(_is_replaced, service, member),
         is_stolen=record.is_stolen,
+        asks_to_delete=moving_away.asks_to_delete(member.service),
+        circles=await asyncio.to_thread(_circles_of, service, member),
     )
+
+
+def _circles_of(service: Service, member: "Member") -> tuple[str, ...]:
+    with suppress(ApiError), store_errors():
+        circles = service.peer_for("").circles
+        known = circles.of(service.keyring.id)
+        listed = (each for each in known if member.record.feed in each.remaining())
+        live = (e for e in listed if not (circles.is_continued(e) or circles.reverted_to(e)))
+        return tuple(_short(each.name) for each in live)
+    return ()
 
 
 def _is_replaced(service: Service, member: "Member") -> bool:
@@ -341,6 +362,7 @@ METHODS = own_methods(
     invite_member,
     remove_member,
     delete_member,
+    confirm_deleting,
     restore_members,
     get_host_question,
     answer_host_question,

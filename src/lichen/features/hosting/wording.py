@@ -4,7 +4,7 @@ from lichen.features.hosting.api import HostQuestion, MemberLink, MemberRow, Que
 from lichen.node.errors import ApiError
 from lichen.node.signing.rules import Reason
 from lichen.people.namesakes import marked_name
-from lichen.words import N_, Words
+from lichen.words import N_, Phrase, Words
 
 KEYS = N_("You keep their keys, so your recovery words and shares open every member's backup.")
 WIFI_TERMS = N_(
@@ -66,8 +66,8 @@ STATES = {
     "active": N_("Hosted"),
     "unconfirmed": N_("Has to confirm"),
     "stopped": N_("Stopped"),
-    "leaving": N_("Moving out"),
-    "left": N_("Moved out"),
+    "leaving": N_("Leaving this host"),
+    "left": N_("Left this host"),
     "removed": N_("Removed"),
 }
 _CAUSES = {
@@ -86,7 +86,7 @@ _CAUSES = {
 LACKS_MINUTES = N_("The newest changes in your circles have not arrived yet.")
 _TRY_AGAIN = N_("Try again in a moment.")
 MEMBER_REFUSALS = {
-    Reason.MOVING_OUT: (N_("You are moving out, so nothing more is sent from here."), ""),
+    Reason.MOVING_OUT: (N_("You are leaving this host, so nothing more is sent from here."), ""),
     Reason.UNCONFIRMED: (N_("Nothing is sent until you have checked your newest message."), ""),
     Reason.LEFT_ALONE: (N_("Nothing is sent until you have answered one question."), ""),
     Reason.LACKS_MINUTES: (LACKS_MINUTES, _TRY_AGAIN),
@@ -209,8 +209,29 @@ def removal_warning(member: MemberRow) -> str:
     )
 
 
+def deleting_question(member: MemberRow) -> str:
+    """Return what the host has to check before a member's posts are deleted."""
+    return N_(
+        "{name} wants to move away and delete their messages, which cannot be undone. Somebody "
+        "else on the Wi-Fi could have asked this, so first ask them in person.",
+        name=called(member),
+    )
+
+
 def deletion_warning(member: MemberRow) -> str:
-    """Return what deleting a member's folder does."""
+    """Return what deleting a member's folder does, and what it leaves behind."""
+    if not member.circles:
+        return _what_is_lost(member)
+    still_in = N_(
+        "{name} is still in {circles}, and deleting does not change that: their profile, offers, "
+        "shifts and messages stay. If they have moved away, ask the steward to remove them.",
+        name=member.name,
+        circles=", ".join(member.circles),
+    )
+    return Phrase("{first} {second}", {"first": still_in, "second": _what_is_lost(member)})
+
+
+def _what_is_lost(member: MemberRow) -> str:
     if member.state in ("asking", "refused"):
         return N_(
             "{name} would have to ask again. The steward should decline the old request.",

@@ -76,11 +76,11 @@ def refusal_error(refusal: SiteRefusal, origin: str) -> ApiError:
     """Return what the refusal of a site means for the owner."""
     match refusal:
         case "site-hosted-here":
-            words = N_("Your host still runs your Lichen. Move out there first.")
-            hint = N_("On your phone, open Me, then Account and phones, and choose Move out.")
+            words = N_("Your host still runs your Lichen. Leave that host first.")
+            hint = N_("On your phone, open Me, then Account and phones, and choose “Change host”.")
             return ApiError("refused", words, hint)
         case "site-hosted-elsewhere":
-            words = N_("Your circle lists you at a host. Move out there first.")
+            words = N_("Your circle lists you at a host. Leave that host first.")
             hint = N_(
                 "If you have done that, run: {command}", command=f"lichen join {origin} --moved-out"
             )

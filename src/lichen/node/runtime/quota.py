@@ -7,8 +7,9 @@ members. A full quota lowers that rate, but never to zero.
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager
+from contextvars import ContextVar
 from typing import Protocol
 
 from lichen.feed.message import BlobId, Message
@@ -18,6 +19,18 @@ from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.words import N_
 from lichen.words.words import DAY_S
+
+_IS_METERED: ContextVar[bool] = ContextVar("metered", default=True)
+
+
+@contextmanager
+def unmetered() -> Iterator[None]:
+    """Exempt a block from the rate. It may only take back earlier messages, which were counted."""
+    token = _IS_METERED.set(False)
+    try:
+        yield
+    finally:
+        _IS_METERED.reset(token)
 
 
 class _Service(Protocol):
@@ -92,7 +105,7 @@ class Quota:
 
     def admit_messages(self) -> None:
         """Raise ApiError if a member has published too much lately."""
-        if (hosted := self._context.settings.hosted) is None:
+        if (hosted := self._context.settings.hosted) is None or not _IS_METERED.get():
             return
         now = time.monotonic()
         is_full = self.used_bytes() >= hosted.quota_bytes
@@ -119,7 +132,8 @@ class Quota:
 
     def charge(self, messages: Sequence[Message]) -> None:
         """Count published messages against the rate."""
-        self._credit_bytes -= sum(len(message.data) for message in messages)
+        if _IS_METERED.get():
+            self._credit_bytes -= sum(len(message.data) for message in messages)
 
     def full_disk_hint(self) -> str:
         """Return what to do about a message that did not fit on the disk."""

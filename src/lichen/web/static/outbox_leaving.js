@@ -8,7 +8,7 @@ import { copyOf, fillList } from "./outbox_list.js";
 import { needsPage, stored, texts, waiting } from "./outbox_store.js";
 
 const CHANGES_USER = /^\/(leave|switch|sign-in|join)(\/|$)/;
-const ENDS_MEMBERSHIP = /^\/account\/move-out$|.\/leave$/;
+const ENDS_MEMBERSHIP = /^\/account\/move-out$|^\/circles\/moving-away$|.\/leave$/;
 const ALLOWED_MS = 10_000; // time for the browser to begin leaving
 
 let allowed = null; // the link or form that the user goes on with

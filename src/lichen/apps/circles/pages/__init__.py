@@ -6,6 +6,7 @@ from lichen.apps.circles.pages import (
     circle,
     circle_routes,
     home,
+    moving_away,
     overview,
     poll_routes,
     switcher,
@@ -14,7 +15,7 @@ from lichen.apps.circles.pages.frame import watch_version
 from lichen.sdk.web import Page, Watch, everyday
 
 PAGES = needing_circles(
-    *everyday(Page("/circles/people", switcher.show_people)),
+    *everyday(Page("/circles/people", switcher.show_people), *moving_away.PAGES),
     *circle_routes.PAGES,
     *poll_routes.PAGES,
 )
@@ -24,5 +25,6 @@ _WATCHES = everyday(
     Watch("circles.page", circle.watch_page, ignores_chat=True),
     Watch("circles.cards", card.watch_cards),
     Watch("circles.unread", home.watch_unread),
+    Watch("circles.moving_away", moving_away.watch_progress, is_polled=True),
 )
 WATCHES = needing_circles(*_WATCHES)

@@ -23,6 +23,7 @@ host_command = command_group(
     members.invite_command,
     members.remove_command,
     members.delete_command,
+    members.confirm_deleting_command,
     terms.end_command,
     members.restore_command,
     sites_command,

@@ -39,6 +39,8 @@ def _cells(member: api.MemberRow, _names: Names) -> tuple[str, ...]:
         state += " · " + _("Replaced by a new identity")
     if member.is_stolen:
         state += " · " + _("Signed out: the key may be stolen")
+    if member.asks_to_delete:
+        state += " · " + _("Waits for: {command}").format(command="lichen host confirm-deleting")
     saved = WORDS.translate(wording.words_state(member))
     return member.id, wording.called(member, WORDS), state, WORDS.size(member.used_bytes), saved
 
@@ -84,6 +86,24 @@ async def delete_command(session: Session, member: str, *, yes: bool) -> None:
     chosen = member if yes else await _confirmed(session, member, wording.deletion_warning)
     row = await session.ask(api.DeleteMember(chosen))
     session.out.value(row, _("The key and data of {name} are deleted.").format(name=row.name))
+
+
+@command(
+    "confirm-deleting",
+    examples=("lichen host confirm-deleting bea", "lichen host confirm-deleting bea --decline"),
+    exits=EXITS,
+)
+@click.argument("member")
+@click.option("--decline", is_flag=True, help=_("Drop the request instead."))
+@yes_option
+async def confirm_deleting_command(
+    session: Session, member: str, *, decline: bool, yes: bool
+) -> None:
+    """Let somebody who moves away delete their messages, as asked on the Wi-Fi."""
+    is_sure = yes or decline
+    chosen = member if is_sure else await _confirmed(session, member, wording.deleting_question)
+    row = await session.ask(api.ConfirmDeleting(chosen, agrees=not decline))
+    session.out.value(row, f"{row.name}: {_('Declined') if decline else _('Confirmed')}")
 
 
 async def _confirmed(session: Session, text: str, warning: Callable[[api.MemberRow], str]) -> str:

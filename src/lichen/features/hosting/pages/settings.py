@@ -66,6 +66,11 @@ async def change_hosting(visit: OwnVisit) -> Answer:
         case "remove" | "delete":
             require_tick(visit)
             await (api.RemoveMember if act == "remove" else api.DeleteMember)(member).call(client)
+        case "confirm-deleting":
+            require_tick(visit)
+            await api.ConfirmDeleting(member).call(client)
+        case "decline-deleting":
+            await api.ConfirmDeleting(member, agrees=False).call(client)
         case "end":
             await read_form(visit, api.EndHosting, "days").call(client)
         case "go-on":

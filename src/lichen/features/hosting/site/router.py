@@ -23,6 +23,7 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route, Router
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from lichen.appkit.moving_away import Browser, asked_by
 from lichen.features.hosting import limits
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
@@ -124,7 +125,12 @@ class HostSite:
             await (await self._signed_out(visit))(scope, receive, send)
             return
         await wait_at_most(START_S_MAX, _has_started(visit.member))
-        with self._as_member(visit.session) as pages:
+        browser = Browser(
+            locked_until_s=visit.session.words_from_s,
+            is_newly_paired=visit.session.is_newly_paired,
+            is_local=bool(visit.local_host),
+        )
+        with self._as_member(visit.session) as pages, asked_by(browser):
             limit_uploads(scope, limits.UPLOAD_BYTES_MAX)
             answer: ASGIApp = pages.starlette if pages else await self._absent(visit)
             await answer(scope, receive, send)

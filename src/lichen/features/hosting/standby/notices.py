@@ -91,7 +91,7 @@ def _cut_off(visit: OwnVisit) -> Iterator[_Notice]:
         error = each.error
         if each.origin:
             path = f"/network/connect?{urlencode({'address': each.origin, 'back': '/circles'})}"
-            yield _Notice(error.message, N_("I have moved out there"), path)
+            yield _Notice(error.message, N_("I have left that host"), path)
         else:
             text = Phrase("{first} {second}", {"first": error.message, "second": error.hint})
             path = f"/circles/{segment_of(each.circle)}/sites"

@@ -1,0 +1,145 @@
+"""Carries out the plan of a member who moves away from a private circle.
+
+The profile, the offers and the posts come first, since nothing can be signed for a chat that was
+left. Each attempt starts from the beginning, and signs only what the own feed lacks.
+"""
+
+import asyncio
+from contextlib import suppress
+
+from msgspec.structs import replace
+
+from lichen.appkit.moving_away import Plan, next_change, read_plan, save_plan, unmetered
+from lichen.appkit.own_posts import require_own_feed_indexed, standing_posts
+from lichen.apps.circles import api
+from lichen.apps.circles.membership import actions, finality
+from lichen.apps.circles.membership.stewardship import current_circles, street_of
+from lichen.apps.circles.paths import MOVING_AWAY
+from lichen.feed.circles import MEMBER
+from lichen.feed.member_profiles import MemberProfile, encode_profile
+from lichen.sdk import ApiError, Circle, Duty, Peer, StoreError, delete_private, log
+from lichen.words import N_
+
+RETRY_S = 5.0
+"""The pause after a refusal. Indexing can end, and publishing be allowed, without a message."""
+
+
+class Progress:
+    """What the page says about the running attempt."""
+
+    def __init__(self, _peer: Peer) -> None:
+        self.deleted = 0
+        self.to_delete = 0
+        self.obstacle: ApiError | None = None
+
+
+def other_circles(peer: Peer, circle: Circle) -> list[Circle]:
+    """Return the circles that the owner stays in, or waits to be admitted to. Thread-safe."""
+    street = street_of(peer, circle)
+    skipped = {*(each.id for each in street), *(each.continues for each in street)}
+    return [each for each in current_circles(peer, peer.circles.joined()) if each.id not in skipped]
+
+
+def check_no_steward(peer: Peer, circle: Circle) -> None:
+    """Raise ApiError if the owner has to hand a circle over. Thread-safe."""
+    if finality.needs_heir(peer, circle):
+        words = N_("You are the steward of this circle.")
+        raise ApiError("refused", words, N_("Hand it over to another member first."))
+
+
+def duties(peer: Peer) -> list[Duty]:
+    """Return the plan as a duty while it runs."""
+    plan = read_plan(peer)
+    return [Duty(N_("Finish moving away"), MOVING_AWAY)] if plan and plan.stage == "running" else []
+
+
+async def watch(peer: Peer) -> None:
+    """Carry out each plan, also one that a restart has interrupted."""
+    while True:
+        changed = next_change(peer)
+        is_over = await attempt(peer)
+        with suppress(TimeoutError):
+            async with asyncio.timeout(None if is_over else RETRY_S):
+                await changed.wait()
+
+
+async def attempt(peer: Peer) -> bool:
+    """Go on with the plan. Return False if something stands in its way."""
+    progress = peer.shared(Progress)
+    async with peer.lock("circles.moving-away"):
+        plan = read_plan(peer)
+        try:
+            if plan and plan.stage == "running":
+                with unmetered():
+                    await _carry_out(peer, plan)
+        except ApiError as error:
+            log.info("moving-away-postponed", reason=error.slug)
+            progress.obstacle = error
+            return False
+        except StoreError as error:
+            log.warning("moving-away", reason=str(error))
+            return False
+    progress.obstacle = None
+    return True
+
+
+async def _carry_out(peer: Peer, plan: Plan) -> None:
+    circle = await _indexed(peer, plan)
+    if await asyncio.to_thread(peer.circles.is_open, circle):
+        await asyncio.to_thread(check_no_steward, peer, circle)
+        await _clear_profile(peer, plan)
+        for app, its_peer in peer.apps():
+            if app.on_moving_away is not None:
+                await app.on_moving_away(its_peer, circle)
+        if plan.deletes_posts:
+            await _delete_posts(peer, plan, circle.readers)
+        if read_plan(peer) != plan:
+            return  # the owner has stopped it
+        await actions.leave(peer, api.Leave(circle.id))
+        if plan.leaves_chat and not await _is_chat_needed(peer, circle):
+            await peer.groups.leave(circle.readers)
+    has_others = await asyncio.to_thread(other_circles, peer, await _indexed(peer, plan))
+    ends_hosting = plan.ends_hosting and not has_others
+    if read_plan(peer) == plan:
+        save_plan(peer, replace(plan, stage="ends hosting" if ends_hosting else "done"))
+
+
+async def _indexed(peer: Peer, plan: Plan) -> Circle:
+    """Return the circle once it and its group show all that the owner has signed."""
+    await require_own_feed_indexed(peer, "groups")
+    return await actions.indexed(peer, plan.circle)
+
+
+async def _clear_profile(peer: Peer, plan: Plan) -> None:
+    """Clear it in the earlier circles too, whose pages show their own."""
+    async with peer.circles.lock:
+        street = await asyncio.to_thread(street_of, peer, await _indexed(peer, plan))
+        for each in street:
+            has_profile = each.profiles.get(peer.id, MemberProfile()) != MemberProfile()
+            if has_profile and await asyncio.to_thread(peer.circles.is_open, each):
+                cleared = {"type": MEMBER, **encode_profile(MemberProfile())}
+                await peer.circles.publish(cleared, each)
+
+
+async def _delete_posts(peer: Peer, plan: Plan, group: str) -> None:
+    """Delete one by one: messages that are signed together would all be named by the next ones."""
+    progress = peer.shared(Progress)
+    seen = None
+    while seen != (last := peer.log.received(peer.id)):  # another tab may have posted meanwhile
+        seen = last
+        posts = await asyncio.to_thread(standing_posts, peer, group)
+        if posts:
+            progress.deleted = 0
+            progress.to_delete = len(posts)
+        for post in posts:
+            if read_plan(peer) != plan:
+                return
+            await delete_private(peer, post.stored.key)
+            progress.deleted += 1
+            progress.obstacle = None
+
+
+async def _is_chat_needed(peer: Peer, circle: Circle) -> bool:
+    """Return whether the owner has joined another circle in the same group since the plan."""
+    others = await asyncio.to_thread(other_circles, peer, circle)
+    return any(each.group == circle.group for each in others)

@@ -1,0 +1,44 @@
+"""A host's part when a member moves away: confirming the deleting, and the end of hosting."""
+
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+
+from msgspec.structs import replace
+
+from lichen.appkit.moving_away import APP_NAME, next_change, read_plan, save_plan
+from lichen.node.errors import ApiError
+from lichen.node.runtime.loops import Loops
+from lichen.node.runtime.service import Service
+from lichen.words import N_
+
+
+def asks_to_delete(member: Service | None) -> bool:
+    """Return whether a member's running peer waits for the host's confirmation."""
+    plan = read_plan(member.peer_for(APP_NAME)) if member else None
+    return plan is not None and plan.stage == "awaits host"
+
+
+def answer_deleting(member: Service | None, *, agrees: bool) -> None:
+    """Let a member's plan begin, or drop it. Raises ApiError."""
+    plan = read_plan(member.peer_for(APP_NAME)) if member else None
+    if member is None or plan is None or plan.stage != "awaits host":
+        raise ApiError("refused", N_("This person has not asked to delete their messages."))
+    save_plan(member.peer_for(APP_NAME), replace(plan, stage="running") if agrees else None)
+
+
+@asynccontextmanager
+async def when_moved_away(member: Service, move_out: Callable[[], None]) -> AsyncIterator[None]:
+    """During a block, call ``move_out`` once the member has left their last circle this way."""
+
+    async def watch() -> None:
+        peer = member.peer_for(APP_NAME)
+        while not ((plan := read_plan(peer)) and plan.stage == "ends hosting"):
+            await next_change(peer).wait()
+        move_out()
+
+    loops = Loops(member.context.loops)
+    loops.start("moving-away", N_("Hosting"), watch)
+    try:
+        yield
+    finally:
+        await loops.close()

@@ -1,0 +1,269 @@
+"""“I am moving away”: what a newcomer sees afterwards, who may begin it, and interruptions."""
+
+import html
+import re
+from collections import Counter
+from typing import Any
+
+import httpx
+import pytest
+from hosts import Phone, Street, text_of
+
+from lichen.api.client import OfflineClient
+from lichen.appkit.moving_away import read_plan
+from lichen.features.hosting import api, wording
+from lichen.node.errors import ApiError
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime import limits
+from lichen.node.runtime.quota import Quota
+from lichen.node.runtime.service import Service
+from lichen.words import words_for
+
+pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+
+PATH = "/circles/moving-away"
+PHONE = "020 7946 0958"
+KEY = "spare key under the blue pot"
+POST = "Away until May"
+
+
+async def call(service: Service, *arguments: Any) -> Any:
+    return await OfflineClient(service).call(*arguments)
+
+
+def group_of(street: Street) -> str:
+    circle = street.service.peer_for("").circles.get(street.circle)
+    assert circle is not None
+    return circle.readers
+
+
+def fields_of(page: httpx.Response) -> dict[str, str]:
+    """Return what the form sends once its required box is ticked."""
+    found = re.findall(r'<input [^>]*name="(circle|sure)" value="([^"]*)"', page.text)
+    return {"act": "begin", **{name: html.unescape(value) for name, value in found}}
+
+
+async def move_away(phone: Phone, path: str = PATH, **more: str) -> str:
+    await phone.reads(path)
+    return await phone.sends(PATH, **fields_of(phone.page), **more)
+
+
+async def settle_in(street: Street, service: Service) -> tuple[str, str]:
+    """Give a member a profile, an edited offer, a post and a shift. Return the offer and rota."""
+    circle = street.circle
+    await call(service, "circles.setProfile", {"circle": circle, "place": "12b", "text": PHONE})
+    terms = {"circle": circle, "title": "Ladder", "way": "lend", "text": KEY}
+    first = (await call(service, "market.add", terms))["id"]
+    offer = (await call(service, "market.add", {**terms, "replaces": first}))["id"]
+    await service.groups.publish({"type": "post", "text": POST}, group_of(street))
+    async with street.browser() as ana:
+        rota = {"kind": "sign-up", "title": "Bar", "options": "9.7.2071 18:00", "act": "ask"}
+        asked = await ana.post("/questions/new", data={"circle": circle, **rota})
+    (poll,) = await street.until(lambda: call(service, "polls.list"))
+    await call(service, "polls.answer", {"id": poll["id"], "choices": [0]})
+    return offer, asked.url.path
+
+
+async def seen_by_newcomer(street: Street, leaver: str, offer: str) -> str:
+    """Admit somebody, and return the text of every page that could show the leaver's things."""
+    cy = await street.join("Cy")
+    last = street.service.store.log.received(leaver)
+    await street.until(lambda: cy.service.store.log.received(leaver) == last)
+    circle = f"/circles/{segment_of(street.circle)}"
+    paths = (
+        "/",
+        f"{circle}/people",
+        f"{circle}/people/{segment_of(leaver)}",
+        f"/groups/{segment_of(group_of(street))}",
+        f"/market/circles/{segment_of(street.circle)}",
+        f"/market/offers/{segment_of(offer)}",
+        *(f"/search?q={word}" for word in ("spare", "7946", "until")),
+    )
+    await cy.service.groups.memberships.caught_up()
+    return " ".join([await cy.reads(path) for path in paths])
+
+
+def signed_since(service: Service, feed: Any, sequence: int) -> list[str]:
+    """Return the kinds of a feed's later messages, as another member reads them."""
+    log = service.store.log
+    later = log.run(feed, sequence + 1, log.received(feed), 10**9)
+    opened = [service.peer_for("").private.get(each.key) for each in later]
+    return ["profile" if "profile" in e.content else str(e.content["type"]) for e in opened if e]
+
+
+async def test_changing_host_leaves_everything_in_sight(street: Street) -> None:
+    bea = await street.join("Bea")
+    feed = bea.member.record.feed
+    offer, _rota = await settle_in(street, bea.service)
+    await bea.move_out()
+    seen = await seen_by_newcomer(street, feed, offer)
+    assert [each for each in (PHONE, "12b", KEY, POST) if each not in seen] == []
+    async with street.browser() as ana:
+        assert "Bea is still in Mill Lane" in text_of(await ana.get("/settings/hosting"))
+
+
+@pytest.mark.parametrize("deletes_posts", [True, False])
+async def test_a_newcomer_sees_nothing_of_it(street: Street, *, deletes_posts: bool) -> None:
+    bea = await street.join("Bea")
+    feed = bea.member.record.feed
+    offer, rota = await settle_in(street, bea.service)
+    form = await bea.reads(PATH)
+    assert "become free for others: Bar" in form
+    assert "Ana stops hosting you" in form
+    assert "What stays on other computers" in form
+    assert "Tick the box" in await bea.sends(PATH, act="begin")
+    async with street.browser() as ana:
+        await street.until(lambda: _shows(ana, rota, "Bea"))
+        assert 'name="add"' not in (await ana.get(rota)).text
+
+    await move_away(bea, **({"posts": "on"} if deletes_posts else {}))
+    await street.until(lambda: bea.member.record.state == "left")
+    assert "You have left the circle" in await bea.reads("/wait")
+    assert len((await bea.words()).split()) == 24
+    assert (await bea.http.get("/account/backup.zip")).content.startswith(b"PK")
+    await street.until(lambda: _has_no_circle(street, "Bea"))
+    row = await street.ask(api.DeleteMember("Bea"))
+    assert "still in" not in words_for("en").translate(wording.deletion_warning(row))
+
+    seen = await seen_by_newcomer(street, feed, offer)
+    assert [each for each in (PHONE, "12b", KEY, "Ladder") if each in seen] == []
+    assert (POST not in seen) == deletes_posts
+    async with street.browser() as ana:
+        assert 'name="add"' in (await ana.get(rota)).text
+
+
+async def _shows(browser: httpx.AsyncClient, path: str, text: str) -> bool:
+    return text in text_of(await browser.get(path))
+
+
+async def _has_no_circle(street: Street, name: str) -> bool:
+    return not (await street.ask(api.ListMembers(name)))[0].circles
+
+
+async def test_a_restart_after_each_message_signs_none_twice(
+    street: Street, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bea = await street.join("Bea")
+    feed = bea.member.record.feed
+    await settle_in(street, bea.service)
+    before = bea.service.store.log.received(feed)
+    signed: list[object] = []
+
+    def fail_once_it_is_stored(quota: Quota, messages: object) -> None:
+        if quota is not street.service.quota:
+            signed.append(messages)
+            raise ApiError("failed", "killed")
+
+    monkeypatch.setattr(Quota, "charge", fail_once_it_is_stored)
+    await move_away(bea, posts="on")
+    restarts = 0
+    while await street.until(lambda: len(signed) > restarts or bea.member.record.state == "left"):  # noqa: B023
+        if bea.member.record.state == "left":
+            break
+        restarts = len(signed)
+        await street.restart()
+    assert signed_since(street.service, feed, before) == [
+        "profile",
+        "market/offer-state",
+        "drop-content-request",
+        "drop-content-request",
+        "circle-member",
+        "group/exclude-member",
+    ]
+
+
+async def test_many_posts_are_deleted_beyond_the_daily_limit(
+    street: Street, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bea = await street.join("Bea")
+    service = bea.service
+    feed = bea.member.record.feed
+    for number in range(30):
+        await service.groups.publish({"type": "post", "text": str(number)}, group_of(street))
+    monkeypatch.setattr(limits, "DAILY_BYTES_MAX", 1)
+    await service.groups.publish({"type": "post", "text": "last"}, group_of(street))
+    with pytest.raises(ApiError, match="more than"):
+        await service.groups.publish({"type": "post", "text": "refused"}, group_of(street))
+    before = service.store.log.received(feed)
+    await move_away(bea, posts="on")
+    await street.until(lambda: bea.member.record.state == "left")
+    assert Counter(signed_since(street.service, feed, before))["drop-content-request"] == 31
+
+
+async def test_a_steward_with_a_computer_hands_over_first(street: Street) -> None:
+    bea = await street.join("Bea")
+    own = street.service.keyring.id
+    await settle_in(street, street.service)
+    before = street.service.store.log.received(own)
+    async with street.browser() as ana:
+        assert PATH in (await ana.get("/settings/data")).text
+        page = await ana.get(PATH)
+        assert "Hand it over to another member first." in text_of(page)
+        assert "sure" not in fields_of(page)
+        assert (await ana.post(PATH, data={"act": "begin", "sure": "on"})).status_code == 400
+        assert street.service.store.log.received(own) == before
+
+        await street.call("circles.handOver", street.circle, bea.member.record.feed)
+        page = await ana.get(PATH)
+        assert "The people whom you host stay" in text_of(page)
+        assert "stops hosting you" not in text_of(page)
+        for _ in range(2):
+            await ana.post(PATH, data={**fields_of(page), "posts": "on"})
+        await street.until(lambda: _shows(ana, f"{PATH}?begun", "You have left the circle"))
+        assert "You are in no private circle" in text_of(await ana.get(PATH))
+    last = street.service.store.log.received(own)
+    await street.until(lambda: bea.service.store.log.received(own) == last)
+    chat = await bea.reads(f"/groups/{segment_of(group_of(street))}")
+    assert [each for each in (POST, "Ladder") if each in chat] == []
+    assert PHONE not in await bea.reads(f"/circles/{segment_of(street.circle)}/people")
+
+
+async def test_somebody_in_another_circle_stays_hosted(street: Street) -> None:
+    bea = await street.join("Bea")
+    await bea.reads(PATH)
+    outdated = fields_of(bea.page)
+    choir = (await call(bea.service, "circles.create", {"name": "Choir", "private": True}))["id"]
+    await call(bea.service, "market.add", {"circle": choir, "title": "Music stand"})
+    assert "Something has changed" in await bea.sends(PATH, **outdated)
+    assert "Which circle are you leaving?" in await bea.reads(PATH)
+    path = f"{PATH}?circle={segment_of(street.circle)}"
+    assert "You stay in your other circles: Choir" in await bea.reads(path)
+    await move_away(bea, path)
+    await street.until(lambda: _shows(bea.http, f"{PATH}?begun", "You have left the circle"))
+    assert bea.member.record.state == "active"
+    assert "Music stand" in await bea.reads(f"/market/circles/{segment_of(choir)}")
+
+
+async def test_a_new_browser_waits_three_days(street: Street) -> None:
+    bea = await street.join("Bea")
+    await bea.reads(PATH)
+    linked = await street.phone()
+    await linked.sends((await street.ask(api.SignInMember("Bea"))).link)
+    assert "can do this only from" in await linked.sends(PATH, **fields_of(bea.page))
+    assert read_plan(bea.service.peer_for("circles")) is None
+
+
+async def test_on_the_wifi_the_host_confirms_the_deleting(wifi: Street) -> None:
+    bea = await wifi.join("Bea")
+    feed = bea.member.record.feed
+    await settle_in(wifi, bea.service)
+    before = bea.service.store.log.received(feed)
+    with pytest.raises(ApiError, match="has not asked"):
+        await wifi.ask(api.ConfirmDeleting("Bea"))
+    assert "Your host has to confirm" in await move_away(bea, posts="on")
+    assert "Before you go" in await bea.sends(PATH, act="stop")
+    await move_away(bea, posts="on")
+    await wifi.ask(api.ConfirmDeleting("Bea", agrees=False))
+    await move_away(bea, posts="on")
+    await wifi.restart()
+    await wifi.until(lambda: bea.member.service)
+    assert bea.service.store.log.received(feed) == before
+
+    async with wifi.browser() as ana:
+        assert "waits for you to confirm" in text_of(await ana.get("/"))
+        assert "first ask them in person" in text_of(await ana.get("/settings/hosting"))
+        form = {"act": "confirm-deleting", "member": bea.member.folder.name}
+        assert "Tick the box" in text_of(await ana.post("/settings/hosting", data=form))
+        await ana.post("/settings/hosting", data={**form, "sure": "on"})
+    await wifi.until(lambda: bea.member.record.state == "left")
+    assert signed_since(wifi.service, feed, before).count("drop-content-request") == 2
