@@ -5,6 +5,7 @@ import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 
+from lichen.appkit.loops import app_loop
 from lichen.appkit.readers import Purpose
 from lichen.apps.circles.content import (
     CHANGE,
@@ -44,11 +45,12 @@ CHECK_S = 60.0
 
 _perform_duties = later("lichen.apps.circles.duties:perform")
 _describe_duties = later("lichen.apps.circles.duties:describe")
+_moving_away = later("lichen.apps.circles.membership.moving_away")
 _show_on_home = later("lichen.apps.circles.pages.home:show_part")
 _news: Callable[[Peer, float], Sequence[ActivityItem]] = later("lichen.apps.circles.news:items")
 
 
-async def _keep_up(peer: Peer) -> None:
+async def _keep_up(peer: Peer, involved: asyncio.Event) -> None:
     """Do what is due when its basis changes or a phone tells the time, and from time to time.
 
     A step that had to wait is tried again after any message, which may be what it waits for.
@@ -62,6 +64,7 @@ async def _keep_up(peer: Peer) -> None:
         idle_basis = None
         try:
             if await is_involved(peer):
+                involved.set()
                 pause_s = CHECK_S
                 basis = duty_basis(peer)
                 if not await _perform_duties(peer) and is_indexed:
@@ -107,8 +110,14 @@ async def _wait_for_any(events: Sequence[asyncio.Event]) -> None:
 
 @asynccontextmanager
 async def _work(peer: Peer) -> AsyncIterator[None]:
-    async with asyncio.TaskGroup() as tasks:
-        task = tasks.create_task(_keep_up(peer))
+    involved = asyncio.Event()
+
+    async def move_away() -> None:
+        await involved.wait()
+        await _moving_away.watch(peer)
+
+    async with app_loop("moving-away", move_away), asyncio.TaskGroup() as tasks:
+        task = tasks.create_task(_keep_up(peer, involved))
         yield
         task.cancel()
 
@@ -119,12 +128,15 @@ async def _on_sync(peer: Peer) -> int | None:
     if not await is_involved(peer):
         return None
     await _perform_duties(peer)
+    await _moving_away.attempt(peer)
     return peer.log.received(peer.id)
 
 
 async def _duties(peer: Peer) -> Sequence[Duty]:
     await folded(peer)
-    return await _describe_duties(peer) if await is_involved(peer) else []
+    if not await is_involved(peer):
+        return []
+    return [*await _describe_duties(peer), *_moving_away.duties(peer)]
 
 
 async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:

@@ -352,6 +352,11 @@ class App(msgspec.Struct, frozen=True):
 
     Only a ``continuation`` may. The contents of an installed app are sealed as they are given.
     """
+    on_moving_away: Callable[[Peer, Circle], Awaitable[None]] | None = None
+    """Withdraws what the owner has in a private circle, just before they move away from it.
+
+    It is called again after an ``ApiError`` or a restart, so it must sign only what is left.
+    """
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""
