@@ -78,7 +78,7 @@ _REQUEST_STATES = {
     "--was-here", is_flag=True, help=_("With a poster: you were a member with another identity.")
 )
 @click.option(
-    "--moved-out", is_flag=True, help=_("With a site: you have chosen Move out at your host.")
+    "--moved-out", is_flag=True, help=_("With a site: you have chosen “Change host” at your host.")
 )
 async def join_command(
     session: Session,
