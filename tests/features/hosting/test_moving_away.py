@@ -13,8 +13,9 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.moving_away import read_plan
 from lichen.features.hosting import api, wording
 from lichen.node.errors import ApiError
-from lichen.node.interface.paths import segment_of
+from lichen.node.interface.paths import message_of, segment_of
 from lichen.node.runtime import limits
+from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.quota import Quota
 from lichen.node.runtime.service import Service
 from lichen.words import words_for
@@ -35,6 +36,12 @@ def group_of(street: Street) -> str:
     circle = street.service.peer_for("").circles.get(street.circle)
     assert circle is not None
     return circle.readers
+
+
+def chat_path(street: Street) -> str:
+    group = street.service.groups.get(group_of(street))
+    assert group is not None
+    return f"/groups/{segment_of(group.root)}"
 
 
 def fields_of(page: httpx.Response) -> dict[str, str]:
@@ -59,8 +66,9 @@ async def settle_in(street: Street, service: Service) -> tuple[str, str]:
     async with street.browser() as ana:
         rota = {"kind": "sign-up", "title": "Bar", "options": "9.7.2071 18:00", "act": "ask"}
         asked = await ana.post("/questions/new", data={"circle": circle, **rota})
-    (poll,) = await street.until(lambda: call(service, "polls.list"))
-    await call(service, "polls.answer", {"id": poll["id"], "choices": [0]})
+    poll = message_of(asked.url.path.rpartition("/")[2])
+    await street.until(lambda: service.store.log.get(poll))
+    await call(service, "polls.answer", {"id": poll, "choices": [0]})
     return offer, asked.url.path
 
 
@@ -74,7 +82,7 @@ async def seen_by_newcomer(street: Street, leaver: str, offer: str) -> str:
         "/",
         f"{circle}/people",
         f"{circle}/people/{segment_of(leaver)}",
-        f"/groups/{segment_of(group_of(street))}",
+        chat_path(street),
         f"/market/circles/{segment_of(street.circle)}",
         f"/market/offers/{segment_of(offer)}",
         *(f"/search?q={word}" for word in ("spare", "7946", "until")),
@@ -114,7 +122,7 @@ async def test_a_newcomer_sees_nothing_of_it(street: Street, *, deletes_posts: b
     assert "Tick the box" in await bea.sends(PATH, act="begin")
     async with street.browser() as ana:
         await street.until(lambda: _shows(ana, rota, "Bea"))
-        assert 'name="add"' not in (await ana.get(rota)).text
+        assert '<progress value="1" max="1"' in (await ana.get(rota)).text
 
     await move_away(bea, **({"posts": "on"} if deletes_posts else {}))
     await street.until(lambda: bea.member.record.state == "left")
@@ -129,7 +137,7 @@ async def test_a_newcomer_sees_nothing_of_it(street: Street, *, deletes_posts: b
     assert [each for each in (PHONE, "12b", KEY, "Ladder") if each in seen] == []
     assert (POST not in seen) == deletes_posts
     async with street.browser() as ana:
-        assert 'name="add"' in (await ana.get(rota)).text
+        assert '<progress value="0" max="1"' in (await ana.get(rota)).text
 
 
 async def _shows(browser: httpx.AsyncClient, path: str, text: str) -> bool:
@@ -156,12 +164,10 @@ async def test_a_restart_after_each_message_signs_none_twice(
 
     monkeypatch.setattr(Quota, "charge", fail_once_it_is_stored)
     await move_away(bea, posts="on")
-    restarts = 0
-    while await street.until(lambda: len(signed) > restarts or bea.member.record.state == "left"):  # noqa: B023
-        if bea.member.record.state == "left":
-            break
-        restarts = len(signed)
-        await street.restart()
+    for _ in range(6):
+        await street.until(lambda: signed)
+        await street.restart(signed.clear)
+    await street.until(lambda: bea.member.record.state == "left")
     assert signed_since(street.service, feed, before) == [
         "profile",
         "market/offer-state",
@@ -195,7 +201,7 @@ async def test_a_steward_with_a_computer_hands_over_first(street: Street) -> Non
     own = street.service.keyring.id
     await settle_in(street, street.service)
     before = street.service.store.log.received(own)
-    async with street.browser() as ana:
+    async with street.browser() as ana, run_app_work(street.service):
         assert PATH in (await ana.get("/settings/data")).text
         page = await ana.get(PATH)
         assert "Hand it over to another member first." in text_of(page)
@@ -203,7 +209,8 @@ async def test_a_steward_with_a_computer_hands_over_first(street: Street) -> Non
         assert (await ana.post(PATH, data={"act": "begin", "sure": "on"})).status_code == 400
         assert street.service.store.log.received(own) == before
 
-        await street.call("circles.handOver", street.circle, bea.member.record.feed)
+        heir = bea.member.record.feed
+        await street.call("circles.handOver", {"circle": street.circle, "to": heir})
         page = await ana.get(PATH)
         assert "The people whom you host stay" in text_of(page)
         assert "stops hosting you" not in text_of(page)
@@ -213,7 +220,7 @@ async def test_a_steward_with_a_computer_hands_over_first(street: Street) -> Non
         assert "You are in no private circle" in text_of(await ana.get(PATH))
     last = street.service.store.log.received(own)
     await street.until(lambda: bea.service.store.log.received(own) == last)
-    chat = await bea.reads(f"/groups/{segment_of(group_of(street))}")
+    chat = await bea.reads(chat_path(street))
     assert [each for each in (POST, "Ladder") if each in chat] == []
     assert PHONE not in await bea.reads(f"/circles/{segment_of(street.circle)}/people")
 
@@ -267,3 +274,22 @@ async def test_on_the_wifi_the_host_confirms_the_deleting(wifi: Street) -> None:
         await ana.post("/settings/hosting", data={**form, "sure": "on"})
     await wifi.until(lambda: bea.member.record.state == "left")
     assert signed_since(wifi.service, feed, before).count("drop-content-request") == 2
+
+
+async def test_a_loan_is_listed_and_a_shared_chat_is_kept(street: Street) -> None:
+    bea = await street.join("Bea")
+    drill = {"circle": street.circle, "title": "Drill", "way": "lend"}
+    offer = (await street.call("market.add", drill))["id"]
+    await street.until(lambda: bea.service.store.log.get(offer))
+    deal = (await call(bea.service, "market.accept", {"offer": offer}))["id"]
+    await street.until(lambda: street.service.store.log.get(deal))
+    await street.call("market.step", {"id": deal, "act": "agree"})
+    await street.until(lambda: _shows(bea.http, PATH, "“Drill” is still on loan."))
+    assert "Leave although this is not settled" in await bea.reads(PATH)
+
+    await call(bea.service, "circles.create", {"name": "Garden", "group": group_of(street)})
+    path = f"{PATH}?circle={segment_of(street.circle)}"
+    assert "but stay in the chat" in await bea.reads(path)
+    await move_away(bea, path)
+    await street.until(lambda: _shows(bea.http, f"{PATH}?begun", "You have left the circle"))
+    await bea.service.groups.publish({"type": "post", "text": POST}, group_of(street))
