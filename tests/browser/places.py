@@ -44,6 +44,7 @@ PLACES = {
     "circle-poster": "/circles/{circle}/poster",
     "circle-requests": "/circles/{circle}/requests",
     "circle-pin": "/circles/{circle}/pin",
+    "circle-moving-away": "/circles/moving-away",
     "circle-settings": "/circles/{circle}/settings",
     "questions": "/questions",
     "ask": "/questions/new?circle={circle}",
