@@ -16,12 +16,14 @@ from ports import reserve_port
 from terminals import Terminal, on_terminal
 
 from lichen.api.doctor import examine
+from lichen.appkit.moving_away import Plan, save_plan
 from lichen.cli.exits import Exit
 from lichen.features.hosting import wifi as wifi_site
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.networks import LocalNetwork
 from lichen.features.hosting.records import Terms, save_terms
 from lichen.features.recovery.words import words_of
+from lichen.feed.message import MsgId
 from lichen.node.runtime.service import Service
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
@@ -158,3 +160,25 @@ async def test_doctor_warns_a_stopped_host_without_backups(open_peer: Any) -> No
         save_terms(service.home.directory, Terms())
         (finding,) = [each for each in await examine(service) if each.check == "hosting"]
     assert (finding.verdict, "keys are lost" in finding.words) == ("warn", True)
+
+
+async def test_confirming_that_a_member_deletes_their_posts(wifi: Street) -> None:
+    bea = await wifi.join("Bea")
+    plan = Plan(
+        feed=bea.member.record.feed,
+        circle=MsgId(wifi.circle),
+        stage="awaits host",
+        deletes_posts=True,
+        leaves_chat=True,
+        ends_hosting=True,
+    )
+    save_plan(bea.service.peer_for("circles"), plan)
+    assert "confirm-deleting" in (await lichen(wifi.service, "host", "members")).stdout
+    unasked = await lichen(wifi.service, "host", "confirm-deleting", "bea")
+    assert unasked.returncode != 0
+    assert "ask them in person" in " ".join(unasked.stderr.split())
+    assert (
+        "Confirmed"
+        in (await lichen(wifi.service, "host", "confirm-deleting", "bea", "--yes")).stdout
+    )
+    await wifi.until(lambda: bea.member.record.state == "left")
