@@ -28,8 +28,8 @@ APP = App(
         menu=(
             NavItem("/circles/new", N_("Start a circle"), "plus"),
             NavItem("/groups/new", N_("New group"), "groups:groups"),
-            NavItem("/groups", N_("Invitations"), "people"),
         ),
+        links=(NavItem("/groups", N_("Invitations"), "people"),),
     ),
     home_part=work.home_part,
     work=work.work,

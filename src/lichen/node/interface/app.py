@@ -257,7 +257,9 @@ class ChatSource(msgspec.Struct, frozen=True):
     part: Callable[[Visit], Awaitable[Shown | None]] | None = None
     """Returns a section above the list. An open page renews it when ``data["version"]`` changes."""
     menu: tuple[NavItem, ...] = ()
-    """Entries for the menu of Chats. Their paths, labels and icons are used."""
+    """What the + menu of Chats can create. Their paths, labels and icons are used."""
+    links: tuple[NavItem, ...] = ()
+    """Other pages, which are linked below the list."""
 
 
 Work = Callable[[Peer], AbstractAsyncContextManager[object]]
