@@ -70,12 +70,12 @@ def test_announce_attend_change_and_remind(
     published = other.received(other.feed)
     attend_over_a_bad_line(guest)
     assert other.received(other.feed) == published + 1
-    expect(guest.get_by_role("heading", name="2 attendees")).to_be_visible()
+    expect(guest.get_by_role("heading", name="2 going")).to_be_visible()
     number = guest.locator("[data-watch='gatherings.due']").first
     expect(number).to_have_text("1")
     audit_page(guest)
     host.get_by_role("button", name="I cannot attend").click()
-    expect(guest.get_by_role("heading", name="1 attendee")).to_be_visible()
+    expect(guest.get_by_role("heading", name="1 going")).to_be_visible()
     guest.get_by_role("button", name="Dismiss reminder").click()
     expect(number).to_be_hidden()
 

@@ -1,9 +1,11 @@
 """Gatherings between Lichen and a JavaScript peer: each reads and answers the other's."""
 
 import json
+from pathlib import Path
 
 from scenes import SYNC_S_MAX, MakePeer, befriend
 
+METHODS = Path(__file__).with_name("private.js")
 START = {"epoch": 1_936_765_800_000, "tz": "Pacific/Auckland"}
 
 
@@ -34,3 +36,23 @@ def test_gatherings_go_both_ways(make_peer: MakePeer) -> None:
         {**about, "attendee": {"link": lichen.feed}},
         {"type": "about", "about": theirs, "attendee": {"link": lichen.feed, "remove": True}},
     ]
+
+
+def test_a_private_gathering_is_answered_in_private(make_peer: MakePeer) -> None:
+    lichen = make_peer("lichen")
+    other = make_peer("legacy", within=("env", f"NODE_OPTIONS=--require={METHODS}"))
+    befriend(lichen, other)
+    lichen.connect(other.address)
+    recps = sorted([lichen.feed, other.feed])
+    key = other.call("publishPrivate", {"type": "gathering", "recps": recps})["key"]
+    about = {"type": "about", "about": key, "recps": recps}
+    other.call("publishPrivate", {**about, "title": "Supper", "startDateTime": START})
+    lichen.wait_for({other.feed: other.received(other.feed)}, SYNC_S_MAX)
+    assert lichen.call("gatherings.get", {"id": key})["title"] == "Supper"
+
+    lichen.call("gatherings.attend", {"id": key})
+    other.wait_for({lichen.feed: lichen.received(lichen.feed)}, SYNC_S_MAX)
+    answer, text = other.messages(lichen.feed)[-1]
+    assert json.loads(text)["content"].endswith(".box")
+    opened = other.call("open", answer)["value"]["content"]
+    assert opened == {**about, "attendee": {"link": lichen.feed}}

@@ -13,6 +13,7 @@ from lichen.apps.gatherings import api
 from lichen.apps.gatherings.app import path_of
 from lichen.sdk import MsgId
 from lichen.sdk.testing import RunningPeer, peers
+from lichen.sdk.web import segment_of
 
 
 @pytest.fixture(scope="module")
@@ -63,7 +64,8 @@ def test_a_settled_tie_becomes_a_private_gathering(pair: list[RunningPeer]) -> N
     assert "/gatherings/compose" not in question
     assert "announced a gathering" in text_of(ben.get("/activity"))
     assert "announced a gathering" not in text_of(ana.get("/activity"))
-    assert "1 attendee · 1 more said yes" in text_of(ben.get("/gatherings?list=attending"))
+    for path in ("/gatherings?list=attending", path_of(one.id), f"/circles/{segment_of(circle)}"):
+        assert "2 going" in text_of(ben.get(path))
     assert [each.id for each in ben.call(api.Reminders("week"))] == [one.id]
     assert "VALARM" in "".join(ben.call(api.Calendar(one.id)))
 

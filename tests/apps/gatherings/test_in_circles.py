@@ -119,7 +119,10 @@ def test_only_messages_with_the_same_readers_count(visit: Play) -> None:
         )
         assert [await site.call("gatherings.get", {"id": k}) for k in (private, public)] == before
         assert await titles(site, "/gatherings?list=attending") == []
-        assert await titles(site, "/gatherings?list=newest") == [SUPPER["title"]] * 2
+        assert await titles(site, "/gatherings?list=newest") == [
+            "To myself",
+            *[SUPPER["title"]] * 2,
+        ]
 
     visit(scene)
 

@@ -3,7 +3,8 @@
 Details are strings as the user typed them, keyed by the names in ``DETAILS``. An absent detail is
 unchanged, and an empty one is removed. Only differences are published.
 
-Every message about a gathering has the gathering's readers: everybody, or one private group.
+Every message about a gathering has the gathering's readers: everybody, one private group, or the
+recipients that another program has given it.
 """
 
 import asyncio
@@ -28,12 +29,10 @@ from lichen.apps.gatherings.queries import may_cancel, open_gathering
 from lichen.feed.boxes.groups import CONTENT_BYTES_MAX
 from lichen.feed.canonical import encode_compact
 from lichen.feed.formats import ContentError
-from lichen.feed.formats.classic import draft_units
-from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.message import MsgId
 from lichen.feed.refs import msg_id_from_bytes, parse_link
-from lichen.feed.statements import PUBLIC, addressed
+from lichen.feed.statements import PUBLIC, addressed, group_of_readers
 from lichen.node.attachments.files import attach
 from lichen.sdk import (
     ApiError,
@@ -46,6 +45,7 @@ from lichen.sdk import (
     prepare_picture,
     share_files,
 )
+from lichen.sdk.checks import excess_of
 from lichen.sdk.web import Upload
 from lichen.text.lines import clean_line
 from lichen.words import LANGUAGES, N_, N_many, Phrase, words_for
@@ -119,7 +119,7 @@ async def create(
         details = await asyncio.to_thread(_with_chosen_date, details, poll)
     zone = details.get("zone", "").strip() or local_zone(is_needed=True).name
     details = {"title": "", "start": "", **details, "zone": zone}
-    fields = await asyncio.to_thread(_fields, peer, details, None, group)
+    fields = await asyncio.to_thread(_fields, peer, details, None, group or PUBLIC)
     # The title in the first message lets search find the gathering, and names its thread.
     root: Content = {"type": "gathering", "title": fields["title"]}
     root |= {"circle": circle.id} if circle else {}
@@ -132,7 +132,7 @@ async def create(
             key = (await peer.publish([whole]))[0].key
             _share(peer, details)
         return Published(key, [whole], group)
-    _checked(peer, encode_update(key, fields, key), None)
+    _checked(peer, encode_update(key, fields, key), PUBLIC)
     if not is_dry_run:
         first, *_ = await peer.publish(
             [
@@ -154,15 +154,15 @@ async def change(
     """Change details of a gathering. Raises ApiError."""
     async with peer.lock(LOCK):
         old = await open_gathering(peer, key)
-        fields = await asyncio.to_thread(_fields, peer, details, old, old.group)
+        fields = await asyncio.to_thread(_fields, peer, details, old, old.readers)
         if old.cancelled and "title" in fields:  # older programs have only the title to say so
             raise ApiError("refused", _IS_CANCELLED)
-        update = _checked(peer, encode_update(old.id, fields, old.changed_in), old.group)
+        update = _checked(peer, encode_update(old.id, fields, old.changed_in), old.readers)
         contents = [update] if fields else []
         if contents and not is_dry_run:
             await peer.publish(contents)
             _share(peer, details)
-    return Published(old.id, contents, old.group)
+    return Published(old.id, contents, old.group, old.recipients)
 
 
 async def move_to_chosen(peer: Peer, key: MsgId, poll: DatePoll) -> None:
@@ -193,11 +193,11 @@ async def attend(peer: Peer, request: Attend) -> Published:
         old = await open_gathering(peer, request.id)
         if old.cancelled and request.attending:
             raise ApiError("refused", _IS_CANCELLED)
-        answer = addressed(encode_answer(old.id, peer.id, request.attending), old.group or PUBLIC)
+        answer = _checked(peer, encode_answer(old.id, peer.id, request.attending), old.readers)
         contents = [answer] if old.is_attending != request.attending else []
         if contents and not request.dry_run:
             await peer.publish(contents)
-    return Published(old.id, contents, old.group)
+    return Published(old.id, contents, old.group, old.recipients)
 
 
 async def cancel(peer: Peer, request: Cancel) -> Published:
@@ -210,7 +210,7 @@ async def cancel(peer: Peer, request: Cancel) -> Published:
         contents = _cancel_contents(peer, old, request) if is_change else []
         if contents and not request.dry_run:
             await peer.publish(contents)
-    return Published(old.id, contents, old.group)
+    return Published(old.id, contents, old.group, old.recipients)
 
 
 def _cancel_contents(peer: Peer, old: Gathering, request: Cancel) -> list[Content]:
@@ -229,7 +229,7 @@ def _cancel_contents(peer: Peer, old: Gathering, request: Cancel) -> list[Conten
         # Anybody may have written the title, so it must not become a link in the owner's post.
         text = words.translate(caption({}, post)).replace("](", "] (")
         contents.append({"type": "post", "text": text, "card": old.id, **post})
-    return [_checked(peer, each, old.group) for each in contents]
+    return [_checked(peer, each, old.readers) for each in contents]
 
 
 def details_of(gathering: Gathering | None) -> dict[str, str]:
@@ -285,7 +285,7 @@ def _share(peer: Peer, details: Details) -> None:
         peer.blobs.share(image)
 
 
-def _fields(peer: Peer, details: Details, old: Gathering | None, group: str | None) -> Content:
+def _fields(peer: Peer, details: Details, old: Gathering | None, readers: str) -> Content:
     """Return the members of the message that sets these details. Raises ApiError."""
     was = details_of(old)
     new = was | {
@@ -300,7 +300,7 @@ def _fields(peer: Peer, details: Details, old: Gathering | None, group: str | No
     if details.keys() & {"start", "end", "zone"}:
         fields |= _times(new, was, old, keeps_length="end" not in details)
     if new["image"] != was["image"] or (new["image"] and new["imageName"] != was["imageName"]):
-        fields["image"] = _image(peer, new, was, is_private=group is not None)
+        fields["image"] = _image(peer, new, was, is_private=bool(readers))
     return fields
 
 
@@ -368,9 +368,13 @@ def _no_picture() -> ApiError:
     return ApiError("usage", N_("This file is not a readable picture."), hint)
 
 
-def _checked(peer: Peer, content: Content, group: str | None) -> Content:
+def _checked(peer: Peer, content: Content, readers: str) -> Content:
     """Return a content addressed to its readers. Raises ApiError if it cannot be published."""
-    content = addressed(content, group or PUBLIC)
+    group = group_of_readers(readers)
+    if readers and not group and peer.id not in readers.split():
+        # With one more reader, the message would count for nobody.
+        raise ApiError("refused", N_("This gathering was not sent to your present identity."))
+    content = addressed(content, readers)
     try:
         check_publishable(content, peer.id)
     except ContentError as error:
@@ -395,5 +399,4 @@ def _excess(peer: Peer, content: Content, group: str | None) -> int:
             "group": {"root": _NO_ID, "previous": [_NO_ID]}
         }  # added when it is sent
         return len(encode_compact({**content, "tangles": tangles}).encode()) - CONTENT_BYTES_MAX
-    units = draft_units(encode_compact(content).encode(), peer.log.received(peer.id) + 2)
-    return units - TEXT_UNITS_MAX
+    return excess_of(peer, content, messages_before=1)

@@ -45,7 +45,7 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     sources: dict[str, MsgId]
     """The message that set each field."""
     group: str | None = None
-    """The private group for which it is encrypted, or None if it is public."""
+    """The private group for which it is encrypted, if there is one."""
     circle: MsgId | None = None
     """The circle that it names, if it has the same readers and the host is or was a member."""
     circle_name: str = ""
@@ -57,6 +57,18 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     """The owner is one of them. Lists, reminders and calendars treat that like attending."""
     cancelled: Cancellation | None = None
     """A cancelled gathering stays in the lists, but has no reminder."""
+    recipients: list[FeedId] = []
+    """Who can read it, if another program has encrypted it for some people instead of a group."""
+
+    @property
+    def readers(self) -> str:
+        """Return its group or its recipients, as ``Statement.readers``; empty if it is public."""
+        return self.group or " ".join(self.recipients)
+
+    @property
+    def going_count(self) -> int:
+        """Return the number that pages and commands show: who attends, or said yes to its date."""
+        return self.attendee_count + len(self.said_yes)
 
     @property
     def is_expected(self) -> bool:
@@ -85,6 +97,8 @@ class Published(msgspec.Struct, frozen=True):
     """Empty if nothing differs from the current state."""
     group: str | None = None
     """The private group for which the contents are encrypted."""
+    recipients: list[FeedId] = []
+    """The people for whom they are encrypted, if the gathering is private without a group."""
 
 
 class List(StreamRequest[Gathering]):

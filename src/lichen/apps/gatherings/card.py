@@ -48,9 +48,9 @@ class Card(NamedTuple):
         parts = [times.format_beside_day(words, one.start_ms, one.end_ms, one.zone, today)]
         if one.location:
             parts.append(words.isolate(one.location))
-        if count := one.attendee_count + len(one.said_yes):
-            going = words.ngettext("{n} going", "{n} going", count)
-            parts.append(going.format(n=words.number(count)))
+        if one.going_count:
+            going = words.ngettext("{n} going", "{n} going", one.going_count)
+            parts.append(going.format(n=words.number(one.going_count)))
         return " · ".join(parts)
 
 

@@ -59,7 +59,7 @@ def _event(gathering: Gathering, trusted: Gathering, lead_minutes: int, words: W
         zone=parse_zone(times.known_zone(gathering.zone)).rules,
         location=gathering.location,
         description=gathering.description,
-        is_private=gathering.group is not None,
+        is_private=bool(gathering.readers),
         is_busy=trusted.is_expected,
         is_cancelled=gathering.cancelled is not None,
         lead_minutes=0 if trusted.start_ms is None else lead_minutes,

@@ -56,7 +56,7 @@ def _items(peer: Peer, one: Gathering) -> Iterator[ActivityItem]:
                 text=one.title,
                 path=path_of(one.id),
                 at_ms=cause.received_ms,
-                is_private=one.group is not None,
+                is_private=bool(one.readers),
             )
 
 
@@ -70,7 +70,7 @@ def _news(
     if step and one.cancelled:
         yield step.key, step, N_("{name} cancelled a gathering", name="{name}")
         return
-    is_shared = bool(one.poll or one.circle or one.group)
+    is_shared = bool(one.poll or one.circle or one.readers)
     name = f"{one.id} {one.start_ms}"  # a move is news again: a yes to the date is lost
     if step and step.received_no > start.received_no:
         sentence = N_("{name} says that a gathering takes place after all", name="{name}")
@@ -94,7 +94,7 @@ def _is_untold(peer: Peer, one: Gathering, change: Stored) -> bool:
 
     It finds the public changes of what the owner attends or organises, except by hidden people.
     """
-    if one.group or not (one.is_attending or one.host == peer.id):
+    if one.readers or not (one.is_attending or one.host == peer.id):
         return True
     return one.circle is not None and change.author in network_of(peer, peer.id).hidden
 
@@ -114,4 +114,4 @@ def _concerns_owner(peer: Peer, one: Gathering) -> bool:
         return circle.has_joined(peer.id) and {peer.id, one.host} <= {*circle.members}
     if one.group and (group := peer.groups.get(one.group)):
         return not group.is_left
-    return one.is_expected
+    return one.is_expected or (bool(one.recipients) and one.host in peer.known())

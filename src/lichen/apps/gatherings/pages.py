@@ -19,6 +19,7 @@ from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX, blob_in
 from lichen.apps.gatherings.fellows import network_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
+from lichen.feed.statements import readers_of
 from lichen.node.times.zones import zone_names
 from lichen.sdk import (
     AgendaItem,
@@ -66,10 +67,11 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
     """Return the page of a private gathering, for its first message or one about it."""
     kind = opened.content.get("type")
     key = opened.content.get("about") if kind == "about" else opened.stored.key
-    if opened.group is None or not is_msg_id(key):
+    if not is_msg_id(key):
         return None
     found = queries.read_gatherings(peer, [key]).get(key)
-    return path_of(key) if found and found.group == opened.group else None
+    readers = readers_of(opened.content, opened.stored.author, opened.group)
+    return path_of(key) if found and found.readers == readers else None
 
 
 async def show_list(visit: Visit) -> Answer:
@@ -186,13 +188,13 @@ async def show_one(visit: Visit) -> Answer:
         "fetches_no_files": "description" in doubted,
         "is_blocked": one.host in network.blocks,
         "folded": folded,
-        "group_root": group.root if group else None,
+        "discussion": _discussion_path(peer, one, group.root if group else None),
         "has_left": group is not None and group.is_left,
         "may_cancel": await asyncio.to_thread(queries.may_cancel, peer, one),
         "cause": cause,
         "version": digest_of([one]),
         "faces": await peer.faces(
-            [one.host, *one.editors, *attendees, *said_yes, *named],
+            [one.host, *one.editors, *attendees, *said_yes, *one.recipients, *named],
             unpictured=strangers,
             circle=circle,
         ),
@@ -220,6 +222,15 @@ async def watch_lines(visit: Visit) -> JsonValue:
 async def _requested(visit: Visit) -> list[Gathering]:
     keys = set(filter(None, map(message_in, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
     return list((await asyncio.to_thread(queries.read_gatherings, visit.peer, keys)).values())
+
+
+def _discussion_path(peer: Peer, one: Gathering, group_root: MsgId | None) -> str:
+    """Return the thread of a gathering, or the conversation of its recipients."""
+    if one.recipients:
+        others = [each for each in one.recipients if each != peer.id] or [peer.id]
+        return f"/private/{'.'.join(map(segment_of, others))}"
+    thread = f"/thread/{segment_of(one.id)}"
+    return f"/groups/{segment_of(group_root)}{thread}" if group_root else thread
 
 
 def _picture(visit: Visit, one: Gathering, *, may_fetch: bool) -> str:
@@ -349,7 +360,7 @@ async def cancel(visit: Visit) -> Answer:
 
 
 def _is_private(place: Gathering | actions.Origin) -> bool:
-    return place.group is not None
+    return bool(place.readers if isinstance(place, Gathering) else place.group)
 
 
 def _form(

@@ -31,7 +31,7 @@ from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW
 from lichen.feed.circles import excluded_by
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.feed.statements import PUBLIC
+from lichen.feed.statements import group_of_readers
 from lichen.sdk import (
     ApiError,
     Cause,
@@ -59,7 +59,7 @@ SELECT key, host, received_no,
         AND is_attending = 1 AND author NOT IN (SELECT value FROM json_each(:hidden))),
     (SELECT is_attending FROM gatherings_answers a WHERE a.key = g.key AND a.readers = g.readers
         AND author = :own),
-    nullif(readers, ''), circle, poll,
+    readers, circle, poll,
     EXISTS (SELECT 1 FROM gatherings_fields f WHERE f.key = g.key AND field = 'cancelled')
 FROM gatherings g WHERE key IN (SELECT value FROM json_each(:keys))
 """
@@ -149,7 +149,7 @@ class _Head(msgspec.Struct, frozen=True, array_like=True):
     received_no: int
     attendee_count: int
     answer: int | None
-    group: str | None
+    readers: str
     circle: MsgId | None
     poll: MsgId | None
     has_steps: int = 0
@@ -191,7 +191,7 @@ def host_version(peer: Peer, one: Gathering) -> Gathering:
     """Return a gathering with only its host's changes applied."""
     rows = _read_about(peer, one, _OF_HOST, one.host)
     counts = (one.attendee_count, one.is_attending)
-    head = _Head(one.id, one.host, one.received_no, *counts, one.group, one.circle, one.poll)
+    head = _Head(one.id, one.host, one.received_no, *counts, one.readers, one.circle, one.poll)
     hosts = _assemble(peer, head, {str(name): msgspec.convert(row, _Field) for name, *row in rows})
     hosts = replace(hosts, cancelled=one.cancelled)
     return _with_poll(peer, hosts, polls.find_poll(peer, one.poll) if one.poll else None)
@@ -347,7 +347,7 @@ def _read_with(
 
 def _with_poll(peer: Peer, one: Gathering, poll: DatePoll | None) -> Gathering:
     """Return a gathering with the poll that it names, if they belong together."""
-    if poll is None or (poll.readers, poll.circle) != (one.group or PUBLIC, one.circle):
+    if poll is None or (poll.readers, poll.circle) != (one.readers, one.circle):
         return one
     if poll.asker != one.host or one.start_ms is None:
         return replace(one, poll=poll.id)
@@ -359,8 +359,8 @@ def _with_poll(peer: Peer, one: Gathering, poll: DatePoll | None) -> Gathering:
 
 
 def _read_about(peer: Peer, one: Gathering, sql: str, *more: str) -> list[tuple[SqlValue, ...]]:
-    views = peer.private.views if one.group else peer.views
-    return views.read(sql, (one.id, one.group or PUBLIC, *more))
+    views = peer.private.views if one.readers else peer.views
+    return views.read(sql, (one.id, one.readers, *more))
 
 
 def _list(peer: Peer, page: ListPage, views: Views) -> list[Gathering]:
@@ -414,7 +414,7 @@ def _candidates(peer: Peer, page: ListPage, views: Views) -> Iterator[tuple[int,
 def _circle_of(peer: Peer, head: _Head) -> Circle | None:
     """Return the circle that a gathering names, if it belongs there."""
     circle = peer.circles.get(head.circle) if head.circle else None
-    if circle is None or circle.group != head.group:
+    if circle is None or circle.readers != head.readers:
         return None
     was_member = any(head.host in entry.state.members for entry in reversed(circle.minutes))
     return circle if was_member else None
@@ -427,6 +427,7 @@ def _assemble(peer: Peer, head: _Head, fields: dict[str, _Field]) -> Gathering:
     latest = max(fields.values(), key=lambda field: field.changed_ms, default=unset)
     # Patchwork has no end time, so a later change of the start invalidates the end.
     has_end = end.changed_ms >= start.changed_ms and 0 < (start.epoch_ms or 0) < (end.epoch_ms or 0)
+    group = group_of_readers(head.readers)
     one = Gathering(
         id=head.key,
         host=head.host,
@@ -445,7 +446,8 @@ def _assemble(peer: Peer, head: _Head, fields: dict[str, _Field]) -> Gathering:
         editors=sorted({field.author for field in fields.values()} - {head.host}),
         changed_in=latest.message,
         sources={name: field.message for name, field in fields.items()},
-        group=head.group,
+        group=group,
+        recipients=[] if group else [*map(FeedId, head.readers.split())],
         circle=circle.id if circle else None,
         circle_name=clean_line(circle.name, LINE_CHARACTERS_MAX) if circle else "",
     )

@@ -59,4 +59,4 @@ def _dismissed(peer: Peer) -> list[JsonValue]:
 
 def _mark(peer: Peer, gathering: Gathering) -> str:
     mark = f"{gathering.id} {gathering.start_ms}"
-    return peer.private.mark_of(mark.encode()) if gathering.group else mark  # notes are plain text
+    return peer.private.mark_of(mark.encode()) if gathering.readers else mark  # a note is plain

@@ -3,8 +3,8 @@
 Whose value counts depends on whom the reader blocks, so ``queries.py`` decides that. A row is only
 replaced by a later message of the same feed, which makes the fold commutative and idempotent.
 
-views.db has the public messages, and private.db those of groups, in tables of the same names. Each
-row has the readers of its message, and counts only for a gathering that has the same.
+views.db has the public messages, and private.db the decrypted ones, in tables of the same names.
+Each row has the readers of its message, and counts only for a gathering that has the same.
 """
 
 from collections.abc import Sequence
@@ -14,7 +14,7 @@ import apsw
 from lichen.apps.gatherings.content import Content, parse_answer, parse_fields
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.feed.statements import PUBLIC
+from lichen.feed.statements import PUBLIC, readers_of
 from lichen.sdk import FoldRow, believable_ms
 from lichen.words import N_
 
@@ -37,7 +37,6 @@ class GatheringsView:
     """Gatherings, their fields and attendance. Fields may arrive before their gathering."""
 
     title = N_("Gatherings")
-    version = 4
     types = frozenset({"gathering", "about"})
     schema = """
     CREATE TABLE gatherings(
@@ -62,36 +61,38 @@ class GatheringsView:
 
     def __init__(self, *, is_private: bool = False) -> None:
         self.name = "gatherings_private" if is_private else "gatherings"
+        self.version = 5 if is_private else 4
         self._is_private = is_private
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add gatherings, and update each author's fields and answer."""
         for row in rows:
-            if isinstance(row.content, str) or (self._is_private and row.group is None):
+            if isinstance(row.content, str):
+                continue
+            readers = readers_of(row.content, row.author, row.group) if self._is_private else PUBLIC
+            if readers is None:
                 continue
             if row.type == "gathering":
                 circle = named if is_msg_id(named := row.content.get("circle")) else None
                 poll = named if is_msg_id(named := row.content.get("poll")) else None
-                db.execute(_ADD, (row.key, *_origin(row), row.received_no, circle, poll))
-                _fold_details(db, row.key, row, row.content)
+                db.execute(_ADD, (row.key, row.author, readers, row.received_no, circle, poll))
+                _fold_details(db, row.key, row, row.content, readers)
             elif row.type == "about" and is_msg_id(key := row.content.get("about")):
-                _fold_details(db, key, row, row.content)
+                _fold_details(db, key, row, row.content, readers)
 
 
 PUBLIC_VIEW = GatheringsView()
 PRIVATE_VIEW = GatheringsView(is_private=True)
 
 
-def _origin(row: FoldRow) -> tuple[str, str]:
-    """Return the author and the readers of a message."""
-    return row.author, row.group or PUBLIC
-
-
-def _fold_details(db: apsw.Connection, key: MsgId, row: FoldRow, content: Content) -> None:
+def _fold_details(
+    db: apsw.Connection, key: MsgId, row: FoldRow, content: Content, readers: str
+) -> None:
     # Capped at the time of receipt: a change dated in the future would override all later ones.
-    source = (*_origin(row), row.sequence, row.key, believable_ms(row.timestamp, row.received_ms))
+    said_ms = believable_ms(row.timestamp, row.received_ms)
+    source = (row.author, readers, row.sequence, row.key, said_ms)
     for field, value in parse_fields(content):
         db.execute(_SET_FIELD, (key, field, *source, value.epoch_ms, value.link, value.text))
     is_attending = parse_answer(content, row.author)
     if is_attending is not None:
-        db.execute(_SET_ANSWER, (key, *_origin(row), row.sequence, is_attending))
+        db.execute(_SET_ANSWER, (key, row.author, readers, row.sequence, is_attending))

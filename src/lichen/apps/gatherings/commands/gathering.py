@@ -82,7 +82,7 @@ async def show_command(session: Session, gathering: str) -> None:
     async with session.client() as client:
         one = await api.Get(await cli.resolve_id(client, gathering, cli.MESSAGE)).call(client)
         names = Names(client)
-        await names.learn([one.host, *one.editors, *one.attendees, *one.said_yes])
+        await names.learn([one.host, *one.editors, *one.attendees, *one.said_yes, *one.recipients])
         description = await cli.render_text(one.description, names)
         await cli.warn_if_incomplete(session.out, client)
     span, local_span = (
@@ -99,8 +99,9 @@ async def show_command(session: Session, gathering: str) -> None:
         _("Organised by"): names.name(one.host),
         _("Changed by"): ", ".join(map(names.name, one.editors)),
         **_overridden(one),
-        _("Attendees"): ", ".join(map(names.name, one.attendees)),
-        _("Said yes to this date"): ", ".join(map(names.name, one.said_yes)),
+        _("Sent to"): ", ".join(map(names.name, one.recipients)),
+        _("Going"): ", ".join(map(names.name, [*one.attendees, *one.said_yes])),
+        _("Not confirmed yet"): ", ".join(map(names.name, one.said_yes)),
         _("Picture"): one.image,
     }
     lines = [session.out.style(_title(one), "bold"), one.id]
@@ -179,26 +180,20 @@ def _table(out: cli.Output, gatherings: list[api.Gathering]) -> None:
             (
                 cli.short_id(each.id),
                 times.encode_time(each.start_ms, zone).replace("T", " "),
-                _count(each),
+                WORDS.number(each.going_count),
                 answers[each.has_said_yes or each.is_attending],
                 _title(each),
             )
             for each in gatherings
         ]
-        out.table((_("ID"), _("START"), _("ATTENDEES"), _("YOU"), _("TITLE")), rows)
-
-
-def _count(gathering: api.Gathering) -> str:
-    """Return the number of attendees, plus that of the others who said yes to the date."""
-    count = WORDS.number(gathering.attendee_count)
-    return f"{count}+{WORDS.number(len(gathering.said_yes))}" if gathering.said_yes else count
+        out.table((_("ID"), _("START"), _("GOING"), _("YOU"), _("TITLE")), rows)
 
 
 def _title(gathering: api.Gathering) -> str:
     title = cli.safe_line(gathering.title) or _("Untitled gathering")
     if gathering.cancelled:
         title = _("Cancelled: {title}").format(title=title)
-    return f"[{_('Private')}] {title}" if gathering.group else title
+    return f"[{_('Private')}] {title}" if gathering.readers else title
 
 
 def detail_options(function: Callable[..., object]) -> Callable[..., object]:
@@ -330,7 +325,8 @@ async def _publish(
         if picture:
             # A dry run tells whether the picture must be encrypted.
             trial = await replace(request, image=None, dry_run=True).call(client)
-            file: Json = {"path": str(Path.cwd() / picture), "private": trial.group is not None}
+            is_private = bool(trial.group or trial.recipients)
+            file: Json = {"path": str(Path.cwd() / picture), "private": is_private}
             attached: Any = await client.call("blobs.attach", file)
             request = replace(request, image=attached["link"])
         published, out = await request.call(client), session.out
@@ -343,6 +339,8 @@ async def _publish(
         words = _("{count} bytes of content, readable by everybody. Nothing was published.")
         if published.group:
             words = _("{count} bytes of content, encrypted for a group. Nothing was published.")
+        elif published.recipients:
+            words = _("{count} bytes of content, encrypted. Nothing was published.")
         out.info(words.format(count=WORDS.number(len("".join(lines).encode()))))
     else:
         out.value(published, published.id)
