@@ -50,9 +50,11 @@ class Text(Hidden, frozen=True):
     statement: Statement
     title: str
     body: str
+    names: Mapping[str, str] = {}
+    """The corrected names of slots, by their signed labels."""
 
     def reads_like(self, other: "Text") -> bool:
-        """Return whether two wordings have the same words."""
+        """Return whether two wordings have the same title and description."""
         return (self.title, self.body) == (other.title, other.body)
 
 
@@ -86,6 +88,8 @@ class Poll(Hidden, frozen=True, kw_only=True):
     """The poll whose answers this one claims to carry over."""
     saw: MsgId | None = None
     """In a steward's replacement, the correction that it takes over."""
+    signed_as: Mapping[str, str] = {}
+    """If ``options`` has corrected names of slots, the signed label for each."""
 
     @property
     def key(self) -> MsgId:
@@ -194,6 +198,7 @@ class PollChange(Hidden, frozen=True):
     title: str | None
     body: str | None
     deadline_ms: int | None
+    names: Mapping[str, str] = {}
 
 
 class Close(Hidden, frozen=True):
@@ -379,6 +384,7 @@ def parse_change(statement: Statement) -> PollChange:
         title=title_of(statement.content) or None,
         body=body if isinstance(body, str) else None,
         deadline_ms=_parse_time(statement.content.get("closesAt")),
+        names=_parse_names(statement.content.get("names")),
     )
 
 
@@ -512,11 +518,17 @@ def encode_outcome(poll: Poll, choices: Sequence[int], body: str) -> Content:
 
 
 def encode_change(
-    poll: Poll, title: str | None = None, body: str | None = None, deadline_ms: int | None = None
+    poll: Poll,
+    title: str | None = None,
+    body: str | None = None,
+    deadline_ms: int | None = None,
+    names: Mapping[str, str] | None = None,
 ) -> Content:
     """Return the content that corrects or extends a poll. An empty body removes the old one."""
     content: Content = {"type": CHANGE, "root": poll.key}
     content |= _present({"title": title, "closesAt": deadline_ms and encode_time(deadline_ms)})
+    if names:
+        content["names"] = [{"slot": label, "name": name} for label, name in names.items()]
     return content if body is None else content | {"body": body}
 
 
@@ -570,6 +582,11 @@ def _parse_options(
     numbers = [each for each in listed if _is_number(each, NUMBER_MAX * 10) and each]
     is_ordered = not kind.traits.has_steps or numbers == sorted({*numbers})[:STEPS_MAX]
     return (options, tuple(numbers)) if len(numbers) == len(options) and is_ordered else None
+
+
+def _parse_names(value: JsonValue) -> dict[str, str]:
+    listed = map(_members, value if isinstance(value, list) else [])
+    return {_line(each.get("slot")): name for each in listed if (name := _line(each.get("name")))}
 
 
 def _parse_starts(value: JsonValue, count: int) -> tuple[int, ...]:

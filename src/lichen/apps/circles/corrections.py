@@ -13,6 +13,7 @@ from lichen.apps.circles import rota, rules
 from lichen.apps.circles.content import (
     Close,
     Poll,
+    PollChange,
     PollMessages,
     SignedAnswer,
     Text,
@@ -21,6 +22,7 @@ from lichen.apps.circles.content import (
 )
 from lichen.apps.circles.departures import stewards_without
 from lichen.apps.circles.rules import OPEN, Tally
+from lichen.apps.circles.slot_names import Names, signed_labels
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
@@ -64,10 +66,22 @@ def texts_of(messages: PollMessages, circle: Circle | None, text: Text) -> Itera
     rank = {feed: index for index, feed in enumerate(writers)}
     changes = [each for each in messages.changes if _is_by(each.statement, writers)]
     for each in sorted(changes, key=lambda each: rank[each.statement.author]):
-        if each.title or each.body is not None:
+        if each.title or each.body is not None or each.names:
             body = text.body if each.body is None else each.body
-            text = Text(each.statement, each.title or text.title, body)
+            names = _names_after(messages.poll, text, each)
+            text = Text(each.statement, each.title or text.title, body, names)
             yield text
+
+
+def is_renamed(tally: Tally, answer: SignedAnswer) -> bool:
+    """Return whether a slot has got another name since an answer took it."""
+    if tally.correction is None or not tally.correction.names:
+        return False
+    seen = tally.texts.get(answer.saw) if answer.saw else None
+    before = seen.names if seen else {}
+    signed = signed_labels(tally.poll)
+    taken = (signed[slot] for slot in rota.slots_of(answer))
+    return any(before.get(each) != tally.correction.names.get(each) for each in taken)
 
 
 def earlier_text(tally: Tally, answer: SignedAnswer) -> Text | None:
@@ -92,6 +106,14 @@ def has_left(feed: FeedId, circle: Circle | None) -> bool:
     if circle is None or feed not in circle.ever_members:
         return False
     return feed not in circle.members or feed in circle.leavers()
+
+
+def _names_after(poll: Poll, text: Text, change: PollChange) -> Names:
+    """Return the corrected names after a change. It keeps only those of the present slots."""
+    if not (change.names and poll.kind.traits.has_slots):
+        return text.names
+    names = {**text.names, **change.names}
+    return {label: names[label] for label in poll.options if label in names}
 
 
 def _has_lost_closer(poll: Poll, circle: Circle | None) -> bool:

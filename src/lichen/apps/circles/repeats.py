@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from lichen.apps.circles.content import POLL, Poll, parse_poll
 from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.slot_names import signed_labels
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.statements import Statement
@@ -86,12 +87,14 @@ def distance(old: Tally, new: Poll) -> tuple[bool, bool]:
 
 def shared_slots(old: Poll, new: Poll) -> dict[int, int]:
     """Return the position in a new sign-up of each slot of an old one that it has."""
-    positions = {slot: index for index, slot in enumerate(_slots(new))}
-    return {index: positions[slot] for index, slot in enumerate(_slots(old)) if slot in positions}
+    positions = {slot: index for index, slot in _slots(new)}
+    return {index: positions[slot] for index, slot in _slots(old) if slot in positions}
 
 
-def _slots(poll: Poll) -> list[tuple[str, int | None]]:
+def _slots(poll: Poll) -> list[tuple[int, tuple[str, int | None]]]:
+    """Return each slot as it is signed, and then as it is shown: either may have been repeated."""
     return [
-        (label, poll.starts[index] if poll.starts else None)
-        for index, label in enumerate(poll.options)
+        (index, (label, poll.starts[index] if poll.starts else None))
+        for labels in (signed_labels(poll), poll.options)
+        for index, label in enumerate(labels)
     ]

@@ -24,6 +24,7 @@ from lichen.apps.circles.content import (
 )
 from lichen.apps.circles.departures import stewards_without
 from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.slot_names import with_names
 from lichen.feed.circles import Circle, until_in
 from lichen.feed.message import FeedId, MsgId
 
@@ -61,6 +62,7 @@ def tallies(messages: PollMessages, circle: Circle | None, read: Read) -> dict[M
         )
         for each in shown
     }
+    found = {key: _with_names(each) for key, each in found.items()}
     return {key: found.get(key, found[current]) for key in polls}
 
 
@@ -80,6 +82,18 @@ def shared_options(old: Poll, new: Poll) -> dict[int, int]:
     if old.days is None or new.days is None:  # the reader's table of time zones must not decide
         return shared
     return {was: now for was, now in shared.items() if (was in old.days) == (now in new.days)}
+
+
+def _with_names(tally: Tally) -> Tally:
+    """Return a tally whose versions show the corrected names of their slots."""
+    names = tally.correction.names if tally.correction else {}
+    if not names:
+        return tally
+    return replace(
+        tally,
+        messages=replace(tally.messages, poll=with_names(tally.poll, names)),
+        versions={key: with_names(each, names) for key, each in tally.versions.items()},
+    )
 
 
 def _slots(poll: Poll) -> list[object]:

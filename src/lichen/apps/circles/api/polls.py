@@ -348,6 +348,8 @@ class ChangePoll(Request[Asked]):
     """Indexes from 0, or texts: a date, or its number from 1."""
     zone: str = ""
     """The time zone of ``until``; by default the peer's."""
+    rename_slots: dict[str, str] = {}
+    """New names, by the name that some slots have, or the number or text of one. People stay."""
 
 
 class WithdrawPoll(PollRequest):

@@ -449,6 +449,7 @@ async def pass_down_command(session: Session, key: str) -> None:
         'lichen poll change %Kwa6Ey --title "Picnic at the mill" --until friday',
         'lichen poll change %Kwa6Ey --add-date "9 Jan 10:00-12:00" --drop-date 2',
         'lichen poll change %Kwa6Ey --add-slot "Bar 9 Jan 10:00-12:00 = 2" --drop-slot 1',
+        "lichen poll change %Kwa6Ey --rename-slot Baar Bar",
     ),
     exits=PUBLISHES,
 )
@@ -462,6 +463,13 @@ async def pass_down_command(session: Session, key: str) -> None:
     "--add-slot", metavar="TEXT", multiple=True, help=_("A slot of a sign-up, and whom it needs.")
 )
 @click.option("--drop-slot", metavar="OPTION", multiple=True, help=_("A slot to remove."))
+@click.option(
+    "--rename-slot",
+    metavar="OLD NEW",
+    nargs=2,
+    multiple=True,
+    help=_("Correct the name of some slots, which keep their people."),
+)
 @_yes
 @encoding_option
 async def change_command(
@@ -474,6 +482,7 @@ async def change_command(
     drop_date: Sequence[str],
     add_slot: Sequence[str],
     drop_slot: Sequence[str],
+    rename_slot: Sequence[tuple[str, str]],
     yes: bool,
     encoding: str | None,
 ) -> None:
@@ -499,6 +508,7 @@ async def change_command(
             add_dates=[*add_date, *add_slot],
             drop_dates=_chosen(poll, [*drop_date, *drop_slot]),
             zone=local_zone(is_needed=bool(until)).name,
+            rename_slots=dict(rename_slot),
         )
         await _ask(session, client, request)
 

@@ -8,6 +8,7 @@ from lichen.apps.circles import dates, rota, shifts
 from lichen.apps.circles.pages.poll import tally_at
 from lichen.apps.circles.polls.moves import is_filled_again
 from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.slot_names import signed_labels
 from lichen.sdk import ApiError, Peer
 from lichen.sdk.web import Answer, Sent, Visit, digest_of, segment_of
 from lichen.words import N_
@@ -28,18 +29,19 @@ async def send_shifts(visit: Visit) -> Answer:
 
 
 def _events(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Event]:
-    """Yield an event for each shift. Its id stays when other shifts are added or removed."""
+    """Yield an event for each shift. Its id stays when shifts are added, removed or renamed."""
     if rota.next_shift(tally, peer.id, now_ms) is None:
         return
     poll = tally.poll
     day_ends = dates.day_ends(poll)
+    signed = signed_labels(poll)
     ended = rota.ended(poll, now_ms)
     for answer in (each for each in tally.latest.answers if each.author == peer.id):
         for slot in sorted(rota.slots_of(answer) - ended):
             if is_filled_again(peer, tally, slot):
                 continue
             title = ": ".join(filter(None, [tally.title, shifts.slot_name(poll.options[slot])]))
-            shift = digest_of([poll.options[slot], poll.starts[slot], answer.guest.casefold()])
+            shift = digest_of([signed[slot], poll.starts[slot], answer.guest.casefold()])
             yield Event(
                 uid=f"{segment_of(tally.first_key)}-{shift}",
                 changed_ms=now_ms,

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Mapping
 
-from lichen.apps.circles import api, preview
+from lichen.apps.circles import api, preview, slot_names
 from lichen.apps.circles.dates import encode_span, zone_of
 from lichen.apps.circles.freehand.lists import Reader, Reading, jobs_in
 from lichen.apps.circles.input import parse_dates
@@ -30,6 +30,8 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
         "details": _circle_of(visit, tally),
         "is_answer": bool(typed),
         "drops": _drops_in(typed),
+        "slot_names": [*dict.fromkeys(filter(None, slot_names.names_of(tally.poll)))],
+        "renames": _renames_in(typed),
         "calendar": calendar_of(visit, poll.zone, preview.exact_options(tally.poll)),
         "keeps_original": tally.poll.kind.traits.keeps_original,
         "typed": {"title": tally.title, "body": tally.body, **typed},
@@ -54,6 +56,7 @@ async def submit(visit: Visit) -> Answer:
         until=form.get("until", ""),
         add_dates=form.get("exact-dates", form.get("dates", "")).splitlines(),
         drop_dates=_drops_in(form),
+        rename_slots=_renames_in(form),
     )
     if form.get("act") == "preview":
         return await _preview(visit, request)
@@ -71,6 +74,12 @@ def _drops_in(form: Mapping[str, str]) -> list[int | str]:
     return [number for name, number in form.items() if name.startswith("drop-")]
 
 
+def _renames_in(form: Mapping[str, str]) -> dict[str, str]:
+    """Return the names that were edited, by what they were when the form was shown."""
+    shown_names = {key.removeprefix("was-"): was for key, was in form.items() if "was-name-" in key}
+    return {was: form[key] for key, was in shown_names.items() if form.get(key, was) != was}
+
+
 async def _preview(visit: Visit, request: api.ChangePoll) -> Answer:
     tally, now_ms = await tally_at(visit), visit.now * 1000
     zone = zone_of(tally.poll.zone)
@@ -86,6 +95,8 @@ async def _preview(visit: Visit, request: api.ChangePoll) -> Answer:
         added = parse_dates(request.add_dates, zone, now_ms)
         request.add_dates = [encode_span(each, zone) for each in added]
     poll = changes.planned(tally, visit.peer.id, request, now_ms)
+    renamed = changes.renamed(tally, visit.peer.id, request, now_ms)
+    names = zip(slot_names.names_of(tally.poll), slot_names.names_of(renamed), strict=True)
     if poll.kind.traits.has_slots and any(map(str.strip, request.add_dates)):
         request.add_dates = preview.exact_slots(tally.poll, request.add_dates, now_ms)
     data = {
@@ -94,6 +105,7 @@ async def _preview(visit: Visit, request: api.ChangePoll) -> Answer:
         "is_private": bool(poll.statement.readers),
         "details": _circle_of(visit, tally),
         "notices": reading.notices,
-        "old": preview.lines_of(tally.poll, visit.words),
+        "old": preview.lines_of(renamed, visit.words),
+        "renames": {was: name for was, name in names if was != name},
     }
     return await shown_preview(visit, poll, {"exact-dates": "\n".join(request.add_dates)}, data)

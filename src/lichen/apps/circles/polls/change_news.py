@@ -28,7 +28,10 @@ def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase
         if answers:
             yield "withdrawn", tally.withdrawal, N_("A question that you answered was withdrawn")
         return
-    is_outdated = any(corrections.earlier_text(tally, each) for each in answers)
+    is_outdated = any(
+        corrections.earlier_text(tally, each) or corrections.is_renamed(tally, each)
+        for each in answers
+    )
     if tally.correction and is_outdated and not _has_version(tally.correction.statement, tally):
         words = N_("A question that you answered was corrected")
         yield "corrected", tally.correction.statement, words

@@ -11,6 +11,7 @@ from lichen.apps.circles.corrections import has_left
 from lichen.apps.circles.dates import zone_of
 from lichen.apps.circles.input import (
     default_deadline,
+    parse_choices,
     parse_line,
     with_dates,
     with_deadline,
@@ -24,7 +25,9 @@ from lichen.apps.circles.membership.actions import (
     stewarded,
 )
 from lichen.apps.circles.polls.actions import check_numbering, now_ms, publish_about, with_notices
+from lichen.apps.circles.polls.renaming import check_added, parse_names
 from lichen.apps.circles.rules import OPEN, Tally
+from lichen.apps.circles.slot_names import Names, as_signed, with_names
 from lichen.apps.circles.view import POLLS, folded
 from lichen.apps.circles.wording import CANNOT_ANSWER
 from lichen.feed.message import FeedId, MsgId
@@ -57,15 +60,18 @@ async def change(peer: Peer, request: api.ChangePoll) -> api.Asked:
         title, body = _new_wording(tally, peer.id, request)
         deadline_ms = _new_deadline(tally, peer.id, request, now)
         new = _replacement(tally, peer.id, request, now)
+        names = _new_names(tally, peer.id, request, now)
+        if names:  # Lichen 0.4.0 knows the correction that a take-over names only if it has words
+            title = title or tally.title
         contents = []
         if title or body is not None or (deadline_ms and new is None):
-            contents.append(content.encode_change(old, title, body, deadline_ms))
+            contents.append(content.encode_change(old, title, body, deadline_ms, names))
         if new is None:
             done = await _publish(peer, old, contents)
             return api.Asked(done.id, done.messages)
         new = replace(new, deadline_ms=deadline_ms or new.deadline_ms)
         # In this order, no reader sees the question as withdrawn without its replacement.
-        contents += [content.encode_poll(new), content.encode_withdrawal(old)]
+        contents += [content.encode_poll(as_signed(new)), content.encode_withdrawal(old)]
         done = await _publish(peer, old, contents)
         done = await _with_fallback(peer, replace(done, id=done.messages[-2]))
     added = request.add_dates if old.times else ()
@@ -73,9 +79,14 @@ async def change(peer: Peer, request: api.ChangePoll) -> api.Asked:
 
 
 def planned(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll:
-    """Return a poll with the dates and the deadline that a request would give it."""
-    new = _replacement(tally, own, request, now) or tally.poll
+    """Return a poll with the options and the deadline that a request would give it."""
+    new = _replacement(tally, own, request, now) or renamed(tally, own, request, now)
     return replace(new, deadline_ms=_new_deadline(tally, own, request, now) or new.deadline_ms)
+
+
+def renamed(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll:
+    """Return a poll with the names that a request would give its slots."""
+    return with_names(tally.poll, _new_names(tally, own, request, now))
 
 
 async def withdraw(peer: Peer, request: api.WithdrawPoll) -> api.Done:
@@ -106,7 +117,7 @@ async def take_over(peer: Peer, request: api.TakeOver) -> api.Done:
             raise ApiError("refused", words)
         await _record_departure(peer, tally.circle.id, old.asker)
         new = replace(old, replaces=old.key, saw=tally.correction_key)
-        done = await _publish(peer, old, [content.encode_poll(new)])
+        done = await _publish(peer, old, [content.encode_poll(as_signed(new))])
         return await _with_fallback(peer, replace(done, id=done.messages[-1]))
 
 
@@ -184,6 +195,14 @@ def _new_wording(
     return None if title == tally.title else title, None if body == tally.body else body
 
 
+def _new_names(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Names:
+    if not request.rename_slots:
+        return {}
+    _check(tally, own, SLOTS)
+    check_numbering(tally, request.id, [*request.rename_slots])
+    return parse_names(tally.poll, request.rename_slots, now)
+
+
 def _new_deadline(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> int | None:
     if not request.until.strip():
         return None
@@ -205,7 +224,13 @@ def _replacement(tally: Tally, own: FeedId, request: api.ChangePoll, now: float)
     is_sign_up = old.kind.traits.has_slots
     _check(tally, own, SLOTS if is_sign_up else DATES)
     check_numbering(tally, request.id, request.drop_dates)
-    new = (with_slots if is_sign_up else with_dates)(old, typed, request.drop_dates, now)
+    if is_sign_up:
+        dropped = [*parse_choices(old, request.drop_dates, now)]  # by the names that they had
+        old = renamed(tally, own, request, now)
+        new = with_slots(old, typed, dropped, now)
+        check_added(tally, old, new)
+    else:
+        new = with_dates(old, typed, request.drop_dates, now)
     kept = versions.shared_options(old, new)
     is_same = len(kept) == len(old.options) == len(new.options)
     if is_same and all(old.numbers[was] == new.numbers[index] for was, index in kept.items()):

@@ -14,6 +14,7 @@ from lichen.apps.circles import api, board, queries, rota
 from lichen.apps.circles.content import Poll, SignedAnswer, Vote
 from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.polls import actions, seats
+from lichen.apps.circles.repeats import shared_slots
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId, MsgId
@@ -158,8 +159,7 @@ def _carried(answer: SignedAnswer, old: Poll, new: Poll) -> SignedAnswer:
     """Return an answer to ``old`` as one to ``new``, for the options that both have."""
     if old.key == new.key or answer.vote is None:
         return answer
-    indexes = {option: index for index, option in enumerate(_options(new))}
-    moved = {was: indexes[each] for was, each in enumerate(_options(old)) if each in indexes}
+    moved = shared_slots(old, new) if new.kind.traits.has_slots else _shared_options(old, new)
     choices = tuple(sorted({moved[each] for each in answer.vote.choices if each in moved}))
     maybe = tuple(sorted({moved[each] for each in answer.vote.maybe if each in moved}))
     is_valid = bool(choices) or (new.kind.traits.has_dates and bool(moved))
@@ -167,11 +167,16 @@ def _carried(answer: SignedAnswer, old: Poll, new: Poll) -> SignedAnswer:
     return replace(answer, vote=vote, saw=None)
 
 
+def _shared_options(old: Poll, new: Poll) -> dict[int, int]:
+    indexes = {option: index for index, option in enumerate(_options(new))}
+    return {was: indexes[each] for was, each in enumerate(_options(old)) if each in indexes}
+
+
 def _options(poll: Poll) -> list[Hashable]:
-    """Return what identifies each option of a poll. Two shifts may have the same time."""
+    """Return what identifies each option of a poll."""
     if poll.kind.traits.has_dates:
         return [(start, poll.end_of(index)) for index, start in enumerate(poll.times)]
-    return [*zip(poll.options, poll.starts, strict=True)] if poll.starts else [*poll.options]
+    return [*poll.options]
 
 
 def _repeats_in(
