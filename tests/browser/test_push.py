@@ -25,7 +25,7 @@ TAP = """async () => {
   return opened;
 }"""
 SHARE_SHEET = """
-Object.assign(window, { saved: [], refusals: [] });
+Object.assign(window, { saved: [], refusals: [], opened: [], open: (url) => opened.push(url) });
 Object.assign(navigator, {
   standalone: true,
   canShare: () => true,
@@ -204,6 +204,9 @@ def test_the_home_screen_app_saves_through_the_share_sheet(
             dialog.get_by_role("button", name=button).click()
 
         page.get_by_role("link", name="Calendar").click()
+        assert page.evaluate("[opened, saved]") == [[f"{origin}/gatherings/all.ics"], []]
+        audit_page(page)
+        says("If your calendar did not open", "Send the file")
         wait_until(lambda: page.evaluate("saved.length"))
         assert page.evaluate("saved.pop()") == ["all.ics", "BEGIN"]
         page.get_by_role("link", name="Missing").click()
@@ -232,6 +235,7 @@ def test_the_home_screen_app_saves_through_the_share_sheet(
 
         page.evaluate("() => { navigator.canShare = () => false; }")
         page.get_by_role("link", name="Calendar").click()
+        says("If your calendar did not open", "Send the file")
         says("Open Lichen in Safari", "Cancel")
         assert page.url == f"{origin}/people"
         page.get_by_role("link", name="Only a page").click()

@@ -3,10 +3,14 @@
 // A link or form is a download if it has `download`, or its path is a blob's or ends like a file's
 // name. The page fetches the file and gives it to the share sheet. Only the sheet's success closes
 // the dialog; every other outcome says that the file is not saved.
+//
+// The sheet has no Calendar. So a calendar opens in a window above the app, in which iOS offers to add
+// its events. The page cannot see whether that has worked, so the dialog offers the way through Mail.
 
 import { formData } from "./compat.js";
 
 const FILE_PATH = /^\/blob\/|\.[a-z\d]{1,5}$/i;
+const CALENDAR_PATH = /\.ics$/;
 const FILE_BYTES_MAX = 500e6; // the file is held in memory, and iOS ends an app that takes too much
 const SUFFIXES = { "image/jpeg": "jpg", "audio/mpeg": "mp3", "audio/mp4": "m4a", "video/quicktime": "mov" };
 
@@ -53,6 +57,7 @@ class Download {
     this.dialog = document.importNode(document.getElementById("download").content.firstElementChild, true);
     this.part("save").addEventListener("click", () => this.share({ isTapped: true }));
     this.part("retry").addEventListener("click", () => this.start());
+    this.part("send").addEventListener("click", () => this.start());
     this.part("close").addEventListener("click", () => this.dialog.close());
     this.dialog.addEventListener("close", () => {
       controller.abort();
@@ -80,6 +85,11 @@ class Download {
   start() {
     this.show("loading");
     this.load().catch(() => this.fail());
+  }
+
+  openCalendar() {
+    this.show("calendar");
+    window.open(this.url);
   }
 
   async load() {
@@ -115,7 +125,9 @@ function onClick(event) {
   const link = event.target.closest("a[href]:not([href^='#'])");
   if (event.defaultPrevented || link?.origin !== location.origin) return;
   if (!link.hasAttribute("download") && !FILE_PATH.test(link.pathname)) return;
-  new Download(link.href, link.download).start();
+  const download = new Download(link.href, link.download);
+  if (CALENDAR_PATH.test(link.pathname)) download.openCalendar();
+  else download.start();
   event.preventDefault();
 }
 
