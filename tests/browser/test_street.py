@@ -324,7 +324,7 @@ class Street:
         ana = self.ana
         ana.home()
         expect(ana.main.locator("#circle-next")).not_to_contain_text(PARTY)
-        ana.act("Members and minutes", "Change: Mal", "Remove for good")
+        ana.follow("Members and minutes", "Change: Mal", "Remove for good")
         ana.audit()
         ana.follow("Remove for good")
         self.online.remove(self.mal)

@@ -33,6 +33,11 @@ def chat_menu(visit: Visit) -> list[NavItem]:
     return [each for app, _peer in visit.peer.apps() if app.chats for each in app.chats.menu]
 
 
+def chat_links(visit: Visit) -> list[NavItem]:
+    """Return the links that apps add below the list."""
+    return [each for app, _peer in visit.peer.apps() if app.chats for each in app.chats.links]
+
+
 async def mark_chats_read(visit: Visit, newest_no: int) -> None:
     """Mark the chats of all apps as read up to a ``received_no``. Raises StoreError."""
     await collect(visit, lambda app: app.chats.mark_read if app.chats else None, newest_no)

@@ -53,10 +53,13 @@ from lichen.sdk.cli import (
     usage_error,
     warn_if_incomplete,
 )
+from lichen.text.lines import clean_line
 
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
+REPLACED_CHARACTERS_MAX = 60
+"""How much is quoted of a notice that a new pin replaces."""
 _INVITED = _("The invitation is sent.")
 _FOR_GOOD = _(
     "Their new messages are hidden, and the circle gets a new key. They keep what was written "
@@ -459,7 +462,11 @@ async def pin_command(session: Session, circle: str, text: str, message: str | N
         message, text = text, ""
     async with session.client() as client:
         key = None if message is None else await resolve_id(client, message, MESSAGE)
-        await _publish(session, client, api.Pin(circle, key, text))
+        old = (await api.GetCircle(circle).call(client)).pin
+        done = await _publish(session, client, api.Pin(circle, key, text))
+    if old and done.messages and old.message != key:
+        replaced = clean_line(old.content_warning or old.text, REPLACED_CHARACTERS_MAX)
+        session.out.info(_("It replaces “{text}”.").format(text=safe_line(replaced)))
 
 
 @command("unpin", examples=("lichen circle unpin mill",), exits=PUBLISHES)

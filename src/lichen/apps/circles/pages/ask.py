@@ -71,7 +71,7 @@ async def ask(visit: Visit) -> Answer:
         **readers,
         "draft": digest_of([peer.id, place, typed.get("kind"), typed.get("again")]),
         "is_answer": "act" in typed,
-        "is_unfolded": _has_more(typed),
+        "is_unfolded": _has_more(typed, kind),
         "calendar": calendar_of(visit, typed.get("zone", "")),
         "least": (circle.rule, circle.quorum) if circle else None,
         "has_seats": bool(circle and circle.seats),
@@ -116,10 +116,12 @@ def _confirmed(form: Mapping[str, str], now_ms: float) -> api.Ask:
     return request
 
 
-def _has_more(form: Mapping[str, str]) -> bool:
+def _has_more(form: Mapping[str, str], kind: Kind | None) -> bool:
     """Return whether a field that is usually folded away has been filled in."""
     usual = dict.fromkeys(("body", "until", "weeks", "unit", "quorum", "count-people"), "")
     usual |= {"rule": "majority", "zone": local_zone().name}
+    if kind and kind.traits.has_slots:
+        del usual["until"]
     return any(form.get(name, value) != value for name, value in usual.items())
 
 

@@ -10,6 +10,7 @@ from lichen.apps.circles.pages.frame import circle_at, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.sdk import ApiError, check_message_id
 from lichen.sdk.web import Answer, Moved, Visit, title_of
+from lichen.text.chat import chat_words
 
 
 async def show(visit: Visit, error: ApiError | None) -> Answer:
@@ -24,6 +25,7 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     data = {
         "details": results.circle_summary(peer, circle),
         "has_pin": circle.pin is not None,
+        "replaced": (pinned.content_warning or chat_words(pinned.text)) if pinned else "",
         "edited": edited,
         "posts": [(post, title_of(post)) for post in posts],
         "typed": {"text": await as_typed(peer, text, circle.members), **visit.form},

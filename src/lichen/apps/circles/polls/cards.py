@@ -110,6 +110,19 @@ class Card(Hidden, frozen=True, kw_only=True):
         has_dates = self.own is not None and bool(self.own.choices or self.own.maybe)
         return has_dates and self.note is not None and self.note.code == "new-dates"
 
+    @property
+    def own_rows(self) -> Sequence[Row]:
+        """Return the options of the owner's answer, without the shifts that have ended."""
+        rows = (row for row in self.rows if row.index not in self.over)
+        return [row for row in rows if row.is_mine or row.is_maybe]
+
+    @property
+    def can_fold(self) -> bool:
+        """Return whether the owner has answered, and nothing else is asked of them."""
+        if self.own is None or self.note is not None or self.poll.duty == "answer":
+            return False
+        return bool(self.own_rows) or self.poll.kind.traits.has_dates
+
     def shown(self, kept: Collection[int] = ()) -> Sequence[Row]:
         """Return the rows that fit, or those that are on the screen already."""
         if not kept:

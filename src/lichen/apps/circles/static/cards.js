@@ -68,6 +68,7 @@ function copy(shown, renewed) {
 }
 
 function replace(card, renewed) {
+  renewed.querySelector(".poll-fold")?.setAttribute("open", ""); // the owner has asked to see it
   card.replaceWith(renewed);
   document.dispatchEvent(new Event("inserted"));
 }

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from lichen.appkit.chat import version_of
 from lichen.appkit.chat_list import (
     chat_items,
+    chat_links,
     chat_menu,
     chat_parts,
     mark_chats_read,
@@ -63,6 +64,7 @@ async def show_all(visit: Visit) -> Answer:
         "chats": page,
         "muted": await asyncio.to_thread(muted_among, visit, page),
         "menu": chat_menu(visit),
+        "links": chat_links(visit),
         "sections": [] if first else sections,
         "version": version,
         "conversations": conversations,
