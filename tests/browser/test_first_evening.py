@@ -77,6 +77,7 @@ def test_a_phone_joins_and_comes_along(browser: Browser, tmp_path: Path, stack: 
     press(bea, "Go to the new address", "Continue as")
     assert bea.url.startswith(f"{public}/circles/")
     assert "Pebble" in bea.goto(public).security_details()["issuer"]
+    bea.locator(".poll-fold > summary").click(timeout=SLOW_MS)
     vote(bea, 1)
 
     cy = new_phone(phones)

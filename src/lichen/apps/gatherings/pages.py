@@ -188,6 +188,7 @@ async def show_one(visit: Visit) -> Answer:
         "fetches_no_files": "description" in doubted,
         "is_blocked": one.host in network.blocks,
         "folded": folded,
+        "group_root": group.root if group else None,
         "discussion": _discussion_path(peer, one, group.root if group else None),
         "has_left": group is not None and group.is_left,
         "may_cancel": await asyncio.to_thread(queries.may_cancel, peer, one),
