@@ -22,7 +22,9 @@ def folders(street: Street) -> list[Any]:
 
 async def test_a_form_makes_the_key_and_admission_starts_the_peer(street: Street) -> None:
     bea = await street.phone()
-    assert "Ana's computer keeps your key" in await bea.reads(street.link)
+    page = await bea.reads(street.link)
+    assert page.index("chat, find dates") < page.index("Use Safari") < page.index("keeps your key")
+    assert "Ana's computer keeps your key" in page
     assert "Give your name" in await bea.sends(street.link, name=" ")
     assert not folders(street)
 

@@ -29,6 +29,8 @@ from lichen.apps.gatherings.queries import may_cancel, open_gathering
 from lichen.feed.boxes.groups import CONTENT_BYTES_MAX
 from lichen.feed.canonical import encode_compact
 from lichen.feed.formats import ContentError
+from lichen.feed.formats.classic import draft_units
+from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.message import MsgId
 from lichen.feed.refs import msg_id_from_bytes, parse_link
@@ -40,12 +42,12 @@ from lichen.sdk import (
     DateOption,
     DatePoll,
     Peer,
+    check_size,
     file_info,
     local_zone,
     prepare_picture,
     share_files,
 )
-from lichen.sdk.checks import excess_of
 from lichen.sdk.web import Upload
 from lichen.text.lines import clean_line
 from lichen.words import LANGUAGES, N_, N_many, Phrase, words_for
@@ -382,7 +384,9 @@ def _checked(peer: Peer, content: Content, readers: str) -> Content:
             "This cannot be published: {reason}.", reason=Phrase(error.template, error.values)
         )
         raise ApiError("invalid", words) from error
-    if (excess := _excess(peer, content, group)) > 0:
+    if readers and not group:
+        check_size(peer, content)
+    elif (excess := _excess(peer, content, group)) > 0:
         words = N_many(
             "This is about {n} character too long.",
             "This is about {n} characters too long.",
@@ -399,4 +403,5 @@ def _excess(peer: Peer, content: Content, group: str | None) -> int:
             "group": {"root": _NO_ID, "previous": [_NO_ID]}
         }  # added when it is sent
         return len(encode_compact({**content, "tangles": tangles}).encode()) - CONTENT_BYTES_MAX
-    return excess_of(peer, content, messages_before=1)
+    units = draft_units(encode_compact(content).encode(), peer.log.received(peer.id) + 2)
+    return units - TEXT_UNITS_MAX
