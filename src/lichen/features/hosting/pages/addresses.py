@@ -84,7 +84,7 @@ async def show_anywhere(visit: OwnVisit, error: ApiError | None) -> Answer:
     proof = status.site.origin + paths.PROOF if has_public else ""
     data = {
         "proof": proof,
-        "code": proof and await asyncio.to_thread(qr_outline, proof),
+        "code": await asyncio.to_thread(qr_outline, proof) if proof else None,
         "proved_s": proved_s,
         "is_funnel": funnel.is_funnel_name(status.address.domain.partition(":")[0]),
         "status": status,
