@@ -293,3 +293,19 @@ async def test_a_loan_is_listed_and_a_shared_chat_is_kept(street: Street) -> Non
     await move_away(bea, path)
     await street.until(lambda: _shows(bea.http, f"{PATH}?begun", "You have left the circle"))
     await bea.service.groups.publish({"type": "post", "text": POST}, group_of(street))
+
+
+async def test_a_leaver_no_longer_counts_as_going(street: Street) -> None:
+    bea = await street.join("Bea")
+    party = {"circle": street.circle, "title": "Party", "start": "2071-07-09 18:00", "zone": "UTC"}
+    key = (await street.call("gatherings.create", party))["id"]
+    await street.until(lambda: bea.service.store.log.get(key))
+    await call(bea.service, "gatherings.attend", {"id": key})
+    feed = bea.member.record.feed
+    log = bea.service.store.log
+    await street.until(lambda: street.service.store.log.received(feed) == log.received(feed))
+    assert (await street.call("gatherings.get", {"id": key}))["attendeeCount"] == 2
+    member = bea.member
+    await move_away(bea)
+    await street.until(lambda: member.record.state == "left")
+    assert (await street.call("gatherings.get", {"id": key}))["attendeeCount"] == 1
