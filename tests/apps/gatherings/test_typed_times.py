@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.apps.gatherings import times
 from lichen.apps.gatherings.form_times import read_times
 from lichen.sdk import ApiError
@@ -96,5 +97,23 @@ def test_only_the_reading_that_was_shown_is_signed(visit: Callable[[Any], None])
         assert page.status_code == 303
         start = site.own_messages()[1]["startDateTime"]
         assert times.encode_time(start["epoch"], "UTC") == "2031-01-09T15:30"
+
+    visit(scene)
+
+
+def test_methods_warn_of_a_second_reading(visit: Callable[[Any], None]) -> None:
+    async def scene(site: Any) -> None:
+        call = OfflineClient(site.service).call
+        doubtful = "9 Jan 2071 3:30"
+        made = await call("gatherings.create", {"title": "Swap", "zone": "UTC", "start": doubtful})
+        edited = await call("gatherings.edit", {"id": made["id"], "start": "2071-01-09 15:30"})
+        question = {"kind": "proposal", "title": "Bins?", "zone": "UTC"}
+        asked = await call("polls.ask", {**question, "until": "8 Jan 2071"})
+        changed = await call("polls.change", {"id": asked["id"], "until": doubtful, "zone": "UTC"})
+        late = await call("polls.ask", {**question, "until": doubtful})
+        assert edited["notices"] == asked["notices"] == []
+        for each in made, changed, late:
+            (notice,) = each["notices"]
+            assert "read as “2071-01-09 03:30”. If you mean “2071-01-09 15:30”" in notice
 
     visit(scene)

@@ -64,6 +64,23 @@ def find_time(text: str, start_ms: int | None, zone: Zone, now_ms: float) -> int
     return None
 
 
+def doubts_about(text: str, read_ms: float, zone: Zone, now_ms: float) -> list[str]:
+    """Return notices for a moment that a method has read with the released grammar."""
+    text = lines.tidied(text)
+    if date_parts(text, zone, now_ms) is None:
+        return []
+    try:
+        span, notices = read_date(text, zone, now_ms, "")
+    except ApiError:  # such as 3/4, whose order a method does not know
+        return []
+    end_ms = _end_of(span, zone)
+    is_whole_day = span.is_day and end_ms - spans.MINUTE_MS <= read_ms <= end_ms
+    if read_ms == span.start_ms or is_whole_day:
+        return notices
+    read, other = (spans.encode_span(each, zone) for each in (Span(int(read_ms)), span))
+    return [doubts.read_otherwise(text, read, other)]
+
+
 def _is_time(text: str) -> bool:
     times = clocks.find_times(lines.folded(text))
     return text.isdecimal() or any(len(each[0]) == len(text) and not each["end"] for each in times)

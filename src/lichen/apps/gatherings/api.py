@@ -99,6 +99,8 @@ class Published(msgspec.Struct, frozen=True):
     """The private group for which the contents are encrypted."""
     recipients: list[FeedId] = []
     """The people for whom they are encrypted, if the gathering is private without a group."""
+    notices: list[str] = []
+    """A sentence for each typed time that may have been meant otherwise than it was read."""
 
 
 class List(StreamRequest[Gathering]):

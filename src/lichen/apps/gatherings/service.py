@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator
 import msgspec
 
 from lichen.apps.gatherings import actions, api, icalendar, queries, reminders
+from lichen.apps.gatherings.doubts import doubts_of
 from lichen.sdk import ApiError, Peer, finish, method_table
 from lichen.words import LANGUAGES, N_, words_for
 
@@ -38,11 +39,19 @@ async def _get(peer: Peer, request: api.Get) -> api.GatheringWithAttendees:
 async def _create(peer: Peer, request: api.Create) -> api.Published:
     details = _details(request)
     origin = await actions.find_origin(peer, request.circle, request.poll)
-    return await finish(actions.create(peer, details, origin, is_dry_run=request.dry_run))
+    published = await finish(actions.create(peer, details, origin, is_dry_run=request.dry_run))
+    return await _with_notices(request, published)
 
 
 async def _edit(peer: Peer, request: api.Edit) -> api.Published:
-    return await actions.change(peer, request.id, _details(request), is_dry_run=request.dry_run)
+    details = _details(request)
+    published = await actions.change(peer, request.id, details, is_dry_run=request.dry_run)
+    return await _with_notices(request, published)
+
+
+async def _with_notices(request: api.WriteRequest, published: api.Published) -> api.Published:
+    notices = await asyncio.to_thread(doubts_of, request, published)
+    return msgspec.structs.replace(published, notices=[*map(str, notices)])
 
 
 async def _reminders(peer: Peer, request: api.Reminders) -> list[api.Gathering]:

@@ -42,6 +42,7 @@ from lichen.apps.circles.commands.preview import (
     confirm_new,
     has_dates,
     wants_preview,
+    warn_of_deadline,
     warn_of_doubts,
     warn_of_offsets,
     warn_of_ranges,
@@ -577,6 +578,8 @@ async def _ask(
     options = () if poll.kind.traits.fixed_options else option_lines(say, poll)
     lines = [place_line(poll), *state_lines(say, poll), *options, wording_line(poll)]
     report(session.out, done, *lines)
+    if isinstance(request, api.Ask | api.ChangePoll) and request.until and poll.deadline_ms:
+        warn_of_deadline(session.out, request.until, poll.deadline_ms, request.zone)
     if poll.kind.traits.has_slots and poll.answer_count and poll.id in done.messages:
         words = _(
             "Anybody who still has Lichen 0.3.0 sees the taken slots only as a note, and can "

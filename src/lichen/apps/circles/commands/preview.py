@@ -52,6 +52,14 @@ def warn_of_doubts(
         out.alert(WORDS.translate(each))
 
 
+def warn_of_deadline(out: Output, typed: str, deadline_ms: int, zone_name: str) -> None:
+    """Say if a typed deadline may have been meant otherwise than it was read."""
+    from lichen.appkit.freehand.reader import doubts_about  # noqa: PLC0415 (only two commands)
+
+    for each in doubts_about(typed, deadline_ms, zone_of(zone_name), now_ms()):
+        out.alert(WORDS.translate(each))
+
+
 def warn_of_offsets(out: Output, request: api.Ask) -> None:
     """Name the dates of a new poll that are read with an offset, but could have an end."""
     words = _(

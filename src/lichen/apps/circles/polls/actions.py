@@ -70,7 +70,9 @@ async def ask(peer: Peer, request: api.Ask) -> api.Asked:
     """Open a poll."""
     poll = parse_new_poll(request, now_ms())
     done = await _ask(peer, poll, request)
-    return await with_notices(done, poll.kind, request.options, zone_for(request), request.weeks)
+    zone = zone_for(request)
+    asked = await with_notices(done, poll.kind, request.options, zone, request.weeks)
+    return await with_deadline_notices(asked, request.until, poll.deadline_ms, zone)
 
 
 async def with_notices(
@@ -82,6 +84,18 @@ async def with_notices(
     reader = Reader(zone, now_ms(), is_weekly=weeks > 1)
     notices = await asyncio.to_thread(reader.doubts, kind, typed)
     return api.Asked(done.id, done.messages, [*map(str, notices)])
+
+
+async def with_deadline_notices(
+    asked: api.Asked, typed: str, deadline_ms: int | None, zone: Zone
+) -> api.Asked:
+    """Return a result that also says if the reading of a typed deadline is doubtful."""
+    if not (typed.strip() and deadline_ms):
+        return asked
+    from lichen.appkit.freehand.reader import doubts_about  # noqa: PLC0415 (not for a start)
+
+    notices = await asyncio.to_thread(doubts_about, typed, deadline_ms, zone, now_ms())
+    return replace(asked, notices=[*asked.notices, *map(str, notices)])
 
 
 async def _ask(peer: Peer, poll: Poll, request: api.Ask) -> api.Done:

@@ -24,7 +24,13 @@ from lichen.apps.circles.membership.actions import (
     removals,
     stewarded,
 )
-from lichen.apps.circles.polls.actions import check_numbering, now_ms, publish_about, with_notices
+from lichen.apps.circles.polls.actions import (
+    check_numbering,
+    now_ms,
+    publish_about,
+    with_deadline_notices,
+    with_notices,
+)
 from lichen.apps.circles.polls.renaming import check_added, parse_names
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.slot_names import Names, as_signed, with_names
@@ -32,7 +38,7 @@ from lichen.apps.circles.view import POLLS, folded
 from lichen.apps.circles.wording import CANNOT_ANSWER
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
-from lichen.sdk import ApiError, Peer, believable_ms, local_zone, parse_zone
+from lichen.sdk import ApiError, Peer, Zone, believable_ms, local_zone, parse_zone
 from lichen.words import N_, Phrase
 
 # What can be changed
@@ -54,6 +60,14 @@ def allowed(tally: Tally, own: FeedId) -> list[str]:
 
 async def change(peer: Peer, request: api.ChangePoll) -> api.Asked:
     """Publish all changes of a request, or none."""
+    asked, deadline_ms = await _change(peer, request)
+    if deadline_ms is None:
+        return asked
+    return await with_deadline_notices(asked, request.until, deadline_ms, _zone_for(request))
+
+
+async def _change(peer: Peer, request: api.ChangePoll) -> tuple[api.Asked, int | None]:
+    """Return the result without notices about the deadline, and the new deadline."""
     async with peer.circles.lock:
         tally, now = await _indexed_tally(peer, request.id), now_ms()
         old = tally.poll
@@ -68,14 +82,14 @@ async def change(peer: Peer, request: api.ChangePoll) -> api.Asked:
             contents.append(content.encode_change(old, title, body, deadline_ms, names))
         if new is None:
             done = await _publish(peer, old, contents)
-            return api.Asked(done.id, done.messages)
+            return api.Asked(done.id, done.messages), deadline_ms
         new = replace(new, deadline_ms=deadline_ms or new.deadline_ms)
         # In this order, no reader sees the question as withdrawn without its replacement.
         contents += [content.encode_poll(as_signed(new)), content.encode_withdrawal(old)]
         done = await _publish(peer, old, contents)
         done = await _with_fallback(peer, replace(done, id=done.messages[-2]))
     added = request.add_dates if old.times else ()
-    return await with_notices(done, old.kind, added, zone_of(old.zone))
+    return await with_notices(done, old.kind, added, zone_of(old.zone)), deadline_ms
 
 
 def planned(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll:
@@ -203,13 +217,16 @@ def _new_names(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -
     return parse_names(tally.poll, request.rename_slots, now)
 
 
+def _zone_for(request: api.ChangePoll) -> Zone:
+    return parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
+
+
 def _new_deadline(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> int | None:
     if not request.until.strip():
         return None
     _check(tally, own, DEADLINE)
-    zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
     old_ms = tally.poll.deadline_ms or 0
-    new_ms = with_deadline(tally.poll, request.until, zone, now).deadline_ms or 0
+    new_ms = with_deadline(tally.poll, request.until, _zone_for(request), now).deadline_ms or 0
     if new_ms < old_ms:
         raise ApiError("usage", N_("The new deadline must be later than the old one."))
     return new_ms if new_ms > old_ms else None

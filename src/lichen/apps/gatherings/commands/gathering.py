@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from lichen.apps.gatherings import api, times
 from lichen.apps.gatherings.content import END, START, parse_fields
+from lichen.apps.gatherings.doubts import doubts_of
 from lichen.feed.canonical import encode_compact
 from lichen.sdk import Json, cli, local_zone
 from lichen.sdk.cli import WORDS, Names, Session, _, command
@@ -330,6 +331,9 @@ async def _publish(
             attached: Any = await client.call("blobs.attach", file)
             request = replace(request, image=attached["link"])
         published, out = await request.call(client), session.out
+    if published.notices and isinstance(request, api.WriteRequest):
+        for notice in doubts_of(request, published):  # the peer's are in English
+            out.alert(WORDS.translate(notice))
     if not published.contents:
         out.value(published, _("Nothing to change; nothing was published."))
     elif request.dry_run:
