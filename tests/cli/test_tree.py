@@ -60,6 +60,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("reach", name) for name in ("status", "on", "off", "onion", "introduce")),
         *(("token", name) for name in ("create", "list", "remove")),
         *(("devices", name) for name in ("pair", "confirm", "list", "remove", "address", "site")),
+        ("host", "confirm-deleting"),
         *(("host", name) for name in ("agree", "delete", "end", "invite", "members", "remove")),
         *(("host", name) for name in ("close", "restore", "setup", "sign-in", "start", "status")),
         *(

@@ -219,6 +219,7 @@ class MemoryPeer:
         self.network, self.name, self.id = network, name, person(name)
         self.side = 0
         self.host = None
+        self.earlier: tuple[FeedId, ...] = ()
         self.follows: set[FeedId] = set()
         self.held: Counter[FeedId] = Counter()
         self.received_ms: dict[MsgId, float] = {}
