@@ -161,3 +161,19 @@ def test_every_number_is_used_or_reported_and_a_weekday_matches(
             used = number if number in unused else (number + 12) % 24
             assert used in unused, option
             unused.remove(used)
+
+
+@pytest.mark.parametrize(
+    ("heading", "is_questioned"), [("Room", True), ("KW", True), ("People", False)]
+)
+def test_a_heading_says_whether_a_column_counts_people(heading: str, is_questioned: bool) -> None:
+    rows = [f"Job\tDate\tTime\t{heading}", "Bar\t16/1/2027\t10-12\t4", "Gate\t16/1/2027\t10-12\t5"]
+    notices = Reader(ZONE, NOW_MS).read_slots(rows).notices
+    assert ["“4” is read as the number of people" in each for each in notices] == [
+        True
+    ] * is_questioned
+
+
+def test_a_name_that_begins_like_a_weekday_is_not_questioned() -> None:
+    assert in_form(Kind.SIGN_UP, "fr", "Montage 16/01 9h-12h = 2").notices == []
+    assert in_form(Kind.SIGN_UP, "de", "Montagsdienst 16.1. 9-12 = 2").notices

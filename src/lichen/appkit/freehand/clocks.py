@@ -102,6 +102,11 @@ def names_evening(text: str) -> bool:
     return re.search(rf"\b(?:{_LATER}|{_NIGHT})", text) is not None
 
 
+def names_night(text: str) -> bool:
+    """Return whether a text has a word for the night."""
+    return re.search(rf"\b(?:{_NIGHT})\b", text) is not None
+
+
 def clocks_of(found: re.Match[str], *, ignores_unit: bool = False) -> tuple[Clock, Clock | None]:
     """Return the start and the end of a time that was found. Raises ApiError.
 

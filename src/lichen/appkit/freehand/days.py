@@ -139,7 +139,8 @@ def next_numbered(number: int, today: dt.date) -> dt.date | None:
 def weekdays_in(name: str) -> set[int]:
     """Return the weekdays in a name. A short one must come last: "Do the dishes" has none."""
     words = re.findall(r"[^\W\d]{5,}|[^\W\d]+(?=[.)]*(?:$|[,;|]))", name)
-    words += re.findall(r"\b(?:\w+?(?:tag|day)|mittwoch)|\w{5,}(?=s\b)", name)  # Sonntagsdienst
+    # "Sonntagsdienst" has one, and "Montage" none.
+    words += re.findall(r"\b(?:\w+?(?:tag|day)|mittwoch)(?!e)|\w{5,}(?=s\b)", name)
     return {_weekdays()[each] for each in words if each in _weekdays()}
 
 

@@ -39,6 +39,8 @@ def about_date(
             yield read_otherwise(text, read, spans.encode_span(later, zone))
         elif until_noon := _until_noon(parts, span):
             yield read_otherwise(text, read, spans.encode_span(until_noon, zone))
+        elif _may_be_next_day(parts):
+            yield read_otherwise(text, read, spans.encode_span(_a_day_later(span), zone))
         elif _may_be_evening(parts):
             yield read_otherwise(text, read, spans.encode_span(_half_a_day_later(span), zone))
 
@@ -138,6 +140,17 @@ def _may_be_evening(parts: Parts) -> bool:
     start, _end = clocks.clocks_of(parts.time)
     is_stated = start.has_half or re.search(r"^0|[ap]\.? ?m\.?$", parts.time[0])
     return start.minutes < NOON and not is_stated
+
+
+def _may_be_next_day(parts: Parts) -> bool:
+    """Return whether a time lies in the night after its day, as in "Friday night at 1"."""
+    if parts.time is None or not clocks.names_night(parts.time[0]):
+        return False
+    return clocks.clocks_of(parts.time)[0].minutes < spans.DAWN
+
+
+def _a_day_later(span: Span) -> Span:
+    return _half_a_day_later(_half_a_day_later(span))
 
 
 def _half_a_day_later(span: Span) -> Span:

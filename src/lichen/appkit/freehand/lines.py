@@ -38,6 +38,7 @@ _COUNTS = (
     rf" {_NUMBER} ?x$",
 )
 _COUNTS_OF_SHIFTS = (
+    rf",? \(?\d\d?-{_NUMBER} ?{_PEOPLE}\)?$",
     rf"(?:^| )(?:(?:for|fur|para|pour) )?{_NUMBER} ?{_PEOPLE}(?!\w)",
     rf",{_NUMBER}$",
     rf"^{_NUMBER}(?=,\D| ?[;|])",

@@ -72,6 +72,8 @@ class Reader(Hidden, frozen=True):
         order, notices = self._order_in(found)
         options = []
         undated = []
+        guessed_counts = []
+        is_last_cell_a_count = _may_end_with_count(typed)
         for item, (text, needed), parts in zip(items, slots, found, strict=True):
             if (shift := self._shift(text, parts, order)) is None:
                 undated.append(text)
@@ -80,11 +82,13 @@ class Reader(Hidden, frozen=True):
                 notices += doubts.about_date(item, parts, self.zone, self.now_ms, order)
             shift, guesses = _with_count(item, shift, needed, parts.needed if parts else "")
             notices += guesses
+            if needed and not _is_surely_count(item, needed, ends_with_count=is_last_cell_a_count):
+                guessed_counts.append(_as_count(item, needed))
             if not _is_exact(item):
                 notices += doubts.about_name(item, shift.name, shift.span, self.zone)
             options.append(f"{shifts.label_of(shift, self.zone)} = {shift.needed}")
         if not undated:
-            return Reading(options, notices)
+            return Reading(options, [*notices, *guessed_counts[:1]])  # all rows are alike
         if self.is_weekly or needs_dates:  # the first line without a date is refused
             return Reading([*options, *undated], [])
         doubtful = undated if options else filter(_looks_dated, undated)
@@ -269,6 +273,22 @@ def _with_count(
     name = (shift.name[: found.start()] + shift.name[found.end() :]).removeprefix(", ")
     name = name or found["words"].split()[1]  # "9 Jul, 3 cakes" keeps its only name
     return replace(shift, name=name, needed=int(found["number"])), [_as_count(text, found["words"])]
+
+
+def _may_end_with_count(typed: Sequence[str]) -> bool:
+    """Return whether a table has no heading, or one whose last column is about people."""
+    first = next(filter(None, map(lines.tidied, typed)), "")
+    is_heading = _HEADING.fullmatch(lines.folded(first)) and not _looks_dated(first)
+    return not is_heading or lines.names_people(re.split("[,;|]", first)[-1])
+
+
+def _is_surely_count(row: str, number: str, *, ends_with_count: bool) -> bool:
+    """Return whether a number of people is no end of a range, nor a cell that may be a room."""
+    plain = lines.folded(row)
+    if re.search(rf"\d-{number} ?[^\W\d]+\)?$", plain) and lines.names_people(plain):
+        return False
+    cells = [each.strip() for each in re.split("[,;|]", plain)]
+    return number not in cells or (ends_with_count and cells[-1] == number)
 
 
 def _as_count(text: str, part: str) -> str:
