@@ -31,10 +31,10 @@ PRIVATE_PLACES = (
 )
 """The places while the public network is off: four tabs, and the bell."""
 _PRIVATE_PAGES = {
-    "/private": r"/(private|groups|chats)\b",
+    "/private": r"(/search)?/(private|groups|chats)\b",
     "/circles/people": r"/people|/circles/([^/]+/)?(people|members|invite|poster|requests)\b",
     "/settings/me": r"/(settings|account|recovery|network|status|activity/settings|market/loans)"
-    r"|/market/(accounts|entries)|/circles(/new|/[^/]+/profile)?$",
+    r"|/market/(accounts|entries)|/circles(/new|/moving-away|/[^/]+/profile)?$",
     "/activity": r"/activity",
     "/": r"",
 }

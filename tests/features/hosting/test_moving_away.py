@@ -309,3 +309,16 @@ async def test_a_leaver_no_longer_counts_as_going(street: Street) -> None:
     await move_away(bea)
     await street.until(lambda: member.record.state == "left")
     assert (await street.call("gatherings.get", {"id": key}))["attendeeCount"] == 1
+
+
+async def test_the_page_lists_what_the_leaver_organises(street: Street) -> None:
+    bea = await street.join("Bea")
+    party = {"circle": street.circle, "start": "2071-07-09 18:00", "zone": "UTC"}
+    await street.call("gatherings.create", {**party, "title": "Street fair"})
+    await call(bea.service, "gatherings.create", {**party, "title": "My birthday"})
+    rota = {"circle": street.circle, "kind": "sign-up", "title": "Cakes", "options": ["Lemon = 2"]}
+    poll = (await call(bea.service, "polls.ask", {**rota, "zone": "UTC"}))["id"]
+    await call(bea.service, "polls.answer", {"id": poll, "choices": [0], "guest": "Pablo"})
+    page = await bea.reads(PATH)
+    assert re.search(r"Lemon.*Pablo.*You organise these.*My birthday.*Cakes", page, re.DOTALL)
+    assert "Street fair" not in page

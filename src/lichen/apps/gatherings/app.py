@@ -49,6 +49,7 @@ APP = App(
     activity=_activity,
     move_event=later("lichen.apps.gatherings.actions:move_to_chosen"),
     is_event_cancelled=later("lichen.apps.gatherings.queries:is_cancelled"),
+    organised=later("lichen.apps.gatherings.pages:organised"),
     on_moving_away=later("lichen.apps.gatherings.departure:decline_all"),
     composers=(COMPOSER,),
     watches=later("lichen.apps.gatherings.pages:WATCHES"),

@@ -12,7 +12,7 @@ from urllib.parse import quote
 from lichen.appkit.forms import form_page, read_form, shown_form
 from lichen.appkit.icalendar import MEDIA_TYPE
 from lichen.apps.gatherings import actions, form_times, icalendar, polls, queries, reminders, times
-from lichen.apps.gatherings.api import Attend, Cancel, Gathering
+from lichen.apps.gatherings.api import PAGE_MAX, Attend, Cancel, Gathering
 from lichen.apps.gatherings.app import COMPOSER, path_of
 from lichen.apps.gatherings.card import Card
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX, blob_in
@@ -108,6 +108,13 @@ async def agenda(visit: Visit, circle: Circle) -> list[AgendaItem]:
     """Return the next gathering of a circle, after the cancelled ones before it."""
     found = await _upcoming(visit, circle, CIRCLE_ROWS)
     return [_agenda_item(visit, each) for each in found[: _count_on_agenda(found)]]
+
+
+async def organised(visit: Visit, circle: Circle) -> list[AgendaItem]:
+    """Return the coming gatherings that the owner hosts in a circle."""
+    found = await _upcoming(visit, circle, PAGE_MAX)
+    own = (each for each in found if each.host == visit.peer.id and not each.cancelled)
+    return [_agenda_item(visit, each) for each in own]
 
 
 def _count_on_agenda(found: list[Gathering]) -> int:

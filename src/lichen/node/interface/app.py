@@ -359,6 +359,8 @@ class App(msgspec.Struct, frozen=True):
 
     They are fetched with a ``Peer`` that changes no read marks or notes, and has no drafts.
     """
+    organised: Callable[[Visit, Circle], Awaitable[Sequence[AgendaItem]]] | None = None
+    """Returns what the owner has yet to hold in a circle, to remind them before they move away."""
     on_moving_away: Callable[[Peer, Circle], Awaitable[None]] | None = None
     """Withdraws what the owner has in a private circle, just before they move away from it.
 

@@ -17,6 +17,7 @@ from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.view import folded
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import ApiError, Circle, JsonValue, Peer
+from lichen.sdk.parts import collect
 from lichen.sdk.web import Answer, Moved, Visit, digest_of, segment_of
 from lichen.words import N_, Phrase
 
@@ -171,11 +172,23 @@ async def _form_data(visit: Visit, departure: Departure) -> dict[str, object]:
         "hosting": leaving_warnings(is_final=departure.leaves_chat) if is_host else [],
         "unsettled": departure.unsettled,
         "shifts": await asyncio.to_thread(_shifts, visit, circle),
+        "organised": await _organised(visit, circle),
         "others": _named(departure.others),
         "post_count": len(posts) if departure.owns_chat else 0,
         "leaves_chat": departure.leaves_chat,
         "ends_hosting": departure.ends_hosting,
     }
+
+
+async def _organised(visit: Visit, circle: Circle) -> list[dict[str, str]]:
+    """Return the owner's open questions, and what they organise in other apps."""
+    peer = visit.peer
+    now_ms = visit.now * 1000
+    tallies = await asyncio.to_thread(lambda: [*queries.in_circle(peer, circle, now_ms)])
+    asked = (e for e in tallies if e.poll.asker == peer.id and queries.is_open(e, now_ms))
+    found = [{"path": poll_path(each.poll.key), "title": each.title} for each in asked]
+    of_apps = await collect(visit, lambda app: app.organised, circle)
+    return [*({"path": e.path, "title": e.title} for items in of_apps for e in items), *found]
 
 
 def _shifts(visit: Visit, circle: Circle) -> list[dict[str, str]]:
@@ -186,11 +199,11 @@ def _shifts(visit: Visit, circle: Circle) -> list[dict[str, str]]:
     found = []
     for tally in queries.in_circle(peer, circle, now_ms):
         if peer.id in rota.holders(tally, now_ms):
-            own = (each for each in tally.latest.answers if each.author == peer.id)
-            taken = {slot for each in own for slot in rota.slots_of(each)}
             poll = poll_summary(peer, tally, now_ms)
-            slots = say.options(poll, sorted(taken - rota.begun(tally.poll, now_ms)))
-            found.append({"path": poll_path(poll.id), "title": say.title(poll), "slots": slots})
+            for answer in (each for each in tally.latest.answers if each.author == peer.id):
+                if taken := sorted({*rota.slots_of(answer)} - rota.begun(tally.poll, now_ms)):
+                    link = {"path": poll_path(poll.id), "title": say.title(poll)}
+                    found.append({**link, "slots": say.options(poll, taken), "guest": answer.guest})
     return found
 
 
