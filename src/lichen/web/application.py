@@ -94,6 +94,8 @@ _match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
 _accepts_gzip = re.compile(r"\bgzip\b(?!\s*;\s*q=0[.0]*\s*(,|$))", re.IGNORECASE).search
 
 Result = TypeVar("Result")
+_TURNS_TO_CLOSE = 4
+"""The turns of the event loop in which asyncio reads the end of a connection, and reports it."""
 
 
 class Site(msgspec.Struct, frozen=True):
@@ -205,6 +207,9 @@ class PageServer(ABC):
         note = fields.pop(FORM_NOTE, "")[:NOTE_CHARACTERS_MAX]
         visit = msgspec.structs.replace(self._visit(request), form=fields, uploads=uploads)
         if visit.device:
+            # A phone gives up on a peer that stalls. The late page would mark a chat as read.
+            if not is_form and await _has_left(request):
+                return Response(status_code=HTTPStatus.REQUEST_TIMEOUT)
             device_id = visit.service.devices.id_of(self._session_of(request))
             is_kept = not is_form and kept_pages.VERSION in request.headers
             visit = msgspec.structs.replace(visit, device_id=device_id, is_kept=is_kept)
@@ -677,6 +682,13 @@ def _as_api_error(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
         return error
     visit.service.store.health.note_error(error)
     return from_store_error(error)
+
+
+async def _has_left(request: Request) -> bool:
+    """Return whether the connection had ended by the time that its request was read."""
+    for _ in range(_TURNS_TO_CLOSE):
+        await asyncio.sleep(0)
+    return await request.is_disconnected()
 
 
 def _error_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:

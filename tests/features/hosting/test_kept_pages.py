@@ -1,9 +1,16 @@
 """What a host sends to a phone that keeps pages."""
 
+import asyncio
+import socket
+
 import httpx
 import pytest
 from hosts import Phone, Street, text_of
+from ports import HOST, reserve_port
 
+from lichen.features.hosting import api
+from lichen.features.hosting.site.sessions import COOKIE
+from lichen.features.https.api import SiteAddress
 from lichen.node.interface.paths import segment_of
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
@@ -83,3 +90,29 @@ async def test_nothing_of_a_circle_is_kept_after_a_removal(street: Street, metho
     assert "Tea?" in text
     assert "under the pot" not in text
     assert "Gate" not in text
+
+
+async def test_a_request_that_the_phone_has_given_up_marks_nothing(street: Street) -> None:
+    bea = await busy_member(street)
+    chat = f"/private/{segment_of(street.service.keyring.id)}"
+    headers = f"Host: street.test\r\nCookie: {COOKIE}={bea.cookie()}\r\nConnection: close"
+    local = bea.service.store.local
+
+    async def open_page(path: str) -> None:
+        reader, writer = await asyncio.open_connection(HOST, port)
+        writer.write(f"GET {path} HTTP/1.1\r\n{headers}\r\n\r\n".encode())
+        assert (await reader.read()).startswith(b"HTTP/1.1 200")
+        writer.close()
+
+    with reserve_port() as port:
+        await street.ask(api.StartHosting(SiteAddress("street.test", port=port, is_proxied=True)))
+        await open_page("/private")
+        changes = local.changes
+        # These calls block, so the host finds the request and its end together.
+        with socket.create_connection((HOST, port)) as stalled:
+            stalled.sendall(f"GET {chat} HTTP/1.1\r\n{headers}\r\n\r\n".encode())
+        for _ in range(3):
+            await open_page("/private")
+        assert local.changes == changes
+        await open_page(chat)
+        assert local.changes != changes
