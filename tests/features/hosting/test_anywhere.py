@@ -60,7 +60,7 @@ async def test_only_a_visit_through_funnel_moves_phones(
         form["site-domain"] = f" https://{NAME.title()}/ "
         assert "Waiting for your phone" in text_of(await browser.post(paths.ANYWHERE, data=form))
         assert "proves nothing" in text_of(await proxy.get(paths.PROOF, headers=OWN))
-        assert "Waiting for your phone" in text_of(await browser.get(paths.ANYWHERE))
+        assert "keep any earlier address" in text_of(await browser.get(paths.ANYWHERE))
         home = text_of(await browser.get("/"))
         assert "from outside yet" in home
         assert FIRST_EVENING not in home
@@ -83,6 +83,8 @@ async def test_only_a_visit_through_funnel_moves_phones(
 
     await wifi.restart()
     assert (await poster_link(wifi)).startswith(f"https://{NAME}/join/")
+    async with wifi.browser() as browser:
+        assert "keep any earlier address" not in text_of(await browser.get(paths.ANYWHERE))
 
 
 async def test_a_mistyped_name_does_not_take_the_place_of_a_working_one(
@@ -92,6 +94,7 @@ async def test_a_mistyped_name_does_not_take_the_place_of_a_working_one(
     for name in "mistyped.tail1234.ts.net", NAME:
         await street.ask(behind_proxy(name))
         assert await poster_link(street) == street.link
+    assert [each.origin for each in (await street.ask(api.GetHosting())).former] == [street.origin]
     await proxy.get("/", headers=OUTSIDE)
     assert (await poster_link(street)).startswith(f"https://{NAME}/join/")
 

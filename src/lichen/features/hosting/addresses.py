@@ -133,7 +133,8 @@ class Addresses:
         if self.public.is_open and self.public.address.uses_authority:
             self.note_reached()  # by the authority
         digest = hashlib.sha256(self.public.host.encode()).hexdigest()
-        self.public.copy_settings(FORMER + digest[:16])
+        if not self._interim_origin():  # otherwise no poster or phone was ever sent there
+            self.public.copy_settings(FORMER + digest[:16])
         await self._close_former()  # the new address may need the name or the port of one
         try:
             await self.public.configure(address)

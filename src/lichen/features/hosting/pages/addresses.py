@@ -81,12 +81,13 @@ async def show_anywhere(visit: OwnVisit, error: ApiError | None) -> Answer:
     proved_s = _proved_s(visit)
     status = await api.GetHosting().call(OfflineClient(visit.service))
     has_public = bool(status.address.domain or status.address.name)
+    is_funnel = funnel.is_funnel_name(status.address.domain.partition(":")[0])
     proof = status.site.origin + paths.PROOF if has_public else ""
     data = {
         "proof": proof,
         "code": await asyncio.to_thread(qr_outline, proof) if proof else None,
         "proved_s": proved_s,
-        "is_funnel": funnel.is_funnel_name(status.address.domain.partition(":")[0]),
+        "is_new_funnel": is_funnel and any(each.check == "untried" for each in status.problems),
         "status": status,
         "circle": circle_named(visit),
         "has_joined": visit.query.get("joined") == "room",
