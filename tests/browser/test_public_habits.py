@@ -65,6 +65,11 @@ def test_enter_and_tab_complete_a_mention(
     expect(page.get_by_role("option").first).to_be_visible()
     text.press("Enter")
     expect(text).to_have_value("Soon :smi\n")
+    text.fill("Soon :seedl")
+    expect(page.get_by_role("option")).to_contain_text("🌱")
+    text.press("Tab")
+    expect(text).to_have_value("Soon 🌱 ")
+    expect(text).to_be_focused()
 
     window.go(f"/private/{segment_of(bert.feed)}")
     text.fill("Hello @b")
@@ -77,6 +82,14 @@ def test_enter_and_tab_complete_a_mention(
     expect(text).to_have_value("Hello @be")
     page.unroute("**/suggest")  # lets the request go on
     expect(text).to_have_value("Hello @Bert ")
+    text.fill("Hello :se")
+    expect(page.get_by_role("option").first).to_be_visible()
+    page.route("**/suggest", lambda route: held.append(route))  # noqa: PLW0108
+    with page.expect_request("**/suggest"):
+        page.keyboard.insert_text("edl")
+    text.press("Tab")
+    page.unroute("**/suggest")
+    expect(text).to_have_value("Hello 🌱 ")
     assert anna.received(anna.feed) == 1
     text.press("Enter")
     bert.wait_for({anna.feed: 2})
@@ -96,3 +109,10 @@ def test_every_tab_of_activity_is_visible_in_a_wide_window(
         expect(tabs.last).to_be_visible()
         for tab in tabs.all():
             expect(tab).to_be_in_viewport(ratio=0.99)
+        if language == "en":
+            assert len({tab.evaluate("tab => tab.offsetTop") for tab in tabs.all()}) == 1
+            print(
+                page.evaluate(
+                    "[document.querySelector('.activity-tabs').clientWidth, [...document.querySelectorAll('.activity-tabs li')].reduce((a,b)=>a+b.offsetWidth,0)]"
+                ),
+            )

@@ -2,7 +2,8 @@
 //
 // The focus stays in the text. Enter and Tab insert the chosen suggestion. Once a name is begun, that
 // is the first person. A channel or emoji must be chosen with an arrow key, because the text may be
-// complete as it is. Only the word at the caret goes to the peer, in the body of a request.
+// complete as it is, like ":-p". Only Tab, which neither sends nor breaks a line, takes the first emoji.
+// Only the word at the caret goes to the peer, in the body of a request.
 
 const WORD = /(?:^|[^\w/\\@#:&=[`])(@(?:[^\s@()[\]]{1,40}(?: [^\s@#:()[\]]{1,40}){0,2})?|#[^\s#@:]{1,30}|:[\p{L}\d_+-]{2,60})$/u;
 const LOOKED_BACK = 130;
@@ -14,7 +15,7 @@ list.setAttribute("role", "listbox");
 let field = null; // the textarea whose suggestions are requested or shown
 let offered = [];
 let chosen = -1;
-let asking = null;
+let asking = null; // the request that is under way
 let isAwaited = false; // Enter or Tab was pressed while the list was that of an earlier word
 
 const voiceOf = (text) => text.matches?.("textarea") && text.parentElement.querySelector("[data-suggests]");
@@ -24,6 +25,7 @@ function wordIn({ value, selectionStart, selectionEnd }) {
 }
 
 const isName = (typed) => /^@./.test(typed || "");
+const isEmoji = (typed) => /^:/.test(typed || "");
 
 function close() {
   asking?.abort();
@@ -50,9 +52,10 @@ async function ask(text) {
     .then((response) => (response.ok ? response.json() : []))
     .catch(() => []);
   if (signal.aborted) return;
+  asking = null;
   if (!found.length) return close();
   show(found);
-  if (isAwaited) insert(chosen);
+  if (isAwaited) insert(Math.max(chosen, 0));
 }
 
 function show(found) {
@@ -114,10 +117,12 @@ function press(event) {
   const { key } = event;
   const isOurs = offered.length && !(event.shiftKey || event.ctrlKey || event.altKey || event.metaKey);
   const completes = isOurs && (key === "Enter" || key === "Tab");
+  const takesFirst = completes && (isName(wordIn(field)) || (key === "Tab" && isEmoji(wordIn(field))));
   if (isOurs && key === "ArrowDown") choose((chosen + 1) % offered.length);
   else if (isOurs && key === "ArrowUp") choose((chosen > 0 ? chosen : offered.length) - 1);
   else if (completes && chosen >= 0) insert(chosen);
-  else if (completes && !isAwaited && isName(wordIn(field))) isAwaited = true;
+  else if (takesFirst && !asking) insert(0);
+  else if (takesFirst && !isAwaited) isAwaited = true;
   else return /^(Escape|Arrow|Home|End|Page)/.test(key) && close();
   event.preventDefault();
 }
