@@ -169,6 +169,15 @@ def _usual_logging() -> Iterator[None]:
     log.reset()
 
 
+@pytest.fixture(autouse=True)
+def _own_state_folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Keep the account's list of imports apart for each test: many import the same key."""
+    folder = tmp_path_factory.getbasetemp() / f"state-{os.urandom(8).hex()}"
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_STATE_HOME", str(folder))
+        yield
+
+
 class Writer(SignedFeed):
     """An author with a key, who can also write messages that Lichen never would."""
 

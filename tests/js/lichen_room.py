@@ -90,10 +90,12 @@ class LichenRoom:
         """What it has written to standard error."""
         return self._log.read_text()
 
-    def start(self) -> Self:
+    def start(self, *more: str) -> Self:
         """Start it, again after ``stop`` or ``kill``; return once it answers."""
         command = [sys.executable, "-m", "lichen", self.kind, "start", "--json", *self._options]
-        self._process = Process(command, self._log, {"LICHEN_METRICS_TOKEN": METRICS_TOKEN})
+        self._process = Process(
+            [*command, *more], self._log, {"LICHEN_METRICS_TOKEN": METRICS_TOKEN}
+        )
         assert self._process.popen.stdout is not None
         line = self._process.popen.stdout.readline()
         if not line:

@@ -5,6 +5,8 @@ setting ``about``, the profile that the feed has, marks a database as authoritat
 writes it when it first applies its database.
 """
 
+from pathlib import Path
+
 import msgspec
 
 from lichen.feed.content import contact_of
@@ -16,11 +18,15 @@ from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
 from lichen.store.log import Log
 from lichen.store.views.rows import decode_row
+from lichen.system import shell
 from lichen.text.lines import clean_line
+from lichen.words import N_
 
 ABOUT = "about"
 FULL_DESCRIPTION = "full-description"
 """The adopted description as it was published. The policy holds only one short line of it."""
+WAITS = "waits"
+"""Set from a start at which the pub may not publish, until it may and has adopted its feed."""
 
 
 class FeedSummary(msgspec.Struct):
@@ -58,6 +64,21 @@ def summarize_feed(keyring: Keyring, log: Log) -> FeedSummary:
 def has_adopted(db: ServerDatabase) -> bool:
     """Return whether the database is authoritative."""
     return bool(db.settings.get(ABOUT))
+
+
+def wait_notice(db: ServerDatabase, directory: Path) -> str:
+    """Return what a pub that may not publish waits for, with the command that ends the wait."""
+    command = shell.join(["lichen", "allow-publishing", "--home", str(directory)])
+    if has_adopted(db):
+        return N_(
+            "The pub accepts invites once it runs and you have confirmed: {command}",
+            command=command,
+        )
+    return N_(
+        "The pub keeps the follows, blocks and name in its feed. It lists its members and bans, "
+        "and accepts invites, once it runs and you have confirmed: {command}",
+        command=command,
+    )
 
 
 def adopt(db: ServerDatabase, summary: FeedSummary) -> None:

@@ -17,14 +17,11 @@ from lichen.node.logs import log
 from lichen.node.net.links import Link
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.service import Service
-from lichen.node.signing.gate import DUTY_REFUSED
 from lichen.node.signing.status import publishing_of
 from lichen.rooms import adoption, limits
 from lichen.rooms.database import ServerDatabase
 from lichen.rooms.server import Server
 from lichen.store.views.rows import decode_row
-from lichen.system import shell as command_line
-from lichen.words import N_
 
 HOPS_DEFAULT = 1
 """By default, a pub stores only the feeds of its members."""
@@ -45,8 +42,22 @@ class Pub(Server):
         self._shell.deliver(DisclosureChanged(offers_all=True))
         if service.store.local.setting("hops") is None:
             service.set_hops(HOPS_DEFAULT)
-        if publishing_of(service.context).state != "allowed" and adoption.has_adopted(db):
-            log.warning("invites-refused", words=str(DUTY_REFUSED))
+        if not self._may_publish:
+            db.settings.put(adoption.WAITS, "yes")  # for the commands
+            if adoption.has_adopted(db):
+                notice = adoption.wait_notice(db, service.home.directory)
+                log.warning("invites-refused", words=str(notice))
+        self._is_waiting = bool(db.settings.get(adoption.WAITS))
+
+    @property
+    def _may_publish(self) -> bool:
+        return publishing_of(self._service.context).state == "allowed"
+
+    def tick(self, _now: float) -> None:
+        """End the notice of the commands once the wait is over."""
+        if self._is_waiting and self._may_publish and adoption.has_adopted(self.db):
+            self._is_waiting = False
+            self.spawn(self.db.write(self.db.settings.put, adoption.WAITS, ""))
 
     @property
     def is_healthy(self) -> bool:
@@ -81,7 +92,7 @@ class Pub(Server):
 
     async def use(self, key: FeedId, feed: FeedId, _options: object = None) -> bytes:
         """Follow a feed for an invite. Return the contact message, or ``true`` if none is new."""
-        if publishing_of(self._service.context).state != "allowed":  # the invite stays unused
+        if not self._may_publish:  # the invite stays unused
             raise ApiError("failed", REFUSALS["failed"])
         async with self._service.lock("pub"):
             await self._adopt()
@@ -115,14 +126,8 @@ class Pub(Server):
         if adoption.has_adopted(self.db):
             return
         service = self._service
-        if publishing_of(service.context).state != "allowed":
-            command = ["lichen", "allow-publishing", "--home", str(service.home.directory)]
-            words = N_(
-                "The pub keeps the follows, blocks and name in its feed. It lists them and accepts "
-                "invites once you confirm: {command}",
-                command=command_line.join(command),
-            )
-            raise ApiError("refused", words)
+        if not self._may_publish:
+            raise ApiError("refused", adoption.wait_notice(self.db, service.home.directory))
         with automatic():
             await service.gate.prepare([])  # reads the rest of an old server's log
         own_log = service.store.log

@@ -18,6 +18,7 @@ from lichen.feed.texts import MARK, find_encoding
 from lichen.gossip.events import FROM_ADDRESS, FROM_IMPORT
 from lichen.node.invites import rooms
 from lichen.node.migration.config import Config, read_config
+from lichen.node.migration.copies import record_import
 from lichen.node.migration.findings import ImportNote
 from lichen.node.migration.folder import without_server
 from lichen.node.migration.logs import LogImport
@@ -98,6 +99,7 @@ class FolderImport:
         service.store.chainer.start()  # early, so that it is ready for the log
         is_own = owner_of(self._path) == service.keyring.id
         if is_own:
+            await asyncio.to_thread(record_import, service.home.directory)
             service.predecessors.known[before.folder] = before
             await service.predecessors.save(is_durable=True)
             await self._import_settings(config)

@@ -41,7 +41,10 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     """
     from lichen.api.pause import SENTENCES, confirmation_for  # noqa: PLC0415 (not for --help)
     from lichen.api.requests.status import GetStatus  # noqa: PLC0415
+    from lichen.node.migration.copies import copy_warning, find_copy  # noqa: PLC0415
 
+    if other := find_copy(session.home.directory):
+        session.out.alert(WORDS.translate(copy_warning(other)))
     is_asked = not words and is_attended(session.out)
     if is_asked:
         words = await _ask_sentence(session)
@@ -72,7 +75,11 @@ async def _show_newest(session: Session) -> None:
 
     identity = await session.ask(GetIdentityStatus(private=True))
     warning = unheard_words(identity.unheard) if identity.unheard else []
-    for line in (*newest_words(identity.newest), *warning):
+    lines = newest_words(identity.newest)
+    if identity.newest:  # to compare with what another program shows
+        words = _("It is message number {sequence}, with the id {key}")
+        lines.append(words.format(sequence=identity.sequence, key=identity.newest.key))
+    for line in (*lines, *warning):
         session.out.info(line)
     await _name_host_question(session)
 

@@ -2,8 +2,8 @@
 
 import copy
 import sys
-from collections.abc import Callable, Collection, Sequence
-from contextlib import closing, redirect_stderr
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import closing, contextmanager, redirect_stderr
 from functools import partial
 from typing import TYPE_CHECKING, Any, BinaryIO, TypeVar
 
@@ -88,11 +88,27 @@ def home_of(session: Session) -> "Home":
     return session.home if session.named_home else default_home(current_kind())
 
 
-def open_server_database(session: Session) -> "closing[ServerDatabase]":
-    """Open the server's database, whether or not the server is running."""
-    from lichen.rooms.database import open_database  # noqa: PLC0415 (slow, and not for --help)
+@contextmanager
+def open_server_database(session: Session, *, seeks_id: bool = False) -> Iterator["ServerDatabase"]:
+    """Open the server's database, whether or not the server is running. Say if a pub waits.
 
-    return closing(open_database(home_of(session), current_kind()))
+    ``seeks_id`` is for a command that needs a member or a ban, which may only be in the feed yet.
+    """
+    from lichen.rooms import adoption  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.rooms.database import open_database  # noqa: PLC0415
+
+    home = home_of(session)
+    with closing(open_database(home, current_kind())) as db:
+        notice = db.settings.get(adoption.WAITS) and adoption.wait_notice(db, home.directory)
+        try:
+            yield db
+        except ApiError as error:
+            is_missing = seeks_id and error.slug == Exit.NOT_FOUND.slug
+            if notice and is_missing and not adoption.has_adopted(db):
+                raise ApiError(error.slug, notice, _("Try again afterwards.")) from error
+            raise
+    if notice:
+        session.out.alert(WORDS.translate(notice))
 
 
 def show_rows(
@@ -171,9 +187,19 @@ _mode = click.option(
     envvar="LICHEN_METRICS_TOKEN",
     help=_("Serve /metrics to requests with this bearer token.") + " [LICHEN_METRICS_TOKEN]",
 )
+@click.option(
+    "--anyway",
+    is_flag=True,
+    help=_("Make the folder of a peer or a room a pub, with the same identity."),
+)
 @click.option("--verbose", "-v", is_flag=True, help=_("Also print the log output of the program."))
 def start_command(
-    session: Session, name: str | None, mode: str | None, verbose: bool, **options: Any
+    session: Session,
+    name: str | None,
+    mode: str | None,
+    anyway: bool,
+    verbose: bool,
+    **options: Any,
 ) -> None:
     """Run the server and its website until Ctrl-C.
 
@@ -191,7 +217,9 @@ def start_command(
 
     raise_file_limit(limits.FILES_MAX)
     if current_kind() == "pub":
-        _import_old_folder(session, options["url"])
+        _prepare_pub(session, options["url"], takes_over=anyway)
+    else:
+        _warn_of_old_key(session)
     with redirect_stderr(NonBlockingStderr(sys.stderr)):
         log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
         run_server(
@@ -204,23 +232,46 @@ def start_command(
         )
 
 
-def _import_old_folder(session: Session, url: str | None) -> None:
-    """Import what is new, if the pub's folder is that of a JavaScript server."""
+def _prepare_pub(session: Session, url: str | None, *, takes_over: bool) -> None:
+    """Take over a folder that was used before, and import what a JavaScript server left there."""
     import asyncio  # noqa: PLC0415 (slow, and not for --help)
 
     from lichen.store.blobs import has_javascript_log  # noqa: PLC0415
 
     home = home_of(session)
-    if not has_javascript_log(home.directory):
+    is_old = has_javascript_log(home.directory)
+    if not (is_old or takes_over):
         return
-    from lichen.features.migration.commands.ssb_folder import migrate_before_start  # noqa: PLC0415
+    from lichen.features.migration.commands import ssb_folder  # noqa: PLC0415
     from lichen.rooms.database import open_database  # noqa: PLC0415
     from lichen.rooms.site import parse_url  # noqa: PLC0415
 
-    # First, because a folder with a log and no pub's database counts as that of a peer.
-    open_database(home, "pub", may_create=bool(url and parse_url(url))).close()
-    there = Session(session.out, session.given(home) | {"home": home.directory})
-    asyncio.run(migrate_before_start(there, as_ssb_server=False))
+    ssb_folder.refuse_second_pub(home)
+    # Before the import, because a folder with a log and no pub's database counts as that of a peer.
+    may_create = bool(url and parse_url(url))
+    open_database(home, "pub", may_create=may_create, takes_over=takes_over).close()
+    if is_old:
+        there = Session(session.out, session.given(home) | {"home": home.directory})
+        asyncio.run(ssb_folder.migrate_before_start(there, as_ssb_server=False))
+    else:
+        ssb_folder.warn_of_copy(session.out, home)
+
+
+def _warn_of_old_key(session: Session) -> None:
+    """Warn if a new room is in a JavaScript server's folder. That may have been a room or a pub."""
+    from lichen.store.blobs import has_javascript_log  # noqa: PLC0415 (slow, and not for --help)
+
+    home = home_of(session)
+    if (
+        has_javascript_log(home.directory)
+        and home.has_secret
+        and not any(home.directory.glob("*.db"))
+    ):
+        words = _(
+            "This room uses the key of the old server in {path}, but serves none of its messages. "
+            "If that was a pub, stop the room and use “lichen pub start --anyway”."
+        )
+        session.out.alert(words.format(path=home.directory))
 
 
 def _given(**values: object) -> dict[str, object]:
@@ -438,7 +489,7 @@ def add_command(session: Session, feed: str, role: str | None, note: str | None)
 def remove_command(session: Session, feed: str) -> None:
     """Remove a member, with aliases and open invites."""
     who = parse_feed(feed)
-    with open_server_database(session) as db:
+    with open_server_database(session, seeks_id=True) as db:
         db.members.remove(who)
     session.out.value({"id": who, "role": None}, _("Saved."))
 
@@ -459,7 +510,7 @@ def ban_command(session: Session, feed: str, comment: str) -> None:
 def unban_command(session: Session, feed: str) -> None:
     """Lift a ban. The membership does not come back."""
     who = parse_feed(feed)
-    with open_server_database(session) as db:
+    with open_server_database(session, seeks_id=True) as db:
         db.members.unban(who)
     session.out.value({"id": who, "isBanned": False}, _("Saved."))
 
@@ -529,7 +580,7 @@ room_command = _server_group(
     "room",
     _("Run a room, through which peers meet."),
     [*_COMMANDS, aliases_command, names_command],
-    without=("hops", "verify", "hmac_key"),
+    without=("hops", "verify", "hmac_key", "anyway"),
 )
 
 

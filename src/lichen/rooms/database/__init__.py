@@ -14,7 +14,8 @@ from typing import ParamSpec, TypeVar
 import platformdirs
 
 from lichen.node.errors import ApiError
-from lichen.node.runtime.home import Home, make_private_directory
+from lichen.node.migration.folder import in_use
+from lichen.node.runtime.home import Home, make_private_directory, refuse_member
 from lichen.rooms.database.invites import Invites
 from lichen.rooms.database.links import Links
 from lichen.rooms.database.members import Aliases, Members
@@ -22,6 +23,8 @@ from lichen.rooms.database.names import Names
 from lichen.rooms.database.sessions import Sessions
 from lichen.rooms.database.settings import Notices, ServerSettings, never_started
 from lichen.rooms.database.sqlite import Database
+from lichen.rooms.site import ROOM
+from lichen.store.lock import is_locked
 from lichen.words import N_
 
 _Given = ParamSpec("_Given")
@@ -69,8 +72,13 @@ def default_home(kind: str) -> Home:
     return Home(platformdirs.user_data_path(f"lichen-{kind}"))
 
 
-def open_database(home: Home, kind: str, *, may_create: bool = False) -> ServerDatabase:
-    """Open a server's database. Refuses the folder of a peer or of another kind of server."""
+def open_database(
+    home: Home, kind: str, *, may_create: bool = False, takes_over: bool = False
+) -> ServerDatabase:
+    """Open a server's database.
+
+    Refuses the folder of a peer or of another kind of server, unless a pub ``takes_over``.
+    """
     path = home.directory / f"{kind}.db"
     try:
         found = [each for each in home.directory.iterdir() if each.suffix == ".db"]
@@ -83,10 +91,24 @@ def open_database(home: Home, kind: str, *, may_create: bool = False) -> ServerD
         raise ApiError("refused", words, N_("Choose another one with --home.")) from error
     if path not in found:
         if found:
-            words = N_("{path} belongs to a peer or to another server.", path=home.directory)
-            raise ApiError("refused", words, N_("Choose another one with --home."))
+            _check_takeover(home, kind, is_wanted=takes_over)
         if not may_create:
             raise never_started()
     # Check an existing folder too: files created by root would lock the server out.
     make_private_directory(home.directory)
     return ServerDatabase(path)
+
+
+def _check_takeover(home: Home, kind: str, *, is_wanted: bool) -> None:
+    words = N_("{path} belongs to a peer or to another server.", path=home.directory)
+    refuse_member(home)
+    if kind == ROOM or home.is_host or home.is_retired:
+        raise ApiError("refused", words, N_("Choose another one with --home."))
+    if not is_wanted:
+        hint = N_(
+            "To make this identity a pub, add --anyway to “lichen pub start”. For a new identity, "
+            "choose another folder with --home."
+        )
+        raise ApiError("refused", words, hint)
+    if is_locked(home.directory):
+        raise in_use(home.directory)

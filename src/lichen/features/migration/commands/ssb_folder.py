@@ -4,7 +4,6 @@ One key must have one log. So a folder in which Lichen already stores data is us
 never imported into a second data folder.
 """
 
-import os
 from pathlib import Path
 
 from lichen.api.ssb_server.folder import refuse_other_server
@@ -20,6 +19,7 @@ from lichen.features.recovery.comeback import read_key_file
 from lichen.features.recovery.commands.comeback import take_identity, warn_if_exposed
 from lichen.node.errors import ApiError
 from lichen.node.migration.config import read_config, served_folder
+from lichen.node.migration.copies import copy_warning, find_copy, has_log
 from lichen.node.migration.folder import can_import, is_ssb_folder, without_server
 from lichen.node.migration.predecessor import WAITING, fork_warning_for, owner_of
 from lichen.node.runtime.home import (
@@ -31,7 +31,6 @@ from lichen.node.runtime.home import (
     write_secret,
 )
 from lichen.node.runtime.service import Service
-from lichen.store.binding import LOG_FILE
 from lichen.system import features, shell
 from lichen.system.drives import data_folder
 
@@ -45,6 +44,7 @@ async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[S
     refuse_other_server(folder)
     if as_ssb_server:
         session = await _prepare(session, folder)
+    warn_of_copy(session.out, session.home)
     if can_import(folder):
         try:
             await import_new_data(session, folder)
@@ -55,6 +55,23 @@ async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[S
             words = _("{path} was not imported: {reason}")
             warn_or_log(session.out, words.format(path=folder, reason=WORDS.translate(error.words)))
     return session, str(folder) if as_ssb_server else None
+
+
+def warn_of_copy(out: Output, home: Home) -> None:
+    """Warn at a start if another data folder has a log for the same key."""
+    if other := find_copy(home.directory):
+        warn_or_log(out, WORDS.translate(copy_warning(other)))
+
+
+def refuse_second_pub(home: Home) -> None:
+    """Raise ApiError if a pub would start a second log for its key."""
+    if not has_log(home.directory) and (other := find_copy(home.directory)):
+        hint = _(
+            "Start the pub there, with {options}. If nothing was published there, you can delete "
+            "that folder instead."
+        )
+        options = shell.join(["--home", str(other), "--anyway"])
+        raise ApiError(Exit.REFUSED.slug, copy_warning(other), hint.format(options=options))
 
 
 def require_unix_socket() -> None:
@@ -89,9 +106,9 @@ def _find_folder(session: Session) -> tuple[Session, Path]:
     folder = home if is_ssb_folder(home) else served_folder()
     usual = data_folder()
     owner = owner_of(folder)
-    if not _has_log(home) and _has_log(usual) and owner and owner_of(usual) == owner:
+    if not has_log(home) and has_log(usual) and owner and owner_of(usual) == owner:
         raise _data_exists_error(usual, _start_in(usual))
-    if home == usual and _has_log(folder) and owner_of(home) != owner:
+    if home == usual and has_log(folder) and owner_of(home) != owner:
         folder = folder.resolve()
         words = _("Lichen already keeps its data in {path}.").format(path=folder)
         session.out.warning(f"{words} {_('Other commands need that folder as --home.')}")
@@ -99,10 +116,6 @@ def _find_folder(session: Session) -> tuple[Session, Path]:
     return Session(
         session.out, {**read_config(folder).listening, **_given_with_home(session)}
     ), folder
-
-
-def _has_log(folder: Path) -> bool:
-    return os.path.exists(folder / LOG_FILE)  # noqa: PTH110 (False without permission)
 
 
 def _start_in(home: Path) -> str:
@@ -118,7 +131,7 @@ def _data_exists_error(home: Path, command: str) -> ApiError:
 
 
 def _refuse_second_log(home: Path, folder: Path) -> None:
-    if _has_log(folder) and folder.resolve() != home.resolve():
+    if has_log(folder) and folder.resolve() != home.resolve():
         # A backup must not be started as it is: it lacks the owner's newest messages.
         command = _start_in(folder) if is_ssb_folder(folder) else "lichen restore --help"
         raise _data_exists_error(folder, command)
@@ -142,7 +155,7 @@ async def _prepare(session: Session, folder: Path) -> Session:
             ours = load_identity(session.home)
             theirs = arrival.identity
             if ours is None or ours.id != theirs.id:
-                if ours or _has_log(session.home.directory):
+                if ours or has_log(session.home.directory):
                     await take_identity(session, arrival)
                 else:  # nothing can conflict, so avoid opening the folder twice
                     make_private_directory(session.home.directory)
@@ -162,6 +175,8 @@ async def prepare_import(session: Session, folder: Path) -> Session:
         )
     session = await _prepare(session, folder)
     if Home(folder).secret.exists():
+        if other := find_copy(session.home.directory):
+            session.out.alert(WORDS.translate(copy_warning(other)))
         chosen = session.configured(session.home)
         old = read_config(folder).listening
         change_config(session.home.directory, {key: old[key] for key in old if key not in chosen})

@@ -1,0 +1,66 @@
+"""Finds other data folders that hold an imported key, because one key must have one log.
+
+An import only reads the old folder, so it leaves no mark there. Instead, the user's account lists
+the data folders that received one: a file for each, with its path. An entry counts only while that
+folder has a log and the same key. Copies of other accounts and computers cannot be found.
+"""
+
+import hashlib
+import os
+from contextlib import suppress
+from pathlib import Path
+
+import platformdirs
+
+from lichen.node.logs import log
+from lichen.node.migration.predecessor import owner_of
+from lichen.store.binding import LOG_FILE
+from lichen.system.drives import data_folder
+from lichen.system.files import make_folder, write_file
+from lichen.words import N_
+
+
+def record_import(home: Path) -> None:
+    """List a data folder that has imported its key from another program. Blocks."""
+    path = os.fsencode(home.resolve())
+    try:
+        make_folder(_list_folder())
+        write_file(_list_folder() / hashlib.sha256(path).hexdigest()[:16], path)
+    except OSError as error:  # the account of a service may have no home folder
+        log.info("import-not-listed", words=str(error))
+
+
+def find_copy(home: Path) -> Path | None:
+    """Return another data folder that has a log for the key in ``home``, or None."""
+    owner = owner_of(home)
+    for other in (*_listed(), data_folder()):
+        if owner and has_log(other) and owner_of(other) == owner and not other.samefile(home):
+            return other
+    return None
+
+
+def copy_warning(other: Path) -> str:
+    """Return the warning of a folder that ``find_copy`` has found."""
+    return N_(
+        "Lichen already keeps this identity in {path}. Publishing from two folders splits its "
+        "messages into two versions for good.",
+        path=other,
+    )
+
+
+def has_log(folder: Path) -> bool:
+    """Return whether Lichen keeps a log in a folder."""
+    return os.path.exists(folder / LOG_FILE)  # noqa: PTH110 (False without permission)
+
+
+def _list_folder() -> Path:
+    return platformdirs.user_state_path("lichen-imports", appauthor=False)
+
+
+def _listed() -> list[Path]:
+    found = []
+    with suppress(OSError):
+        for entry in sorted(_list_folder().iterdir()):
+            with suppress(OSError):
+                found.append(Path(os.fsdecode(entry.read_bytes())))
+    return found
