@@ -111,8 +111,3 @@ def test_every_tab_of_activity_is_visible_in_a_wide_window(
             expect(tab).to_be_in_viewport(ratio=0.99)
         if language == "en":
             assert len({tab.evaluate("tab => tab.offsetTop") for tab in tabs.all()}) == 1
-            print(
-                page.evaluate(
-                    "[document.querySelector('.activity-tabs').clientWidth, [...document.querySelectorAll('.activity-tabs li')].reduce((a,b)=>a+b.offsetWidth,0)]"
-                ),
-            )
