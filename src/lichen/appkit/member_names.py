@@ -1,9 +1,11 @@
-"""The faces and names of fellow members, for code that runs in a thread."""
+"""The faces and names of fellow members, for code in a thread and for lists of private things."""
 
+import asyncio
 from collections.abc import Collection, Mapping
 
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_msg_id
 from lichen.node.interface.member_faces import current_circles, with_profiles
 from lichen.node.interface.peer import Peer
 from lichen.people.faces import Face, faces
@@ -24,6 +26,46 @@ def circle_of_message(peer: Peer, key: MsgId) -> Circle | None:
     opened = peer.private.get(key)
     group = opened.group if opened else None
     return next((e for e in current_circles(peer) if e.group == group), None) if group else None
+
+
+def private_circle_of(peer: Peer, ref: str) -> Circle | None:
+    """Return the private circle for its own id, its group's, or a message's in it. Thread-safe."""
+    if not is_msg_id(ref):
+        return next((each for each in current_circles(peer) if each.group == ref), None)
+    circle = peer.circles.get(ref)
+    return circle if circle and circle.group else circle_of_message(peer, ref)
+
+
+async def private_faces(
+    peer: Peer, authors: Mapping[MsgId, FeedId]
+) -> dict[MsgId, dict[FeedId, Face]]:
+    """Return the faces for each private message of a list: those of the circle that it is in."""
+    if not authors:
+        return {}
+    circles = await asyncio.to_thread(
+        lambda: {key: circle_of_message(peer, key) for key in authors}
+    )
+    keys_in: dict[MsgId | None, list[MsgId]] = {}
+    for key, circle in circles.items():
+        keys_in.setdefault(circle.id if circle else None, []).append(key)
+    found: dict[MsgId, dict[FeedId, Face]] = {}
+    for keys in keys_in.values():
+        people = [authors[key] for key in keys]
+        seen = await peer.faces(people, circle=circles[keys[0]], is_private=True)
+        found |= dict.fromkeys(keys, seen)
+    return found
+
+
+def names_within(peer: Peer, feeds: Collection[FeedId], ref: str) -> dict[FeedId, str]:
+    """Return the names for a circle, a group or a message; none if it is public. Thread-safe.
+
+    A replaced key keeps its own name, as in the minutes.
+    """
+    circle = private_circle_of(peer, ref)
+    if circle is None and is_msg_id(ref) and peer.private.get(ref) is None:
+        return {}
+    found = with_profiles(peer, faces(peer, peer.id, feeds), circle, is_private=True)
+    return {feed: face.name for feed, face in found.items() if face.name and feed in feeds}
 
 
 def member_name(

@@ -94,13 +94,23 @@ resolve = resolve_id  # the released name, which installed apps may import
 
 
 class Names:
-    """A cache of the display names of feeds. Call ``learn`` before ``name``."""
+    """A cache of the display names of feeds. Call ``learn`` before ``name``.
 
-    __slots__ = ("_client", "_known")
+    ``within`` is the id of a circle, group or message. If it is private, members of circles have
+    the names that they gave there.
+    """
 
-    def __init__(self, client: "Client") -> None:
+    __slots__ = ("_client", "_known", "_others", "_place")
+
+    def __init__(self, client: "Client", within: str | None = None) -> None:
         self._client = client
         self._known: dict[str, str | None] = {}
+        self._place = {"within": within} if within else {}
+        self._others: dict[str, Names] = {}
+
+    def within(self, ref: str | None) -> "Names":
+        """Return the cache for the rows of a list that belong to a circle, group or message."""
+        return self._others.setdefault(ref, Names(self._client, ref)) if ref else self
 
     async def learn(self, refs: Iterable[str]) -> None:
         """Fetch the names that are not cached yet, in batches."""
@@ -108,7 +118,7 @@ class Names:
         for first in range(0, len(missing), NAMES_AT_ONCE):
             ids = missing[first : first + NAMES_AT_ONCE]
             try:
-                answer = await self._client.call("social.names", {"ids": [*ids]})
+                answer = await self._client.call("social.names", {"ids": [*ids], **self._place})
             except ApiError as error:
                 if "is not in list of allowed methods" not in error.words:  # a pub has no apps
                     raise

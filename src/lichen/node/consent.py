@@ -5,11 +5,14 @@ The web app runs each form within ``sent_form``. Signing and storing a blob call
 Work that is saved and carried out later, such as a friend link, must call it before it is saved.
 Such work runs as ``automatic``, which lifts the rule that a timer or connection may have inherited.
 
+A form also publishes no name that only private circles know, in whichever field, until its sender
+has answered a question about it. It runs within ``naming`` for that.
+
 Commands, methods and requests with a token run in no form, and are never asked. But a call that
 wishes for privacy is refused at the same places; see ``wishes.py``.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Literal
@@ -38,7 +41,17 @@ class SentForm:
         self.refused: Subject | None = None
 
 
+class OpenNames:
+    """The ``fields`` of a form with names from circles, which its sender has not agreed to."""
+
+    def __init__(self, store: Store, fields: Iterable[str]) -> None:
+        self.store = store
+        self.fields = set(fields)
+        self.is_refused = False
+
+
 _FORM: ContextVar[SentForm | None] = ContextVar("form", default=None)
+_NAMES: ContextVar[OpenNames | None] = ContextVar("names", default=None)
 
 
 @contextmanager
@@ -49,6 +62,22 @@ def sent_form(form: SentForm | None) -> Iterator[None]:
         yield
     finally:
         _FORM.reset(token)
+
+
+@contextmanager
+def naming(names: OpenNames | None) -> Iterator[None]:
+    """Refuse the public messages of a block while some fields have open names."""
+    token = _NAMES.set(names)
+    try:
+        yield
+    finally:
+        _NAMES.reset(token)
+
+
+def waive_names(fields: Iterable[str]) -> None:
+    """Ask nothing about these fields of the running form: its page has reviewed them."""
+    if names := _NAMES.get():
+        names.fields.difference_update(fields)
 
 
 def lacks_consent(store: Store) -> bool:
@@ -64,4 +93,7 @@ def require_consent(store: Store, subject: Subject = "message") -> None:
         require_warning(store)
     if (form := _FORM.get()) and form.store is store:
         form.refused = form.refused or subject
+        raise NoConsentError
+    if subject == "message" and (names := _NAMES.get()) and names.store is store and names.fields:
+        names.is_refused = True
         raise NoConsentError

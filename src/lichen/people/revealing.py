@@ -11,6 +11,7 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.people.mentions import name_key, resolve
 from lichen.people.names import given_names, mention_label, private_names
+from lichen.people.network import network_of
 from lichen.people.records import Records
 from lichen.text.names import linked_names, places_in
 from lichen.text.pieces import split_text
@@ -19,6 +20,8 @@ FIELD_PREFIX = "reveal "
 """The prefix of the form field that answers the question about a name; the name follows."""
 AS_TYPED = "typed"
 """The value of such a field if the name is to be published. Otherwise it is a feed id."""
+MARKDOWN_FIELDS = frozenset({"text", "description", "body"})
+"""The fields of forms in which a mention is a link. In a title or a place it is plain text."""
 
 _MARKDOWN_SIGN = re.compile(r"[\\`*_~\[\]<>&|]")
 
@@ -45,8 +48,32 @@ def mention_link(label: str, feed: FeedId) -> str:
     return f"[@{escaped}]({feed})"
 
 
+def circle_names_in(store: Records, viewer: FeedId, text: str) -> list[str] | None:
+    """Return the names from circles that a public text would publish, or None if it has none."""
+    return [each.name for each in review_names(store, viewer, text, {})[1]] or None
+
+
+def review_form(
+    store: Records, viewer: FeedId, form: Mapping[str, str], fields: Iterable[str]
+) -> tuple[dict[str, str], dict[str, tuple[Revealed, ...]]]:
+    """Apply a form's answers to some of its fields; also return the names that remain in each."""
+    answered = dict(form)
+    remaining = {}
+    for field in fields:
+        answered[field], remaining[field] = review_names(
+            store, viewer, form[field], form, is_markdown=field in MARKDOWN_FIELDS
+        )
+    return answered, remaining
+
+
 def review_names(
-    store: Records, viewer: FeedId, text: str, form: Mapping[str, str], published: str = ""
+    store: Records,
+    viewer: FeedId,
+    text: str,
+    form: Mapping[str, str],
+    published: str = "",
+    *,
+    is_markdown: bool = True,
 ) -> tuple[str, tuple[Revealed, ...]]:
     """Apply a form's answers to a public text; also return the names from circles that remain.
 
@@ -75,7 +102,9 @@ def review_names(
             if start < done or key in old:
                 continue
             if answer in people:
-                parts += [piece[done:start], mention_link(people[answer], answer)]
+                label = people[answer]
+                mention = mention_link(label, answer) if is_markdown else f"@{label}"
+                parts += [piece[done:start], mention]
                 done = end
             else:
                 remaining.setdefault(key, Revealed(name, people, answer == AS_TYPED))
@@ -105,9 +134,12 @@ def _mentions(
     private = {*map(name_key, private_names(store, viewer).values())}
 
     def unpublished(name: str, feeds: set[FeedId]) -> Bearers:
-        labels = {feed: mention_label(store, viewer, feed) for feed in sorted(feeds)}
+        present = {network_of(store, viewer).latest(feed) for feed in feeds}
+        labels = {feed: mention_label(store, viewer, feed) for feed in feeds | present}
         is_public = any(name_key(name) in _beginnings(label) for label in labels.values())
-        return {} if is_public or name_key(name) in private else labels
+        if is_public or name_key(name) in private:
+            return {}
+        return {feed: labels[feed] for feed in sorted(present)}
 
     for start, end, label, target in linked_names(text):
         name = label.removeprefix("@").replace("\\", "")

@@ -14,6 +14,7 @@ from contextlib import suppress
 import msgspec
 
 from lichen.node.attachments.files import attach_files
+from lichen.node.consent import waive_names
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.interface.page import Moved, Sent, Visit, digest_of
 from lichen.people.mentions import Resolved
@@ -140,6 +141,7 @@ class TextForm(msgspec.Struct, frozen=True):
         peer = self.visit.peer
         await peer.folded()
         form = self.visit.form
+        waive_names(["text", *(name for name, was in self.blank.items() if form.get(name) == was)])
         return await asyncio.to_thread(review_names, peer, peer.id, text, form, self.blank["text"])
 
     def _submitted(self) -> FormState:

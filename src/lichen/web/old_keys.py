@@ -4,12 +4,12 @@ from collections.abc import Iterable, Mapping
 
 import msgspec
 
+from lichen.appkit.member_names import member_faces, private_circle_of
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
 from lichen.node.interface.readers import OldKeyError, circles_to_remove_from, old_readers
-from lichen.people.faces import faces
 from lichen.people.namesakes import distinct_name
 
 
@@ -24,8 +24,12 @@ class OldReader(msgspec.Struct, frozen=True):
 
 def describe_old_readers(peer: Peer, refs: Iterable[str | None]) -> list[OldReader]:
     """Return the old keys among feeds, and among the readers of groups and messages. Blocks."""
-    moves = old_readers(peer, filter(None, refs))
-    seen = faces(peer, peer.id, moves) if moves else {}
+    given = [*filter(None, refs)]
+    moves = old_readers(peer, given)
+    if not moves:
+        return []
+    circle = next(filter(None, (private_circle_of(peer, ref) for ref in given)), None)
+    seen = member_faces(peer, moves, circle)
     return [
         OldReader(old, new, distinct_name(old, seen[old]), circles_to_remove_from(peer, old))
         for old, new in moves.items()

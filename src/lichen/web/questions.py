@@ -1,5 +1,6 @@
-"""The questions before a form runs: a first message, a public one, a private link, an old key.
+"""The questions before a form runs.
 
+They concern a first message, a public one, a private link, an old key and a name from a circle.
 The page of a question holds the whole form and sends it again with the answer, so apps need not
 know of this. After a no, the form fails as with any other error, and so shows what was typed.
 """
@@ -12,7 +13,8 @@ from http import HTTPStatus
 from msgspec.structs import replace
 
 from lichen.feed.message import FeedId
-from lichen.node.consent import NoConsentError, SentForm, sent_form
+from lichen.feed.refs import is_feed_id
+from lichen.node.consent import NoConsentError, OpenNames, SentForm, naming, sent_form
 from lichen.node.errors import ApiError
 from lichen.node.first_message import UnwarnedError, unwarned
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Sent, Shown, Upload
@@ -20,6 +22,7 @@ from lichen.node.interface.readers import OldKeyError, ReaderCheck
 from lichen.node.old_keys import checking
 from lichen.node.runtime.feature import read_first_warning
 from lichen.node.runtime.key_guard import KeyRefused
+from lichen.people.revealing import FIELD_PREFIX, Revealed, bearers_of, review_form
 from lichen.web.forms import draw_once
 from lichen.web.old_keys import with_new_keys
 from lichen.web.upload_budget import UploadBudget, upload_budget
@@ -28,6 +31,7 @@ PRIVATE_LINK_FIELD = "private-link"
 CONSENT_FIELD = "in-public"
 FIRST_FIELD = "first-message"
 OLD_KEY_FIELD = "old-key"
+NAMES_FIELD = "circle-names"
 FILES_FIELD = "waiting-files"
 FILES_S_MAX = 300
 """How long the files of a form stay in memory while its sender is asked."""
@@ -48,6 +52,7 @@ class FormQuestions:
 
     async def answer(self, visit: OwnVisit, path: str, handle: Handle, app: str = "") -> Answer:
         """Handle a form of an app, or warn if it would sign the first message after a return."""
+        handle = partial(self._ask_about_names, visit.form, path, handle)
         handle = partial(self._ask_about_old_keys, visit.form, path, handle, app)
         typed = dict(visit.form)
         reply = typed.pop(FIRST_FIELD, None)
@@ -55,7 +60,8 @@ class FormQuestions:
         files = self._take(token)
         data = {"typed": typed, "path": path}
         last_reply = typed.get(CONSENT_FIELD, reply)
-        goes_on = (last_reply or typed.get(OLD_KEY_FIELD)) in ("yes", "new")
+        inner_reply = typed.get(OLD_KEY_FIELD) or typed.get(NAMES_FIELD)
+        goes_on = (last_reply or inner_reply) in ("yes", "new")
         if token and not files and goes_on:
             return _question({**data, "has_lost_files": True})
         uploads = files if files and goes_on else visit.uploads
@@ -146,6 +152,48 @@ class FormQuestions:
             "fault": error,
         }
         return Shown("web/old_key_question.html", data, HTTPStatus.FORBIDDEN, is_private=True)
+
+    async def _ask_about_names(
+        self, whole: Mapping[str, str], path: str, handle: Handle, visit: OwnVisit
+    ) -> Answer:
+        """Handle a form, or ask if it would publish a name that only private circles know."""
+        typed = dict(visit.form)
+        is_declined = typed.pop(NAMES_FIELD, None) == "no"
+        fields = [name for name, text in typed.items() if "@" in text and not is_feed_id(text)]
+        found: dict[str, tuple[Revealed, ...]] = {}
+        if fields and not is_declined:
+            peer = visit.peer
+            typed, found = await asyncio.to_thread(review_form, peer, peer.id, typed, fields)
+        unmeant = [name for name in found if not all(each.is_meant for each in found[name])]
+        names = OpenNames(visit.service.store, fields if is_declined else unmeant)
+        try:
+            with naming(names):
+                answer = await handle(replace(visit, form=typed))
+        except NoConsentError:
+            if is_declined or not names.is_refused:
+                raise
+        else:
+            if is_declined or not names.is_refused or isinstance(answer, Sent):
+                return answer
+        finally:
+            # A task that the form has started may publish something else later.
+            refused, names.fields = names.fields, set()
+        asked = [each for name in found if name in refused for each in found[name]]
+        return await self._names_question(whole, path, visit, asked)
+
+    async def _names_question(
+        self, form: Mapping[str, str], path: str, visit: OwnVisit, asked: list[Revealed]
+    ) -> Shown:
+        by_field = {FIELD_PREFIX + each.name: each for each in asked}
+        renewed = {NAMES_FIELD, FILES_FIELD, *by_field}
+        data = {
+            "typed": {name: form[name] for name in form if name not in renewed},
+            "path": path,
+            "token": self._keep(visit.uploads),
+            "revealed": [*by_field.values()],
+            "faces": await visit.peer.faces(bearers_of(asked), is_private=True),
+        }
+        return Shown("web/names_question.html", data, HTTPStatus.FORBIDDEN, is_private=True)
 
     def _keep(self, uploads: Mapping[str, Upload]) -> str:
         """Keep the files of one form in place of any others, and return their token."""

@@ -146,10 +146,15 @@ async def publish_text(
             raise _ambiguous_mentions(asked, names)
         chosen |= {each.name: _ask(each, names) for each in asked}
     answer = await replace(request, **{choices: chosen}).call(client)
-    if unknown := [f"@{safe_line(name, 40)}" for name in preview.unknown or ()]:
+    revealed = (preview.circle_names if isinstance(preview, Published) else None) or []
+    for name in revealed:
+        words = _("{name} is a name from a private circle, and everybody can read it in this text.")
+        out.warning(words.format(name=f"@{safe_line(name, 60)}"))
+    strangers = [e for e in preview.unknown or () if not any(n.startswith(e) for n in revealed)]
+    if unknown := [f"@{safe_line(name, 40)}" for name in strangers]:
         words = _("You know nobody called {names}: this stays plain text.")
         out.info(words.format(names=", ".join(unknown)))
-        if meant := await _whole_names(client, preview.unknown or ()):
+        if meant := await _whole_names(client, strangers):
             out.info(_("Did you mean: {choices}").format(choices=", ".join(meant)))
     return answer
 

@@ -6,6 +6,7 @@ from itertools import chain, islice
 import msgspec
 
 from lichen.appkit.forms import form_page
+from lichen.appkit.member_names import private_faces
 from lichen.appkit.mutes import terms_of
 from lichen.apps.activity import (
     chat_levels,
@@ -18,7 +19,6 @@ from lichen.apps.activity import (
     tabs,
     threads,
 )
-from lichen.apps.activity.faces import private_faces
 from lichen.apps.activity.inbox import Cursor, inbox_of
 from lichen.apps.activity.news import cursor_now, news_after
 from lichen.apps.activity.outlets import PAUSE_S_MIN
@@ -93,7 +93,9 @@ async def show_activity(visit: Visit) -> Answer:
         },
         template_only={
             "cards": await asyncio.to_thread(queries.cards_of, peer, events),
-            "private_faces": await private_faces(peer, items),
+            "private_faces": await private_faces(
+                peer, {each.key: each.author for each in items if each.is_private}
+            ),
         },
     )
 

@@ -13,6 +13,7 @@ from lichen.feed.refs import blob_id_from_bytes, is_blob_id
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.net.blobs import ADDED, SENT
 from lichen.people.mentions import describe_names
+from lichen.people.revealing import circle_names_in
 from lichen.sdk import (
     EVERYTHING,
     ApiError,
@@ -121,7 +122,11 @@ async def publish_article(peer: Peer, request: api.PublishArticle) -> api.Publis
     has_key = peer.key_guard.check([content, linked.text])
     if request.dry_run:
         people, unknown = describe_names(linked.resolved)
-        return api.PublishedArticle(content=content, people=people, unknown=unknown)
+        whole = f"{request.title}\n\n{request.summary}\n\n{linked.text}"
+        revealed = await asyncio.to_thread(circle_names_in, peer, peer.id, whole)
+        return api.PublishedArticle(
+            content=content, people=people, unknown=unknown, circle_names=revealed
+        )
     async with peer.lock("articles"):
         await peer.blobs.add(data, is_shared=False)
         await peer.folded("index")

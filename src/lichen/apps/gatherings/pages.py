@@ -11,6 +11,7 @@ from urllib.parse import quote
 
 from lichen.appkit.forms import form_page, read_form, shown_form
 from lichen.appkit.icalendar import MEDIA_TYPE
+from lichen.appkit.member_names import private_faces
 from lichen.apps.gatherings import actions, form_times, icalendar, polls, queries, reminders, times
 from lichen.apps.gatherings.api import Attend, Cancel, Gathering
 from lichen.apps.gatherings.app import COMPOSER, path_of
@@ -101,7 +102,8 @@ async def show_list(visit: Visit) -> Answer:
         "spans": await asyncio.to_thread(_spans, visit.words, [*due, *found]),
         "faces": await peer.faces((each.host for each in found), circle=circle),
     }
-    return Shown("gatherings/all.html", data)
+    hosts = await private_faces(peer, {each.id: each.host for each in found if each.readers})
+    return Shown("gatherings/all.html", data, template_only={"private_faces": hosts})
 
 
 async def agenda(visit: Visit, circle: Circle) -> list[AgendaItem]:
@@ -198,6 +200,7 @@ async def show_one(visit: Visit) -> Answer:
             [one.host, *one.editors, *attendees, *said_yes, *one.recipients, *named],
             unpictured=strangers,
             circle=circle,
+            is_private=True if one.readers else None,
         ),
     }
     return Shown("gatherings/one.html", data)

@@ -240,6 +240,11 @@ class GetNames(Request[dict[str, str]]):
     METHOD = "social.names"
     READS = "always"
     ids: list[Json]
+    within: str | None = None
+    """The id of a circle, group or message. If it is private, people have the names that its page
+    shows. Never publish those."""
+    given: bool = False
+    """Return only the names that people gave themselves in the private circle of ``within``."""
 
 
 class Named(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):

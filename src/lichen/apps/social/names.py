@@ -5,6 +5,7 @@ import unicodedata
 
 from msgspec import UNSET
 
+from lichen.appkit.member_names import names_within, private_circle_of
 from lichen.apps.social import api
 from lichen.apps.social.publish import check_id, folded, publish
 from lichen.feed.canonical import JsonValue
@@ -52,7 +53,17 @@ async def get_names(peer: Peer, request: api.GetNames) -> dict[str, str]:
         raise ApiError("usage", message)
     wanted = [ref for ref in request.ids if isinstance(ref, str) and is_link(ref)]
     await folded(peer)
-    return dict(known_names.names_of(peer, peer.id, wanted))
+    if request.within:
+        await peer.circles.folded()
+    if request.given:
+        circle = await asyncio.to_thread(private_circle_of, peer, request.within or "")
+        given = await asyncio.to_thread(peer.circles.names_in, circle) if circle else {}
+        return {ref: given[ref] for ref in wanted if is_feed_id(ref) and ref in given}
+    names = dict(known_names.names_of(peer, peer.id, wanted))
+    if request.within:
+        feeds = {ref for ref in wanted if is_feed_id(ref)}
+        names.update((await asyncio.to_thread(names_within, peer, feeds, request.within)).items())
+    return names
 
 
 async def list_names(peer: Peer, request: api.NamesOf) -> api.SubjectNames:

@@ -18,6 +18,7 @@ from lichen.feed.threads import ThreadPosition
 from lichen.people.mentions import Choices, Resolved, describe_names, resolve
 from lichen.people.network import as_hex, feeds_marked
 from lichen.people.records import Records
+from lichen.people.revealing import circle_names_in
 from lichen.sdk import (
     AmbiguousNamesError,
     ApiError,
@@ -55,14 +56,15 @@ async def post(peer: Peer, request: PublishPost) -> Published:
     if not request.dry_run:
         share_files(peer.blobs, resolved.text)
     elif resolved.named or resolved.unknown:
-        return with_names(result, resolved)
+        return await with_names(peer, result, resolved)
     return result
 
 
-def with_names(result: Published, resolved: Resolved) -> Published:
+async def with_names(peer: Peer, result: Published, resolved: Resolved) -> Published:
     """Return the result of a dry run with the names that were found in its text."""
     people, unknown = describe_names(resolved)
-    return msgspec.structs.replace(result, people=people, unknown=unknown)
+    revealed = await asyncio.to_thread(circle_names_in, peer, peer.id, resolved.text)
+    return msgspec.structs.replace(result, people=people, unknown=unknown, circle_names=revealed)
 
 
 def post_content(

@@ -66,7 +66,9 @@ async def edit(peer: Peer, request: Edit) -> Published:
         result = await publish(peer, content, request, is_already=is_already, copy=copy)
     if result.message:
         linked.share(peer)
-    return result if result.message or result.already else with_names(result, linked.resolved)
+    if result.message or result.already:
+        return result
+    return await with_names(peer, result, linked.resolved)
 
 
 async def delete(peer: Peer, request: Delete) -> Published:

@@ -86,6 +86,10 @@ def with_profiles(
     shared = _only_circles(circles)
     profiles = {feed: e.profiles[feed] for feed, e in shared.items() if feed in e.profiles}
     places = {feed: clean_line(each.place, PLACE_CHARACTERS_MAX) for feed, each in profiles.items()}
+    if not is_private:  # a house number beside a public name would say who has that name
+        places = {
+            f: each for f, each in places.items() if not (f in found and found[f].public_name)
+        }
     names = _names(peer, {feed for each in circles for feed in each.members} - found.keys(), given)
     for feed, face in found.items():
         if face.name and not face.replaced_by and feed in fellows:

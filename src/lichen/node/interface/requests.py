@@ -111,6 +111,8 @@ class Published(Hidden, frozen=True, omit_defaults=True):
     """In a dry run, the names in the text that match nobody."""
     block: str | None = None
     """After an unfollow of a blocked feed: whether the block is ``kept`` or ``ended``."""
+    circle_names: list[str] | None = msgspec.field(default=None, name="circleNames")
+    """In a dry run of a public text, the names in it that only private circles know."""
 
 
 @cache

@@ -11,7 +11,7 @@ from contextvars import ContextVar
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.node.consent import sent_form
+from lichen.node.consent import naming, sent_form
 from lichen.node.first_message import unwarned
 from lichen.node.items import sent_item
 from lichen.node.values import to_json
@@ -31,7 +31,7 @@ def automatic(link: str = "") -> Iterator[None]:
     token = _CAUSE.set(link)
     try:
         # It outlives the form that happened to wake it.
-        with sent_form(None), sent_item(None), unwarned(None), heeding(None):
+        with sent_form(None), naming(None), sent_item(None), unwarned(None), heeding(None):
             yield
     finally:
         _CAUSE.reset(token)

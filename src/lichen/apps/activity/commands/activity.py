@@ -106,7 +106,9 @@ async def show_items(out: Output, names: Names, items: list[api.Item], limit: in
     """Print items, and how to continue."""
     await names.learn(each.author for each in items)
     for each in items:
-        out.value(each, _item_lines(each, names, out))
+        its_names = names.within(each.key if each.is_private and not out.is_json else None)
+        await its_names.learn([each.author])
+        out.value(each, _item_lines(each, its_names, out))
     out.flush()
     if not items:
         out.info(_("There is no such activity."))

@@ -117,7 +117,7 @@ async def show_command(session: Session, circle: str) -> None:
     async with session.client() as client:
         one = await api.GetCircle(circle).call(client)
         say = await wording_for(client, one)
-        notice = await _notice(say, one.pin, Names(client)) if one.pin else []
+        notice = await _notice(say, one.pin, Names(client, one.id)) if one.pin else []
         await warn_if_incomplete(out, client)
     lines = [out.style(safe_line(say.circle(one.name)) + _age(one), "bold"), one.id]
     lines += facts({
@@ -158,7 +158,8 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
     out = session.out
     async with session.client() as client:
         rows = [each async for each in api.Minutes(circle).stream(client)]
-        say = await (_public_wording if csv else wording_for)(client, rows)
+        key = rows[0].message if rows else None  # the founding
+        say = await (_file_wording if csv else wording_for)(client, rows, key)
         await warn_if_incomplete(out, client)
     if csv:
         from lichen.apps.circles.minutes import encode_csv  # noqa: PLC0415 (not for --help)
@@ -647,7 +648,7 @@ async def _publish(
         row async for row in api.Minutes(done.id).stream(client) if row.message in done.messages
     ]
     notes = one.notes if isinstance(request, api.Remove | api.RemoveForGood | api.Admit) else []
-    say = await wording_for(client, [rows, notes])
+    say = await wording_for(client, [rows, notes], done.id)
     where = f"{_label(say, one.name, one.id)}, {readers(is_private=bool(one.group))}"
     role = f"{where}: {WORDS.translate(ROLES[one.role])}"
     changes = [say.minutes(row, now_ms()) for row in rows]
@@ -719,12 +720,15 @@ def _label(say: Wording, name: str, key: str | None) -> str:
     return f"{safe_line(say.circle(name))} ({short_id(key or '')})"
 
 
-async def _public_wording(client: "Client", rows: object) -> Wording:
-    """Return a wording without private names, for a file that is passed on."""
+async def _file_wording(client: "Client", rows: object, circle: str | None) -> Wording:
+    """Return a wording without the owner's private names, for a file that is passed on."""
     names = {}
     for feed in {*feeds_of(rows)}:
+        asked = {"ids": [feed], "within": circle, "given": True}
+        given: Any = await client.call("social.names", asked)
         found: Any = await client.call("social.namesOf", {"id": feed})
-        names[feed] = next((e["name"] for e in found["names"] if e["source"] != "private"), "")
+        public = (each["name"] for each in found["names"] if each["source"] != "private")
+        names[feed] = given.get(feed) or next(public, "")
     return Wording(WORDS, lambda feed: safe_line(names[feed]) or short_id(feed))
 
 

@@ -72,9 +72,14 @@ async def resolve_group_id(client: "Client", typed: str | None) -> str | None:
     return None if typed is None else (await resolve_group(client, typed)).id
 
 
-async def wording_for(client: "Client", shown: object) -> Wording:
-    """Return a wording that knows the name of everybody in some results."""
-    names = Names(client)
+async def wording_for(client: "Client", shown: object, circle: str | None = None) -> Wording:
+    """Return a wording that knows the name of everybody in some results, as a circle has it.
+
+    A circle or a poll needs no ``circle``.
+    """
+    if isinstance(shown, api.CircleSummary | api.PollSummary):
+        circle = shown.id
+    names = Names(client, circle)
     await names.learn(feeds_of(shown))
     return Wording(WORDS, names.name)
 

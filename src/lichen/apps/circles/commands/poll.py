@@ -108,9 +108,13 @@ async def list_command(
     out = session.out
     async with session.client() as client:
         found = [each async for each in api.ListPolls(which, circle, limit, offset).stream(client)]
-        say = await wording_for(client, found)
+        wordings = {
+            key: await wording_for(client, [e for e in found if e.circle == key], key)
+            for key in {each.circle for each in found}
+        }
         await warn_if_incomplete(out, client)
     for poll in found:
+        say = wordings[poll.circle]
         duty = WORDS.translate(DUTIES.get(poll.duty or "", ""))
         head = f"{out.style(short_id(poll.id), 'dim')}  {safe_line(say.title(poll))}"
         state = joined(say.status(poll, now_ms()), _("request") if poll.is_request else duty)
@@ -130,7 +134,7 @@ async def show_command(session: Session, key: str) -> None:
     async with session.client() as client:
         poll = await _get(client, key)
         say = await wording_for(client, poll)
-        names = Names(client)
+        names = Names(client, poll.id)
         body = await quoted_markdown(poll.body, names)
         wordings = [line async for line in text_lines(out, poll, names)]
         outcome_body = await quoted_markdown(poll.outcome.body if poll.outcome else "", names)

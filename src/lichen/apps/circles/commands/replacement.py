@@ -77,7 +77,7 @@ async def admit_in_place(
     minutes = api.Minutes(done.id).stream(client)
     rows = [row async for row in minutes if row.message in done.messages]
     notes = (await api.GetCircle(done.id).call(client)).notes if for_good else []
-    say = await wording_for(client, [rows, notes])
+    say = await wording_for(client, [rows, notes], done.id)
     report(out, done, *(say.minutes(row, now_ms()) for row in rows), *map(say.note, notes))
     return done
 
@@ -98,7 +98,7 @@ async def _confirm(
     """Say what happens, and return it with whether the old key is to be removed for good."""
     (feed,) = await resolve_people(client, [old], FEED)
     plan = await api.PreviewReplacement(circle, feed).call(client)
-    say = await wording_for(client, plan)
+    say = await wording_for(client, plan, plan.circle)
     if plan.running_host is not None:
         offer = wording.sign_in_offer(say.people([plan.old]), say.people([plan.running_host]))
         out.alert(safe_line(WORDS.translate(offer)))

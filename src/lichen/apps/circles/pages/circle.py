@@ -9,7 +9,7 @@ from lichen.apps.circles import api, board, lists, minutes, queries
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import access, results, stewardship
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
-from lichen.apps.circles.pages.frame import begin, circle_at, people_in, shown, wording_of
+from lichen.apps.circles.pages.frame import begin, circle_at, people_in, shown
 from lichen.apps.circles.pages.members import by_name
 from lichen.apps.circles.pages.overview import FACES_MAX, summaries
 from lichen.apps.circles.pages.switcher import Other, chosen_circle, others_of, switcher
@@ -17,6 +17,7 @@ from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls.cards import Card, card_of, with_unheard
 from lichen.apps.circles.read_marks import mark_read
 from lichen.apps.circles.view import folded
+from lichen.apps.circles.wording import Wording
 from lichen.feed.message import FeedId
 from lichen.sdk import BLOCKS, ApiError, Circle, JsonValue, Peer, content_of
 from lichen.sdk.web import (
@@ -178,13 +179,20 @@ async def show_minutes(visit: Visit) -> Answer:
 
 
 async def download_minutes(visit: Visit) -> Answer:
-    """Send the minutes as CSV. A file is passed on, so it has no private names."""
+    """Send the minutes as CSV. A file is passed on, so it lacks the owner's private names."""
     peer = visit.peer
     now_ms = visit.now * 1000
     circle = await circle_at(visit)
     await folded(peer)
     rows = await asyncio.to_thread(minutes.rows_of, peer, circle, now_ms)
-    wording = wording_of(visit, await peer.faces(_authors(rows)), is_public=True)
+    faces = await peer.faces(_authors(rows))
+    given = await asyncio.to_thread(peer.circles.names_in, circle)
+
+    def name(feed: FeedId) -> str:
+        public = faces[feed].public_name if feed in faces else None
+        return given.get(feed) or public or f"{feed[:9]}…"
+
+    wording = Wording(visit.words, name)
     lines = minutes.encode_csv(rows, visit.words, wording, now_ms)
     return Download((line.encode() for line in lines), "text/csv; charset=utf-8", "minutes.csv")
 

@@ -86,16 +86,16 @@ def _circle_in(peer: Peer, data: Mapping[str, object]) -> Circle | None:
     return None
 
 
-def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = False) -> Wording:
-    """Return a wording that uses these names; with ``is_public``, one for a file to pass on."""
+def wording_of(visit: Visit, faces: Mapping[FeedId, Face]) -> Wording:
+    """Return a wording that uses these names."""
 
     def name(feed: FeedId) -> str:
         face = faces.get(feed)
-        if face is not None and face.name and not is_public:
+        if face is not None and face.name:
             return distinct_name(feed, face, visit.words)
-        return (face.public_name if face else None) or f"{feed[:9]}…"
+        return f"{feed[:9]}…"
 
-    return Wording(visit.words, name, None if is_public else visit.now)
+    return Wording(visit.words, name, visit.now)
 
 
 async def report_warnings(peer: Peer, circle: Circle, feed: FeedId) -> list[api.Note]:

@@ -82,7 +82,7 @@ async def show_command(session: Session, gathering: str) -> None:
     """Show a gathering and who attends."""
     async with session.client() as client:
         one = await api.Get(await cli.resolve_id(client, gathering, cli.MESSAGE)).call(client)
-        names = Names(client)
+        names = Names(client, one.id if one.readers else None)
         await names.learn([one.host, *one.editors, *one.attendees, *one.said_yes, *one.recipients])
         description = await cli.render_text(one.description, names)
         await cli.warn_if_incomplete(session.out, client)

@@ -89,7 +89,7 @@ async def invite_command(session: Session, group: str, people: tuple[str, ...], 
     """
     async with session.client() as client:
         found = await choose_group(session.out, client, group)
-        names = Names(client)
+        names = Names(client, found.id)
         members = await api.InviteToGroup(found.id, await _feeds(client, people), text).call(client)
         await names.learn(feed for each in members for feed in (each.id, each.host) if feed)
         for each in members:
@@ -186,7 +186,7 @@ async def _feeds(client: "Client", people: Iterable[str]) -> list[FeedId]:
 
 
 async def _print_members(session: Session, client: "Client", group: GroupSummary) -> None:
-    names = Names(client)
+    names = Names(client, group.id)
     await names.learn(group.members)
     session.out.info(group_label(group, names))
     people = ", ".join(map(names.name, group.members))
@@ -279,7 +279,7 @@ async def show_command(
     """
     async with session.client() as client:
         found = await resolve_group(client, group, takes_prefix=True)
-        names = Names(client)
+        names = Names(client, found.id)
         if thread is None:
             await _show_members(session, client, found, names)
             request = api.ListThreads(found.id, limit)

@@ -123,7 +123,7 @@ async def nearby_command(
         )
         found, names = await since.page(client, request, field="createdMs"), Names(client)
         due = [each async for each in offers.ListExpiring().stream(client)]
-        await names.learn([each.author for each in found])
+        await _learn_authors(names, found)
         await cli.warn_if_incomplete(out, client)
     for each in found:
         out.value(each, _summary(each, names))
@@ -145,7 +145,7 @@ async def offer_command(session: Session, key: str) -> None:
         offer = await offers.GetOffer(await cli.resolve_id(client, key, cli.MESSAGE)).call(client)
         matches = offer.matches
         names = Names(client)
-        await names.learn([each.author for each in (offer, *matches)])
+        await _learn_authors(names, [offer, *matches])
         await cli.warn_if_incomplete(session.out, client)
     texts = _describe(offer)
     facts = {
@@ -282,10 +282,15 @@ def _describe(offer: Offer) -> dict[str, str]:
     return describe_offer(offer, WORDS, time.time() * 1000)
 
 
+async def _learn_authors(names: Names, found: Sequence[Offer]) -> None:
+    for group in {each.group for each in found}:
+        await names.within(group).learn(each.author for each in found if each.group == group)
+
+
 def _summary(offer: Offer, names: Names) -> str:
     texts = _describe(offer)
     end = texts["status"] or _("until {day}").format(day=texts["end"])
-    author = names.name(offer.author)
+    author = names.within(offer.group).name(offer.author)
     readers = _("Private") if offer.group else ""
     facts = (texts["way"], texts["quantity"], texts["price"], offer.area, author, end, readers)
     head = f"{cli.short_id(offer.id)}  {texts['side']}: {offer.title}"

@@ -8,6 +8,7 @@ from urllib.parse import urlencode
 
 import msgspec
 
+from lichen.appkit.member_names import private_faces
 from lichen.apps.market import amounts
 from lichen.apps.market.app import LOANS_PATH, offer_path, parse_key
 from lichen.apps.market.drafts import draft_of, keeping_draft, save_draft
@@ -64,7 +65,7 @@ async def show_nearby(visit: Visit) -> Answer:
         "version": _version(visit, found),
         "faces": await peer.faces(each.author for each in shown),
     }
-    return Shown("market/offers/nearby.html", data)
+    return Shown("market/offers/nearby.html", data, template_only=await _in_circles(visit, shown))
 
 
 async def show_one(visit: Visit) -> Answer:
@@ -91,7 +92,7 @@ async def show_one(visit: Visit) -> Answer:
         "version": _version(visit, [offer]),
         "faces": await peer.faces([*(each.author for each in shown), *named]),
     }
-    return Shown("market/offers/one.html", data)
+    return Shown("market/offers/one.html", data, template_only=await _in_circles(visit, shown))
 
 
 async def show_form(visit: Visit) -> Answer:
@@ -209,6 +210,12 @@ def _listed(visit: Visit) -> list[Offer]:
 def _version(visit: Visit, offers: Sequence[Offer]) -> str:
     pictures = [visit.peer.blobs.size(each.picture[0]) for each in offers if each.picture]
     return digest_of([offers, [each.status(visit.now * 1000) for each in offers], pictures])
+
+
+async def _in_circles(visit: Visit, offers: Iterable[Offer]) -> dict[str, object]:
+    """Return the faces for the offers of private circles."""
+    authors = {each.id: each.author for each in offers if each.group}
+    return {"private_faces": await private_faces(visit.peer, authors)}
 
 
 def _circle_names(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, str]:

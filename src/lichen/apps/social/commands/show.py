@@ -79,7 +79,7 @@ async def _show_private(session: Session, client: "Client", found: Location) -> 
     text = f"{_('private')}  {cli.safe_line(found.type, 40)}  {cli.short_id(found.key)}"
     if found.post:
         post = msgspec.convert(found.post, DecryptedPost)
-        text = await render_post(post, Names(client), session.out)
+        text = await render_post(post, Names(client, found.key), session.out)
     session.out.value(found, text)
     if found.group:
         point_to(session, "group", "show", found.group, *([found.root] if found.post else []))

@@ -8,6 +8,7 @@ from urllib.parse import quote
 import msgspec
 
 from lichen.appkit.chat_list import chat_items
+from lichen.appkit.member_names import private_faces
 from lichen.apps.social.queries.entries import named_by
 from lichen.apps.social.search.chats import SearchedChat, chat_at
 from lichen.apps.social.search.people import (
@@ -107,7 +108,10 @@ async def show_search(visit: Visit) -> Answer:
                 data |= await asyncio.wait_for(_prefix_matches(visit, query), SLOW_S_MAX)
     data |= await _about_people(visit, data, chat)
     if chat is None:
-        return Shown("social/search.html", data)
+        asked = data["asked"]
+        entries = [e.entry for e in asked.answer.found] if isinstance(asked, SearchResult) else []
+        seen = await private_faces(visit.peer, {e.key: e.author for e in entries if e.is_private})
+        return Shown("social/search.html", data, template_only={"private_faces": seen})
     return Shown("social/search.html", data, is_private=True, template_only={"chat": chat})
 
 
@@ -287,7 +291,9 @@ async def _about_people(
         and isinstance(asked, SearchResult)
         and not asked.query.is_private,
         "faces": await visit.peer.faces(
-            named | named_by(causes.values()), circle=chat.circle if chat else None
+            named | named_by(causes.values()),
+            circle=chat.circle if chat else None,
+            is_private=True if chat else None,
         ),
     }
 
