@@ -55,9 +55,9 @@ async def post(peer: Peer, request: PublishPost) -> Published:
     result = await publish(peer, content, request)
     if not request.dry_run:
         share_files(peer.blobs, resolved.text)
-    elif resolved.named or resolved.unknown:
-        return await with_names(peer, result, resolved)
-    return result
+        return result
+    described = await with_names(peer, result, resolved)
+    return described if resolved.named or resolved.unknown or described.circle_names else result
 
 
 async def with_names(peer: Peer, result: Published, resolved: Resolved) -> Published:
