@@ -16,7 +16,6 @@ from lichen.features.invites.pages import links
 from lichen.feed.moves import encode_move
 from lichen.sdk import MsgId
 from lichen.sdk.testing import Response, RunningPeer, peers
-from lichen.sdk.web import segment_of
 
 NAME = "Maria Lopez"
 QUESTION = f"Publish the name @{NAME}?"

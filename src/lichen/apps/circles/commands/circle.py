@@ -158,8 +158,8 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
     out = session.out
     async with session.client() as client:
         rows = [each async for each in api.Minutes(circle).stream(client)]
-        key = rows[0].message if rows else None  # the founding
-        say = await (_file_wording if csv else wording_for)(client, rows, key)
+        founding = rows[0].message if rows else None
+        say = await (_file_wording if csv else wording_for)(client, rows, founding)
         await warn_if_incomplete(out, client)
     if csv:
         from lichen.apps.circles.minutes import encode_csv  # noqa: PLC0415 (not for --help)
@@ -724,7 +724,7 @@ async def _file_wording(client: "Client", rows: object, circle: str | None) -> W
     """Return a wording without the owner's private names, for a file that is passed on."""
     names = {}
     for feed in {*feeds_of(rows)}:
-        asked = {"ids": [feed], "within": circle, "given": True}
+        asked: Any = {"ids": [feed], "within": circle, "given": True}
         given: Any = await client.call("social.names", asked)
         found: Any = await client.call("social.namesOf", {"id": feed})
         public = (each["name"] for each in found["names"] if each["source"] != "private")
