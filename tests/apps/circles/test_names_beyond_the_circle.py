@@ -12,10 +12,14 @@ from PIL import Image
 
 from lichen.apps.circles import api, app
 from lichen.apps.circles.paths import circle_path
+from lichen.apps.social.api import GetNames
+from lichen.apps.social.app import APP as SOCIAL
+from lichen.apps.social.names import get_names
 from lichen.features.invites.pages import links
 from lichen.feed.moves import encode_move
-from lichen.sdk import MsgId
+from lichen.sdk import ApiError, MsgId
 from lichen.sdk.testing import Response, RunningPeer, peers
+from lichen.web.data.readonly import PublicScriptPeer
 
 NAME = "Maria Lopez"
 QUESTION = f"Publish the name @{NAME}?"
@@ -217,3 +221,16 @@ def test_after_a_move_only_private_things_have_her_name_and_number() -> None:
         question = ben.post("/write", {"text": f"Hi @{NAME}", "act": "publish"}).text
         offered = re.findall(rf'name="reveal {NAME}" value="([^"]+)"', question)
         assert offered == [new.id, "typed"]
+
+
+@pytest.mark.parametrize("given", [False, True])
+def test_a_public_token_gets_no_name_from_a_circle(scene: Scene, given: bool) -> None:
+    ben, maria, *_ = scene
+    request = GetNames([maria.id], within=scene.street, given=given)
+    assert ben.call(request) == {maria.id: NAME}
+    script = PublicScriptPeer(ben._service, SOCIAL)
+    try:
+        told = ben._network.step(lambda: get_names(script, request))
+    except ApiError:
+        told = {}
+    assert NAME not in told.values()
