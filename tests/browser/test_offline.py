@@ -213,7 +213,7 @@ def go_to_wifi(page: Page, origin: str) -> None:
 
 def sign_out(page: Page, origin: str) -> None:
     """The copy follows the language, drops files of other versions, and goes in the end."""
-    page.goto(f"{origin}/settings")
+    page.goto(f"{origin}/wait/version")  # it runs no script, so no renewal is cut short below
     stale = "(await caches.open('static files')).put('/static/0/a.js', new Response())"
     page.evaluate(f"async () => {stale}")
     page.evaluate(

@@ -2,7 +2,7 @@
 
 import io
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import pytest
@@ -70,6 +70,14 @@ def scene() -> Iterator[Scene]:
             ben.call(api.SetProfile(street, "Ben Okafor", image=picture(ben, "green")))
             about(maria, maria, name="moth")
             yield Scene(ana, maria, ben, outsider, street, chat_of(ana, street))
+
+
+@pytest.fixture
+def three(monkeypatch: pytest.MonkeyPatch) -> Iterator[Sequence[RunningPeer]]:
+    """Peers apart from the scene, whose photos depend on how many circles its people share."""
+    monkeypatch.setattr(app, "PAUSE_S", 0.02)
+    with peers(3) as people:
+        yield people
 
 
 def test_a_pseudonym_renames_nobody_in_the_street(scene: Scene) -> None:
@@ -170,10 +178,12 @@ def test_a_name_is_published_if_the_writer_insists_or_it_is_public(scene: Scene)
     assert "Hello @Maria Lopez" in signed_by(ben)
 
 
-def test_a_new_key_has_the_old_name_and_profile_until_it_says_otherwise(scene: Scene) -> None:
-    ana, _maria, ben, new, _street, _chat = scene
+def test_a_new_key_has_the_old_name_and_profile_until_it_says_otherwise(
+    three: Sequence[RunningPeer],
+) -> None:
+    ana, ben, new = three
     lane = found_circle(ana, ben, name="Lane", is_private=True)
-    ben.call(api.SetProfile(lane, place="14"))
+    ben.call(api.SetProfile(lane, "Ben Okafor", place="14"))
     about(new, new, name="newt")
     ana.call(api.Invite(lane, [new.id]))
     group = ana.call(api.GetCircle(lane)).group or ""

@@ -112,7 +112,7 @@ def test_a_failed_invitation_is_reported_and_creates_no_second_group(
         (group,) = await site.call("groups.list")
         assert group["members"] == [site.own, anna.id]
         bert = {"group": group["id"], "people": [writer(2).id]}
-        with pytest.raises(ApiError, match="longer"):
+        with pytest.raises(ApiError, match="characters too long"):
             await site.call("groups.invite", {**bert, "text": "word " * 2000})
         await site.call("groups.invite", {**bert, "text": "half a pair \ud83d"})
         nobody = await site.post(f"{path}/invite", {"act": "invite"})

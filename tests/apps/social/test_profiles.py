@@ -50,11 +50,18 @@ def test_face_prefers_my_name_then_theirs_then_others(
         namer_count=2,
         source="others",
         public_name="annie",
+        image_source="others",
     )
     about(anna, anna, name="Anna", image={"link": OTHER_BLOB, "size": 1})
     viewer.receive(anna)
     assert face() == Face(
-        "Anna", OTHER_BLOB, True, own_name="Anna", source="owner", public_name="Anna"
+        "Anna",
+        OTHER_BLOB,
+        True,
+        own_name="Anna",
+        source="owner",
+        public_name="Anna",
+        image_source="owner",
     )
     about(viewer.me, anna, name="sister")
     viewer.receive(viewer.me)
@@ -66,6 +73,7 @@ def test_face_prefers_my_name_then_theirs_then_others(
         own_name="Anna",
         source="mine",
         public_name="sister",
+        image_source="owner",
     )
 
 

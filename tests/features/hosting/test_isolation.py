@@ -91,7 +91,7 @@ async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
         assert (segment_of(ids["circle"]) in found) == (phone is bea)
 
     answers = await walk(street, nobody, ids)
-    entrances = {"/sign-in", "/switch", "/new-address", "/arrive", "/on-wifi"}
+    entrances = {"/sign-in", "/switch", "/new-address", "/arrive", "/on-wifi", "/reachable"}
     assert opened(answers) == entrances | {"/pair", "/pair/{token}", "/pairing", "/pairing/state"}
     assert not [key for key, e in answers.items() if re.search("Ana|Bea|Mill", text_of(e))]
     forged = cy.http.cookies[COOKIE].replace(cy.member.folder.name, bea.member.folder.name)

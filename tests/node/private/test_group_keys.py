@@ -152,7 +152,7 @@ async def test_a_switch_is_signed_with_the_next_message_or_not_at_all(street: St
     await street.remove(mal)
     await copy(ben, ana)
     signed = ben.store.log.received(ben.keyring.id)
-    with pytest.raises(ApiError, match="Content 1 cannot"):
+    with pytest.raises(ApiError, match="characters too long"):
         await street.write(ben, text="long" * 3000)
     assert ben.store.log.received(ben.keyring.id) == signed
 

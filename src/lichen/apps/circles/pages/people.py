@@ -79,7 +79,8 @@ async def show_form(visit: Visit, error: ApiError | None) -> Answer:
     data = {
         "details": results.circle_summary(peer, circle),
         "profile": circle.profiles.get(peer.id, MemberProfile()),
-        "has_other_circles": any(each.group != circle.group for each in renamed),
+        "has_other_circles": len(await asyncio.to_thread(profiles.private_circles, peer)) > 1,
+        "renames_others": any(each.group != circle.group for each in renamed),
         "faces": await peer.faces([], circle=circle),
     }
     return shown_form(visit, "circles/profile.html", data, error)
