@@ -12,10 +12,14 @@ from typing import Literal
 
 import msgspec
 
+from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
+from lichen.node.interface.hooks import AgendaItem
+from lichen.node.interface.page import Visit
 from lichen.node.interface.peer import Peer
 from lichen.node.runtime.quota import unmetered
 from lichen.node.values import to_json
+from lichen.sdk.parts import collect
 
 __all__ = [
     "APP_NAME",
@@ -24,6 +28,7 @@ __all__ = [
     "asked_by",
     "asking_browser",
     "next_change",
+    "organised_in",
     "read_plan",
     "save_plan",
     "unmetered",
@@ -84,6 +89,12 @@ def save_plan(peer: Peer, plan: Plan | None) -> None:
 def next_change(peer: Peer) -> asyncio.Event:
     """Return an event that is set when a plan is next saved. Get it before reading."""
     return peer.shared(_Changes).next
+
+
+async def organised_in(visit: Visit, circle: Circle) -> list[AgendaItem]:
+    """Return what the owner organises in a circle, from each app's ``organised``."""
+    found = await collect(visit, lambda app: app.organised, circle)
+    return [item for items in found for item in items]
 
 
 @contextmanager

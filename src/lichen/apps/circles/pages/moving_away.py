@@ -5,7 +5,7 @@ import asyncio
 from lichen.appkit.chat_list import chat_items
 from lichen.appkit.forms import by_act, form_page, shown_form
 from lichen.appkit.hosts import is_host_in, leaving_warnings
-from lichen.appkit.moving_away import Plan, asking_browser, read_plan, save_plan
+from lichen.appkit.moving_away import Plan, asking_browser, organised_in, read_plan, save_plan
 from lichen.appkit.own_circles import own_circles
 from lichen.appkit.own_posts import standing_posts
 from lichen.apps.circles import queries, rota
@@ -17,7 +17,6 @@ from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.view import folded
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import ApiError, Circle, JsonValue, Peer
-from lichen.sdk.parts import collect
 from lichen.sdk.web import Answer, Moved, Visit, digest_of, segment_of
 from lichen.words import N_, Phrase
 
@@ -187,8 +186,8 @@ async def _organised(visit: Visit, circle: Circle) -> list[dict[str, str]]:
     tallies = await asyncio.to_thread(lambda: [*queries.in_circle(peer, circle, now_ms)])
     asked = (e for e in tallies if e.poll.asker == peer.id and queries.is_open(e, now_ms))
     found = [{"path": poll_path(each.poll.key), "title": each.title} for each in asked]
-    of_apps = await collect(visit, lambda app: app.organised, circle)
-    return [*({"path": e.path, "title": e.title} for items in of_apps for e in items), *found]
+    of_apps = await organised_in(visit, circle)
+    return [*({"path": e.path, "title": e.title} for e in of_apps), *found]
 
 
 def _shifts(visit: Visit, circle: Circle) -> list[dict[str, str]]:
