@@ -162,7 +162,7 @@ async def test_a_poster_leads_to_the_host_who_agreed_to_it(street: Street) -> No
     await street.admit(ana, early)
     await offer_hosting(ana.service, "Lane", "")
     assert (street.circle.hosts, street.circle.host_origins()) == ({}, ["https://ana.example"])
-    await ana.call("circles.remove", {"circle": "Lane", "people": [BEA.id]})
+    await ana.call("circles.remove", "Lane", [BEA.id])
     await street.reaches(ana, early, "declined")
     assert not street.circle.host_origins()
 

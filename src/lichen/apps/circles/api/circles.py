@@ -1,5 +1,7 @@
 """The requests and results of the ``circles.*`` methods."""
 
+from typing import ClassVar
+
 from lichen.apps.circles.api.base import CircleSummary, Done, Note, Result
 from lichen.apps.circles.api.polls import PollSummary
 from lichen.feed.message import FeedId, MsgId
@@ -147,7 +149,7 @@ class ListCircles(StreamRequest[CircleSummary]):
 class CircleRequest(Request[Done]):
     """A request that changes a circle."""
 
-    POSITIONAL = ("circle",)
+    POSITIONAL: ClassVar[tuple[str, ...]] = ("circle",)
     circle: str
     """The id or the name of a circle, or the beginning of either."""
 
@@ -240,11 +242,17 @@ class Leave(CircleRequest):
     METHOD = "circles.leave"
 
 
-class Admit(CircleRequest):
+class PeopleRequest(CircleRequest):
+    """A request that changes a circle for some people."""
+
+    POSITIONAL = ("circle", "people")
+    people: list[str] = []
+
+
+class Admit(PeopleRequest):
     """Admit people who have asked to join, as the steward."""
 
     METHOD = "circles.admit"
-    people: list[str] = []
     everybody: bool = False
     """Leaves out those who may be a member already, with another key."""
     as_new: bool = False
@@ -280,14 +288,13 @@ class Replace(CircleRequest):
     """Goes ahead even if answers to an overdue question may be missing, or debts are open."""
 
 
-class Remove(CircleRequest):
+class Remove(PeopleRequest):
     """Remove members or decline requests, as the steward. They can still read the circle."""
 
     METHOD = "circles.remove"
-    people: list[str] = []
 
 
-class RemoveForGood(CircleRequest):
+class RemoveForGood(PeopleRequest):
     """Shut people out of a private circle and its group, as the steward. It cannot be undone.
 
     Their new messages are hidden at once. They can read until the key changes, which happens as
@@ -295,18 +302,16 @@ class RemoveForGood(CircleRequest):
     """
 
     METHOD = "circles.removeForGood"
-    people: list[str] = []
     anyway: bool = False
     """Removes them even if an account is not settled by somebody who would lose the key."""
     is_replaced: bool = False
     """They will come back with new keys, which take over their balances."""
 
 
-class Unseat(CircleRequest):
+class Unseat(PeopleRequest):
     """End the seats of delegates, or decline requests for one, as the steward."""
 
     METHOD = "circles.unseat"
-    people: list[str] = []
 
 
 class HandOver(CircleRequest):
@@ -362,11 +367,10 @@ class Hide(CircleRequest):
     """False shows it again."""
 
 
-class Invite(CircleRequest):
+class Invite(PeopleRequest):
     """Send people the key of a private circle, which opens all its history for good.
 
     If the owner is the steward, they are admitted as soon as they ask.
     """
 
     METHOD = "circles.invite"
-    people: list[str] = []
