@@ -92,6 +92,14 @@ async def test_both_sides_restart_and_answer_while_apart(at: Any, peer: Any, unt
         await until(lambda: ana.store.log.received(ben.keyring.id) == 2)
 
 
+async def test_a_name_from_a_private_circle_is_not_sent_to_a_friend(at: Any, peer: Any) -> None:
+    async with peer("ana") as ana, peer("ben") as ben:
+        await call(ben, "circles.create", {"name": "Lane", "private": True})
+        await call(ben, "circles.setProfile", {"circle": "Lane", "name": "Ben Okafor"})
+        await call(ben, "lichen.join", (await invite(at, ana))["short_link"])
+        assert [each["name"] for each in await call(ana, "invite.requests")] == [""]
+
+
 async def test_requests_are_bounded_and_end_with_the_link(at: Any, peer: Any) -> None:
     async with peer("ana") as ana, peer("ben") as ben:
         made, links = await invite(at, ana), FriendLinks.of(ana)

@@ -289,7 +289,7 @@ async def _befriend(
             room_error = error  # the friend may be reachable without the room
     try:
         if short is not None:
-            name = await own_name(service)
+            name = await own_name(service, is_public=not (circle and circle.group))
             code = await Approvals.of(service).ask(
                 msgspec.structs.replace(link, circle=circle), name
             )
