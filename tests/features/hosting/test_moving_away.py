@@ -271,7 +271,8 @@ async def test_on_the_wifi_the_host_confirms_the_deleting(wifi: Street) -> None:
         assert "first ask them in person" in text_of(await ana.get("/settings/hosting"))
         form = {"act": "confirm-deleting", "member": bea.member.folder.name}
         assert "Tick the box" in text_of(await ana.post("/settings/hosting", data=form))
-        await ana.post("/settings/hosting", data={**form, "sure": "on"})
+        confirmed = await ana.post("/settings/hosting", data={**form, "sure": "on"})
+        assert "are now being deleted" in text_of(confirmed)
     await wifi.until(lambda: bea.member.record.state == "left")
     assert signed_since(wifi.service, feed, before).count("drop-content-request") == 2
 
@@ -322,3 +323,26 @@ async def test_the_page_lists_what_the_leaver_organises(street: Street) -> None:
     page = await bea.reads(PATH)
     assert re.search(r"Lemon.*Pablo.*You organise these.*My birthday.*Cakes", page, re.DOTALL)
     assert "Street fair" not in page
+
+
+async def test_a_leaver_is_not_awaited_at_the_site(street: Street) -> None:
+    bea = await street.join("Bea")
+    member = bea.member
+    await move_away(bea)
+    await street.until(lambda: member.record.state == "left")
+    for session in member.sessions.all():
+        member.sessions.revoke(session)
+    (row,) = await street.ask(api.ListMembers("Bea"))
+    assert not row.needs_address
+
+
+async def test_a_poster_does_not_wait_for_a_host_who_has_left(street: Street) -> None:
+    bea = await street.join("Bea")
+    feed = bea.member.record.feed
+    await street.call("circles.handOver", {"circle": street.circle, "to": feed})
+    circles = bea.service.peer_for("").circles
+    async with street.browser() as ana, run_app_work(street.service):
+        await ana.post(PATH, data=fields_of(await ana.get(PATH)))
+        await street.until(lambda: circles.get(street.circle).remaining() == [feed])
+    poster = await call(bea.service, "poster.show", street.circle)
+    assert (poster["needs_host"], poster["awaited_hosts"]) == (True, [])

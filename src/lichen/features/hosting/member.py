@@ -163,7 +163,7 @@ class Member(Source):
     def needs_address(self) -> bool:
         """Whether they need the site, but no phone of theirs is signed in at the main address."""
         record = self.record
-        if record.is_stolen:
+        if record.is_stolen or record.has_moved_away:
             return False
         if record.state == "asking":
             is_hosted = not (record.ask and record.ask.is_refused)

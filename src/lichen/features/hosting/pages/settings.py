@@ -16,6 +16,13 @@ from lichen.node.interface.paths import segment_of
 from lichen.words import N_
 
 QUOTAS_OFFERED = tuple(mb * 10**6 for mb in (50, 100, 200, 500, 1000, 2000, 5000))
+DONE = {
+    "remove": N_("This computer stops hosting them."),
+    "delete": N_("Their key and data are deleted from this computer."),
+    "confirm-deleting": N_("Their messages are now being deleted. Then they leave the circle."),
+    "decline-deleting": N_("Nothing is deleted, and they stay in the circle."),
+}
+"""What the page says after a button that concerns one member."""
 
 
 async def show_hosting(
@@ -28,6 +35,7 @@ async def show_hosting(
     to_take = await asyncio.to_thread(streets_to_take, visit)
     data = {
         "status": status,
+        "done": None if visit.form else DONE.get(visit.query.get("done", "")),
         "address": status.address,
         "circle": None if visit.form else circle_named(visit),
         "members": await api.ListMembers().call(client),
@@ -75,7 +83,7 @@ async def change_hosting(visit: OwnVisit) -> Answer:
             await read_form(visit, api.EndHosting, "days").call(client)
         case "go-on":
             await api.EndHosting(None).call(client)
-    return Moved(paths.HOSTING)
+    return Moved(f"{paths.HOSTING}?done={act}" if act in DONE else paths.HOSTING)
 
 
 def require_tick(visit: OwnVisit) -> None:

@@ -189,8 +189,10 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
 def _awaited_hosts(service: Service, circle: Circle) -> list[FeedId]:
     """Return who has to agree. The host of a hosted steward may have to join the circle first."""
     terms = service.settings.hosted
-    is_hosted_steward = circle.steward == service.keyring.id and not takers(circle)
-    return circle.awaited_hosts() or ([terms.host] if terms and is_hosted_steward else [])
+    if terms is None or circle.steward != service.keyring.id or takers(circle):
+        return circle.awaited_hosts()
+    has_left = terms.host in circle.host_offers and terms.host not in circle.remaining()
+    return circle.awaited_hosts() or ([] if has_left else [terms.host])
 
 
 def _state(circle: Circle, forwarded: Sequence[Statement]) -> str:
