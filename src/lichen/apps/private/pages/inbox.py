@@ -63,7 +63,7 @@ async def show_all(visit: Visit) -> Answer:
     data = {
         "chats": page,
         "muted": await asyncio.to_thread(muted_among, visit, page),
-        "menu": chat_menu(visit),
+        "menu": [*chat_menu(visit), *chat_links(visit)],  # the released JSON has both here
         "links": chat_links(visit),
         "sections": [] if first else sections,
         "version": version,
