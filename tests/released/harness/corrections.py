@@ -76,6 +76,10 @@ AFTER_A7F43747 = (
     r'^/(market|circles).*\.json .* -> \.data\..*: was null, is "-?[\d.]+"$',
     # A private circle has one more form, which splits a bill.
     r'\.data\.composers: had [23] items, has 4: .*"path": "/market/compose"',
+    # Digests for live updates, which cover who chose each picture.
+    r'\.json .* -> \.data\.chat\.(stamps\[\d\]|card_stamps\.\S+): was "\w{8}", is "\w{8}"$',
+    # The pages of a poster show people as its circle knows them.
+    r'/(poster|requests)\.json .* -> \.data\.faces\.\S+\.circle: was null, is "%',
 )
 CORRECTIONS = {
     "385b0c59": AFTER_385B0C59,
