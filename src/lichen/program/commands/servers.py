@@ -190,7 +190,7 @@ _mode = click.option(
 @click.option(
     "--anyway",
     is_flag=True,
-    help=_("Make the folder of a peer or a room a pub, with the same identity."),
+    help=_("Even if a peer or a room has used the folder. The pub keeps its identity."),
 )
 @click.option("--verbose", "-v", is_flag=True, help=_("Also print the log output of the program."))
 def start_command(
