@@ -42,6 +42,7 @@ async def poster_link(street: Street) -> str:
 
 
 async def test_home_says_that_the_wifi_is_not_enough(wifi: Street) -> None:
+    await wifi.until(lambda: wifi.service.circle_feeds.needs.streets)  # the poster is indexed
     async with wifi.browser() as browser:
         home = await browser.get("/")
         (form,) = re.findall(rf"(?s){FIRST_EVENING}.*?</form>", home.text)
