@@ -93,6 +93,30 @@ def test_a_feed_that_is_not_replicated_is_declined_once(make_probe: Any) -> None
     assert probe.runs() == []
 
 
+def test_only_the_own_feed_is_noted_to_a_peer_that_has_declined_it(make_probe: Any) -> None:
+    probe = make_probe()
+    connection = probe.connect_ebt(1, {0: -1, 2: -1})
+    assert probe.notes(probe.grow(2)) == {}
+    published = probe.publish()
+    assert (probe.notes(published), probe.runs(published)) == ({0: 3}, [])
+    assert probe.runs(probe.say(connection, {probe.own: 0})) == [(0, 1, 1)]
+
+
+def test_an_own_message_is_noted_while_a_refusal_may_be_on_its_way(make_probe: Any) -> None:
+    probe = make_probe()
+    probe.connect_ebt(1)
+    assert probe.notes(probe.grow(2)) == {}
+    assert probe.notes(probe.publish()) == {0: 2}
+
+
+def test_a_saved_refusal_does_not_hide_the_own_feed(make_probe: Any) -> None:
+    probe = make_probe()
+    probe.publish()
+    connection = serve(probe, 1, {probe.own: -1, probe.ids[2]: -1})
+    assert probe.notes(call=-1) == {0: 3, 1: 0, 3: 0}
+    assert probe.runs(probe.say(connection, {probe.own: 0}, call=-1)) == [(0, 1, 1)]
+
+
 def test_a_strangers_feed_is_never_asked_for_nor_taken(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect_ebt(9, {9: 10, 1: 0})

@@ -119,9 +119,6 @@ def test_everything_survives_a_restart_of_both(make_peer: MakePeer, kind: str) -
     lichen.stop()
     other.stop()
     other.start()
-    if kind == "modern":
-        # Until then ssb-ebt declines the feed, and it does not take that back if it has all of it.
-        wait_until(lambda: other.call("isRequested", lichen.feed))
     lichen.start()
 
     assert {feed: lichen.messages(feed) for feed in before} == before

@@ -43,13 +43,6 @@ if (settings.invites) {
 }
 const ssb = stack(config)
 
-// The feeds that the scheduler has asked ssb-ebt for. It does so a moment after the start.
-const requested = new Set()
-ssb.ebt.request.hook(function (request, [feed, isWanted, ...more]) {
-  requested[isWanted ? "add" : "delete"](feed)
-  return request.call(this, feed, isWanted, ...more)
-})
-
 const clock = new Clock()
 const discovered = []
 if (settings.host) {
@@ -107,7 +100,6 @@ ssb.getVectorClock((error, feeds) => {
     ...groupMethods,
     consumeAlias: async (link) => (await call(ssb.roomClient, "consumeAliasUri", link)).id,
     discovered: () => discovered,
-    isRequested: (feed) => requested.has(feed),
     remember: (address) => { ssb.conn.remember(address, { key: `@${address.split("~shs:")[1]}.ed25519`, autoconnect: false }) },
     savedPeers: () => [...ssb.conn.dbPeers()],
     connect: async (address) => (await call(ssb.conn, "connect", address, {})).id

@@ -153,6 +153,7 @@ class Ebt:
             if feed == self._own and self.is_guarded:
                 is_known = False
             elif claim == -1:
+                self._remind(session, feed)
                 continue
             if not is_known:
                 slots[feed] = Slot()
@@ -162,6 +163,18 @@ class Ebt:
                     notes[feed] = encode_note(audited(feed), receives=False)
             if claim > own:
                 self.sources.behind[feed] = None
+
+    def _remind(self, session: EbtSession, feed: FeedId) -> None:
+        """Note a feed that the peer has declined, if it is the own one.
+
+        ssb-ebt declines feeds for a moment after its start, and retracts that only if it knows of
+        messages that it lacks. Without this note, it would never ask us for the own feed again.
+        """
+        slot = session.slots.get(feed)
+        if feed != self._own or session.is_member or (slot is not None and slot.is_refused):
+            return
+        if session.has_spoken and self._replication.is_shared(feed, session.peer):
+            session.note(feed, self.notable(feed, session.peer), receives=False)
 
     def _is_compared(self, feed: FeedId) -> bool:
         return feed in self._compared or feed in self._replication.fellows
@@ -295,7 +308,10 @@ class Ebt:
         may_be_limited = feed in self._replication.minute_takers()
         for session in self.sessions.values():
             claim = session.claims.get(feed)
-            if claim is not None and (claim == -1 or claim >= last):
+            if claim == -1:
+                self._remind(session, feed)
+                continue
+            if claim is not None and claim >= last:
                 continue
             if may_be_limited and (claim or 0) >= self._replication.limit(feed, session.peer):
                 continue
@@ -313,7 +329,9 @@ class Ebt:
                     session.make_fresh(feed)
                 else:
                     session.make_ready(feed)
-            elif slot.sent != NOT_NOTED and not (slot.is_asked and self._log.received(feed) > last):
+            elif slot.sent == NOT_NOTED and feed != self._own:
+                continue  # the own feed does not wait for the answer, which may be a refusal
+            elif not (slot.is_asked and self._log.received(feed) > last):
                 session.note(feed, last, receives=slot.is_asked)
 
     def sendable(self, feed: FeedId, peer: FeedId, session: EbtSession | None = None) -> int:
