@@ -370,7 +370,7 @@ def wants_are_not_sent(patch: Patch) -> None:
 
 
 def a_stalled_blob_is_waited_for(patch: Patch) -> None:
-    patch.setattr(BlobDownloads, "check_stall", _nothing)
+    patch.setattr(BlobDownloads, "_check_stall", _nothing)
 
 
 def a_failed_blob_is_not_tried_again(patch: Patch) -> None:

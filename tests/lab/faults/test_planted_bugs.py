@@ -74,6 +74,18 @@ def test_there_are_enough_bugs_to_say_something() -> None:
     assert set(BUGS) >= RARE
 
 
+def test_every_bug_patches_code_that_exists() -> None:
+    """Otherwise only the campaign would notice that a rare bug's method was renamed."""
+    outdated = []
+    for name, plant in BUGS.items():
+        with pytest.MonkeyPatch.context() as patch:
+            try:
+                plant(patch)
+            except AttributeError:
+                outdated.append(name)
+    assert outdated == []
+
+
 @pytest.mark.parametrize("name", sliced([name for name in BUGS if name not in RARE], 2))
 def test_a_planted_bug_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS[name](monkeypatch)
