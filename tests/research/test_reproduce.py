@@ -180,7 +180,7 @@ def test_the_manual_counts_the_values_that_the_command_misses() -> None:
     for origin, count in Counter(row.origin for row in judged).items():
         misses = sum(row.origin is origin for row in missed)
         assert f"| `{origin}` | {count} | {misses} |" in manual
-    listed = {table: int(count) for table, count in re.findall(r"`(\S+)` misses (\d+)", manual)}
+    listed = {table: int(count) for table, count in re.findall(r"`(\w\S*)` misses (\d+)", manual)}
     assert listed == Counter(row.table for row in missed)
     assert [row for row in missed if not row.why] == []
 
