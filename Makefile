@@ -230,7 +230,7 @@ archives: $(INSTALLERS)/ready
 	rm -rf dist
 	$(INSTALLERS)/bin/uv build --quiet --python $(INSTALLERS)/bin/python --build-constraints requirements-build.lock --require-hashes --no-create-gitignore
 
-dist: setup archives ## build wheel and source archive into dist/; check, install and update them with uv and pipx
+dist: setup chromium archives ## build wheel and source archive into dist/; check, install and update them with uv and pipx
 	$(BIN)/pytest -m campaign --timeout 900 tests/install
 	@ls -l dist
 

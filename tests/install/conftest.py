@@ -1,13 +1,15 @@
-"""A computer for each installer."""
+"""A computer for each installer, and a street that it hosts."""
 
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-sys.path.append(str(Path(__file__).parent))
+sys.path += [str(Path(__file__).parent), str(Path(__file__).parents[1] / "browser")]
 
 from installation import COMMANDS, Computer
+from installed_street import Street
 
 
 @pytest.fixture(params=COMMANDS)
@@ -15,3 +17,9 @@ def computer(request: pytest.FixtureRequest, tmp_path: Path) -> Computer:
     folder = tmp_path / "Zoë's files"
     folder.mkdir()
     return Computer(folder, request.param)
+
+
+@pytest.fixture
+def street(computer: Computer) -> Iterator[Street]:
+    with Street(computer) as made:
+        yield made
