@@ -5,6 +5,7 @@ from typing import Any
 
 import apsw
 import pytest
+from msgspec.structs import replace
 
 from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW, GatheringsView
 from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes, msg_id_from_bytes
@@ -44,3 +45,9 @@ def test_order_and_repetition_change_nothing(view: GatheringsView, groups: list[
         expected = tables(view, rows)
         assert all(expected)
         assert tables(view, dice.sample(rows * 2, 2 * len(rows))) == expected
+
+
+def test_folding_again_corrects_the_time_of_a_clock_that_was_ahead() -> None:
+    ahead = FoldRow(1, KEYS[0], FEEDS[0], 1, 2e12, 2e12, {"title": "Picnic"}, "gathering")
+    right = replace(ahead, received_ms=1.8e12)
+    assert tables(PUBLIC_VIEW, [ahead, right]) == tables(PUBLIC_VIEW, [right])

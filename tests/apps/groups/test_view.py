@@ -6,6 +6,7 @@ from typing import Any
 import apsw
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from lichen.apps.groups.view import GroupsView, group_mark
 from lichen.feed.marks import feed_mark
@@ -89,3 +90,13 @@ def test_only_the_key_of_a_group_puts_a_message_into_it() -> None:
     said = [content(kind, GROUPS[0], None, FEEDS[0], "Kin") for kind in kinds]
     rows = [row(number, 0, each, None) for number, each in enumerate(said, 1)]
     assert folded([rows]) == {table: [] for table in TABLES}
+
+
+def test_folding_again_corrects_the_times_of_a_clock_that_was_ahead() -> None:
+    def rows(received_ms: float) -> list[Any]:
+        said = [content(kind, GROUPS[0], KEYS[0], FEEDS[0], "Kin") for kind in ("post", "about")]
+        made = [row(number, 0, each, GROUPS[0], 1.7e12) for number, each in enumerate(said, 4)]
+        return [replace(each, received_ms=received_ms) for each in made]
+
+    later = row(6, 1, content("post", GROUPS[0], KEYS[0], FEEDS[0], ""), GROUPS[0], 1.55e12)
+    assert folded([rows(1.7e12), [later], rows(1.5e12)]) == folded([rows(1.5e12), [later]])

@@ -226,3 +226,12 @@ def test_a_daily_list_reports_a_new_copy_at_once(
         assert len(site.own_messages()) == 1
 
     visit(scene)
+
+
+def test_folding_again_corrects_the_time_of_a_clock_that_was_ahead() -> None:
+    db = apsw.Connection(":memory:")
+    db.execute(ListsView.schema)
+    content: Any = {"type": "mirror", "feeds": {B: 1}}
+    for received_ms in (2e12, 1.8e12):
+        ListsView().fold(db, [FoldRow(1, MsgId("%a"), A, 1, 2e12, received_ms, content, "mirror")])
+    assert db.execute("SELECT said_ms FROM mirror_lists").get == 1.8e12

@@ -7,6 +7,7 @@ import apsw
 import orjson
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from lichen.apps.private.rules import conversation_id
 from lichen.apps.private.view import ConversationsView
@@ -64,3 +65,8 @@ def test_a_conversation_stores_authors_and_times_and_no_text() -> None:
             (together, 2, feed_mark(FEEDS[1]), 1.0, "post", 2),
         ],
     }
+
+
+def test_folding_again_corrects_the_time_of_a_clock_that_was_ahead() -> None:
+    right = row(1, 0, {"type": "post", "recps": [*FEEDS], "text": "Hello"})
+    assert folded([[replace(right, received_ms=9.0)], [right]]) == folded([[right]])

@@ -24,7 +24,7 @@ INSERT INTO gatherings_fields VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE
 SET sequence = excluded.sequence, message = excluded.message, said_ms = excluded.said_ms,
     epoch_ms = excluded.epoch_ms, link = excluded.link, text = excluded.text
-WHERE excluded.sequence > sequence
+WHERE excluded.sequence >= sequence
 """
 _SET_ANSWER = """
 INSERT INTO gatherings_answers VALUES (?, ?, ?, ?, ?)

@@ -33,11 +33,21 @@ ON CONFLICT DO UPDATE SET newest_no = max(newest_no, excluded.newest_no),
         excluded.last_no, last_no),
     last_ms = max(last_ms, excluded.last_ms), type = iif(excluded.type = 'post', 'post', type)
 """
+_CORRECT_MESSAGE = """
+UPDATE groups_said SET at_ms = ?4
+WHERE (group_id, thread, received_no) = (?1, ?2, ?3) AND at_ms != ?4
+"""
+_CORRECT_THREAD = """
+UPDATE groups_threads SET (last_ms, last_no) = (
+    SELECT at_ms, received_no FROM groups_said WHERE group_id = ?1 AND thread = ?2
+    ORDER BY +at_ms DESC, received_no DESC LIMIT 1)
+WHERE group_id = ?1 AND thread = ?2
+"""
 _SET_NAME = """
 INSERT INTO groups_names(group_id, feed, sequence, said_ms, name) VALUES (?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE
 SET sequence = excluded.sequence, said_ms = excluded.said_ms, name = excluded.name
-WHERE excluded.sequence > sequence
+WHERE excluded.sequence >= sequence
 """
 _ADD_MEMBER = """
 INSERT INTO groups_inviters(group_id, feed, invited_by, said_ms, received_no) VALUES (?, ?, ?, ?, ?)
@@ -50,6 +60,13 @@ WHERE (excluded.said_ms, excluded.received_no) < (said_ms, received_no)
 def group_mark(group: str) -> bytes:
     """Return the key of a group in the tables: the bytes of its id."""
     return msg_key_bytes(MsgId(group))
+
+
+def _correct_time(db: apsw.Connection, mark: bytes, thread: bytes, number: int, at_ms: int) -> None:
+    """Set the time of a message that is folded again. It changes if the clock was ahead."""
+    db.execute(_CORRECT_MESSAGE, (mark, thread, number, at_ms))
+    if db.changes():
+        db.execute(_CORRECT_THREAD, (mark, thread))
 
 
 class GroupsView:
@@ -93,6 +110,8 @@ class GroupsView:
             if type_ not in {None, ABOUT, ADD}:
                 thread = msg_key_bytes(parse_place(row.content).root or row.key)
                 db.execute(_ADD_MESSAGE, (mark, thread, row.received_no, author, type_, at_ms))
+                if not db.changes():
+                    _correct_time(db, mark, thread, row.received_no, at_ms)
                 db.execute(_ADD_THREAD, (mark, thread, at_ms, row.received_no, type_))
             if name is not None:
                 db.execute(_SET_NAME, (mark, author, row.sequence, at_ms, name))

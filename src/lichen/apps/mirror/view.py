@@ -24,7 +24,7 @@ _SET = """
 INSERT INTO mirror_lists VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE
 SET held = excluded.held, is_listed = excluded.is_listed, sequence = excluded.sequence,
     said_ms = excluded.said_ms
-WHERE excluded.sequence > sequence
+WHERE excluded.sequence > sequence OR (excluded.sequence = sequence AND excluded.said_ms < said_ms)
 """
 
 

@@ -27,7 +27,8 @@ ON CONFLICT DO UPDATE SET last_no = excluded.last_no WHERE excluded.last_no > la
 """
 _ADD_MESSAGE = """
 INSERT INTO private_said(conversation, received_no, feed, claimed_ms, type, at_ms)
-VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING
+VALUES (?, ?, ?, ?, ?, ?)
+ON CONFLICT DO UPDATE SET at_ms = excluded.at_ms WHERE excluded.at_ms != at_ms
 """
 
 
