@@ -147,6 +147,12 @@ class SaveReceipt(Effect, frozen=True):
     sequence: int
 
 
+class SaveOtherBranch(Effect, frozen=True):
+    """Save that a peer has sent an own message of another branch, so it accepts none of this."""
+
+    peer: FeedId
+
+
 class SaveAddress(Effect, frozen=True):
     """Save an address with its number of failures."""
 

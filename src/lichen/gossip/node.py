@@ -445,6 +445,9 @@ class Node:
 
     def _on_feeds_removed(self, event: events.FeedsRemoved, now: float) -> None:
         self._state.replication.set_removed(event.feeds)
+        for feed in event.feeds.difference(self._pauses.feeds):
+            # The proof of a fork is deleted with the feed. If it stays, the store reports it again.
+            self._state.ebt.sources.frozen.pop(feed, None)
         self._update_replication(now)
 
     def _on_hosting_changed(self, event: events.HostingChanged, now: float) -> None:

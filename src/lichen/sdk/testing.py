@@ -268,6 +268,7 @@ def _lacks(reader: Service, holder: Service, author: Service) -> bool:
     feed = author.keyring.id
     return (
         reader.store.log.received(feed) < holder.store.log.received(feed)
+        and not reader.store.log.is_forked(feed)
         and all(each.peer_for("").replicates(feed) for each in (reader, holder))
         and not any(_is_blocked(*pair) for pair in permutations({reader, holder, author}, 2))
     )

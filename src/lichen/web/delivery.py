@@ -1,9 +1,10 @@
-"""The texts under the owner's messages on who has them, and the warning about missing routes."""
+"""The texts under the owner's messages on who has them, and the warnings that some may not."""
 
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
+from lichen.appkit.forks import REACH_AGAIN, Apart, apart_among, receive_again
 from lichen.appkit.member_names import member_faces
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
@@ -152,11 +153,14 @@ class DeliveryTexts:
 
         ``watched`` are the people to ask about again, and ``can_invite`` says whether an invite
         would help. A group gets a warning only if no member is reached, because members who have
-        joined are unknown until they write.
+        joined are unknown until they write. A fork is certain, so it is always named.
         """
         words = self._words
+        of_forks = self.fork_warnings(apart_among(self._peer, readers))
         found = self._peer.unreachable(readers)
-        if not found or (is_group and len(found) < len({*readers} - {self._peer.id})):
+        if is_group and len(found) < len({*readers} - {self._peer.id}):
+            found = {}
+        if not (found or of_forks):
             return None
         sentences = {
             "you-block": words.gettext(
@@ -168,13 +172,32 @@ class DeliveryTexts:
                 "Ask them to follow you, or send them an invite."
             ),
         }
-        text = " ".join(
+        of_routes = [
             sentence.format(people=self._list(people))
             for obstacle, sentence in sentences.items()
             if (people := [feed for feed in found if found[feed] == obstacle])
-        )
-        watched = ",".join(found) if len(found) <= NAMES_MAX else ""
+        ]
+        text = " ".join([*of_forks, *of_routes])
+        watched = ",".join(found) if len(found) <= NAMES_MAX and not of_forks else ""
         return {"text": text, "watched": watched, "can_invite": "no-route" in found.values()}
+
+    def fork_warnings(self, apart: Apart) -> list[str]:
+        """Return whose messages no longer arrive and whom the owner's miss, each with a remedy."""
+        words = self._words
+        found = []
+        if apart.forked:
+            text = words.gettext(
+                "The messages of {people} have split in two, so new ones no longer arrive here."
+            )
+            remedy = words.translate(receive_again(self._peer, apart.forked))
+            found.append(f"{text.format(people=self._list(apart.forked))} {remedy}")
+        if apart.unreached:
+            text = words.gettext(
+                "Your messages have split in two, so new ones no longer reach {people}."
+            )
+            remedy = words.translate(REACH_AGAIN)
+            found.append(f"{text.format(people=self._list(apart.unreached))} {remedy}")
+        return found
 
     def _list(self, feeds: Sequence[FeedId]) -> str:
         peer = self._peer

@@ -31,6 +31,9 @@ FEATURE = Feature(
             later("lichen.features.recovery.backup_status:findings"),
         ),
     ),
+    health_checks=(
+        Check("forks", N_("Circles"), "data", later("lichen.features.recovery.forks:findings")),
+    ),
     first_warning=later("lichen.features.recovery.unheard:first_warning"),
     notices=later("lichen.features.recovery.backups:page_notices"),
 )

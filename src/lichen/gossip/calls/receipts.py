@@ -17,7 +17,7 @@ from lichen.feed.message import FeedId, RawMessage, Reason
 from lichen.gossip.calls.history import request_own
 from lichen.gossip.calls.part import CallPart
 from lichen.gossip.connections.session import Listener, Session
-from lichen.gossip.effects import SaveReceipt
+from lichen.gossip.effects import SaveOtherBranch, SaveReceipt
 from lichen.gossip.events import (
     ConnectionId,
     Ingested,
@@ -214,10 +214,12 @@ class Receipts(CallPart):
             or any(fork.first.author == own for fork in event.forks)
         )
         if is_other_branch or verdict is not None:
-            receipt.is_other_branch |= is_other_branch
             receipt.is_refuted = True
             receipt.answered = receipt.confirmed = 0
             self._confirm(session, 0)
+            if is_other_branch and not receipt.is_other_branch:
+                receipt.is_other_branch = True
+                self._state.out.append(SaveOtherBranch(session.peer))
         elif receipt.answered and (own, receipt.answered) in event.duplicates:
             receipt.compared = max(receipt.compared, receipt.answered)
             self._confirm(session, receipt.answered)

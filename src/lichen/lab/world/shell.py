@@ -48,6 +48,7 @@ class SimulatedShell:
             effects.WakeAt: self._wake_at,
             effects.SaveClock: self._save_clock,
             effects.SaveReceipt: lambda _peer, _effect: None,
+            effects.SaveOtherBranch: lambda _peer, _effect: None,
             effects.SaveGuard: self._save_guard,
             effects.SaveClaims: self._save_claims,
             effects.SaveAddress: self._save_address,

@@ -90,6 +90,26 @@ class Replication:
         core = self._context.shell.core
         return [feed for feed in feeds if feed in stopped or core.is_paused(feed)]
 
+    def stopped_by_fork(self, feeds: Iterable[FeedId]) -> list[FeedId]:
+        """Return those of the feeds that are proved to be forked, here or at the owner's host.
+
+        Their new messages no longer arrive. Thread-safe.
+        """
+        log = self._context.store.log
+        host = self._context.shell.host
+        forked = log.forked()
+        if host is not None:
+            at_host = host.store.log
+            forked |= {e for e in at_host.forked() if log.received(e) <= at_host.received(e)}
+        return [feed for feed in feeds if feed in forked]
+
+    def on_other_branch(self, people: Iterable[FeedId]) -> list[FeedId]:
+        """Return who is known to have another branch of the owner's forked feed.
+
+        The owner's new messages no longer reach them. Thread-safe.
+        """
+        return [*filter(self._context.shell.copies.has_other_branch, people)]
+
     def unheard(self, feeds: Iterable[FeedId], since_s: float) -> list[FeedId]:
         """Return those of the feeds of which messages from before a Unix time may be missing.
 

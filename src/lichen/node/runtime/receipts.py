@@ -12,12 +12,20 @@ from lichen.store.store import Store
 SETTING = "receipts"
 COMPARED = "receipts-compared"
 """The peers whose receipts compared messages. Earlier versions went by sequence alone."""
+OTHER_BRANCH = "receipts-other-branch"
+"""The peers that have another branch of the own feed, each with the length of this one then."""
 PEERS_MAX = 256
 """Twice as many as can be connected. The receipts of friends are kept in addition."""
 
 
 BLOBS_ASKED_MAX = 100
 """Blobs per request: the peer starts to fetch those that it lacks."""
+
+
+def _read_sequences(store: Store, setting: str) -> dict[str, int]:
+    saved = store.local.setting(setting)
+    pairs = saved.items() if isinstance(saved, dict) else ()
+    return {peer: sequence for peer, sequence in pairs if isinstance(sequence, int)}
 
 
 class Copies:
@@ -27,6 +35,7 @@ class Copies:
         "_compared",
         "_core",
         "_held",
+        "_other_branch",
         "_own",
         "_store",
         "hosts",
@@ -38,9 +47,7 @@ class Copies:
         self._store = store
         self._core = core
         self._own = own
-        saved = store.local.setting(SETTING)
-        pairs = saved.items() if isinstance(saved, dict) else ()
-        held = {peer: sequence for peer, sequence in pairs if isinstance(sequence, int)}
+        held = _read_sequences(store, SETTING)
         # After a repair or restore the own feed may be shorter, and its sequences be used again.
         last = store.log.received(own)
         self._held = {peer: min(sequence, last) for peer, sequence in held.items()}
@@ -48,6 +55,7 @@ class Copies:
             store.local.set_setting(SETTING, {**self._held})
         compared = store.local.setting(COMPARED)
         self._compared = {str(peer) for peer in compared} if isinstance(compared, list) else set()
+        self._other_branch = _read_sequences(store, OTHER_BRANCH)
         self.on_change: Callable[[], None] = lambda: None
         self.in_process: Mapping[FeedId, Log] = {}
         """The logs of the peers of the same host. They are read instead of receipts."""
@@ -70,6 +78,18 @@ class Copies:
         is_blocked = blocks(reader, self._own) or blocks(self._own, reader)
         return held if is_blocked else max(held, self.held_by(host))
 
+    def has_other_branch(self, reader: FeedId) -> bool:
+        """Return whether a reader, or their host, is known to have another branch of the own feed.
+
+        A peer speaks only for itself and those whom it hosts.
+        """
+        if (log := self.in_process.get(reader)) is not None:
+            return reader != self._own and log.is_forked(self._own)
+        if reader in self._other_branch:
+            return True
+        since = self._other_branch.get(self.hosts.get(reader, ""))
+        return since is not None and self.held_by(reader) < since
+
     def recall(self, peer: FeedId) -> int:
         """Like ``held_by``, for a new connection; drops a receipt that compared only sequences."""
         if self.held_by(peer) and peer not in self._compared:
@@ -91,7 +111,20 @@ class Copies:
         if peer not in self._compared:
             self._compared = {*self._compared, peer} & held.keys()
             self._store.local.set_setting(COMPARED, [*sorted(self._compared)])
+        # A peer that has seen both branches may still confirm earlier messages of this one.
+        marks = self._other_branch.items()
+        self._set_other_branch({each: at for each, at in marks if held.get(each, at) < at})
         self.on_change()
+
+    def save_other_branch(self, peer: FeedId) -> None:
+        """Save that a peer has another branch, until it confirms all that this one has now."""
+        self.save(peer, 0)
+        self._set_other_branch({**self._other_branch, peer: self._store.log.received(self._own)})
+
+    def _set_other_branch(self, marks: dict[str, int]) -> None:
+        if marks != self._other_branch:
+            self._other_branch = marks
+            self._store.local.set_setting(OTHER_BRANCH, {**marks} or None)
 
     def _drop_one(self, held: dict[str, int]) -> None:
         """Drop the lowest receipt of a stranger or, if there is none, of a friend of a friend.

@@ -399,6 +399,8 @@ class Shell:
                 save_uptime(self.store.local, effect.uptime, effect.host)
             case effects.SaveReceipt():
                 self.copies.save(effect.peer, effect.sequence)
+            case effects.SaveOtherBranch():
+                self.copies.save_other_branch(effect.peer)
             case effects.SaveAddress():
                 saved = msgspec.convert(effect, SavedAddress, from_attributes=True)
                 self.store.local.save_address(saved)
