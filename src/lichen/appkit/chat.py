@@ -222,21 +222,24 @@ def _version_at(peer: Peer, view_changes: tuple[int, ...]) -> str:
 def _with_joins(
     visit: Visit, lines: list[Line], joins: Sequence[Join]
 ) -> tuple[list[Line], list[Join]]:
-    """Give each line the joins before it, one a day. Also return those after the last line."""
+    """Give each line the joins and leaves before it, merged by day. Also return the later ones."""
     if not joins:
         return lines, []
     times = [line.post.shown_ms for line in lines]
     days = ["", *(visit.words.day(each / 1000, visit.now) for each in times)]
     notes: list[list[Join]] = [[] for _ in days]
     placed = [*lines]
+    named = [*days]  # the last day that has a heading, in each gap between the lines
 
-    def place_of(join: Join) -> tuple[int, str]:
-        return bisect_left(times, join.at_ms), visit.words.day(join.at_ms / 1000, visit.now)
+    def place_of(join: Join) -> tuple[int, str, bool]:
+        day = visit.words.day(join.at_ms / 1000, visit.now)
+        return bisect_left(times, join.at_ms), day, join.is_leave
 
-    for (index, day), run in groupby(sorted(joins, key=lambda each: each.at_ms), place_of):
+    for (index, day, _), run in groupby(sorted(joins, key=lambda each: each.at_ms), place_of):
         same = [*run]
         people = tuple(dict.fromkeys(feed for each in same for feed in each.people))
-        notes[index].append(replace(same[0], people=people, day="" if day == days[index] else day))
+        notes[index].append(replace(same[0], people=people, day="" if day == named[index] else day))
+        named[index] = day
         if index < len(lines):
             next_day = "" if day == days[index + 1] else days[index + 1]
             placed[index] = replace(

@@ -1,4 +1,4 @@
-"""The notes in a circle's chat that say who has joined. They are read from its minutes."""
+"""The notes in a circle's chat that say who has joined or left."""
 
 from collections.abc import Iterable, Iterator
 from itertools import pairwise
@@ -11,13 +11,15 @@ from lichen.people.rules import believable_ms
 
 
 class Join(msgspec.Struct, frozen=True):
-    """People whom the entry ``key`` has admitted, or it and the next ones."""
+    """People whom the entry ``key`` has admitted, or it and the next ones; or who have left."""
 
     key: MsgId
     at_ms: float
     people: tuple[FeedId, ...]
     day: str = ""
     """The name of its day, if it is the first line of that."""
+    is_leave: bool = False
+    """``key`` is a notice of leaving instead."""
 
 
 def joins_in(circles: Iterable[Circle], since_ms: float, until_ms: float) -> Iterator[Join]:
@@ -39,3 +41,12 @@ def joins_in(circles: Iterable[Circle], since_ms: float, until_ms: float) -> Ite
             if people := tuple(feed for feed in asked if feed not in known):
                 yield Join(said.key, at_ms, people)
         carried = circle.members
+
+
+def leaves_in(circles: Iterable[Circle], since_ms: float, until_ms: float) -> Iterator[Join]:
+    """Yield the leaves of a period. Whoever leaves a circle and its continuation has one."""
+    notices = {feed: notice for circle in circles for feed, notice in circle.leaves().items()}
+    for feed, notice in notices.items():
+        at_ms = believable_ms(notice.claimed_ms, notice.received_ms)
+        if since_ms <= at_ms < until_ms:
+            yield Join(notice.key, at_ms, (feed,), is_leave=True)

@@ -289,15 +289,39 @@ class Circle(CircleState, frozen=True, kw_only=True):
 
     def leavers(self) -> list[FeedId]:
         """Return the members who have left, but whom the minutes still list."""
-        left = {
-            f for f, each in self.requests.items() if not (each.is_joined or each.is_readmitted)
-        }
-        return [feed for feed in self.members if feed in left]
+        return [feed for feed in self.members if self._has_given_notice(feed)]
 
     def remaining(self) -> list[FeedId]:
         """Return the members who have neither left nor been removed for good."""
-        gone = self.removals.excluded.union(self.leavers())
-        return [feed for feed in self.members if feed not in gone]
+        return [feed for feed in self.members if not self._has_ended(feed)]
+
+    def has_left(self, feed: FeedId) -> bool:
+        """Return whether somebody was a member, but is not ``remaining``.
+
+        That holds from their notice on, although the steward may record it only days later.
+        """
+        return feed in self.ever_members and (feed not in self.members or self._has_ended(feed))
+
+    def leaves(self) -> dict[FeedId, Statement]:
+        """Return the notice of each member who has left, and was neither replaced nor is back."""
+        return {
+            feed: each.statement
+            for feed, each in self.requests.items()
+            if self._has_given_notice(feed) and feed not in self.replaced
+            if feed in self.members_known_to(each.statement)  # not a withdrawn request
+        }
+
+    def members_known_to(self, statement: Statement) -> tuple[FeedId, ...]:
+        """Return the members after the entry that a message names as the last one."""
+        state = self.state_at(statement.content.get("after"))
+        return state.members if state else ()
+
+    def _has_ended(self, feed: FeedId) -> bool:
+        return feed in self.removals.excluded or self._has_given_notice(feed)
+
+    def _has_given_notice(self, feed: FeedId) -> bool:
+        request = self.requests.get(feed)
+        return request is not None and not (request.is_joined or request.is_readmitted)
 
     def volunteers(self) -> list[FeedId]:
         """Return who agrees to be a helper besides the steward. Making the poster is agreeing."""

@@ -65,6 +65,7 @@ class Face(msgspec.Struct, frozen=True):
 
     ``place`` is the house number in the profile for ``circle``, and ``image_key`` decrypts its
     photo. Never publish either. ``told_by`` is what tells a member from another with such a name.
+    Where that is the id of somebody who has left, pages show the day of ``left_ms`` if it is set.
     """
 
     name: str | None
@@ -86,6 +87,7 @@ class Face(msgspec.Struct, frozen=True):
     image_key: str = ""
     told_by: ToldBy | None = None
     image_source: Source | None = None
+    left_ms: float | None = None
 
 
 NOBODY = Face(None, None, is_own_name=False)

@@ -1,17 +1,19 @@
 """Tells apart the members of a circle whose names look the same.
 
 A house number does that. Whoever has none, or one that looks like a namesake's, needs a short id.
+Somebody who has moved away has no house number, and is told by the day on which they left.
 Pages call their reader "You", so somebody with that name is every reader's namesake.
 """
 
 import re
 import unicodedata
+from collections import Counter
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from lichen.feed.message import FeedId
 from lichen.people.confusables import name_shape, shapes_of
-from lichen.words import Words
+from lichen.words import Words, moment_at
 
 if TYPE_CHECKING:  # commands need only the labels
     from lichen.people.faces import Face, ToldBy
@@ -98,12 +100,27 @@ def place_label(place: str, words: Words) -> str:
     return place
 
 
+def leave_label(left_ms: float, words: Words) -> str:
+    """Return "member until 4 Jan 2031"."""
+    day = words.date_part(moment_at(left_ms / 1000).date(), "yMMMd")
+    return words.gettext("member until {day}").format(day=day)
+
+
+def telling_leaves(left_ms: Mapping[FeedId, float]) -> dict[FeedId, float]:
+    """Return those of some times of leaving that have their day to themselves."""
+    days = {feed: moment_at(at_ms / 1000).date() for feed, at_ms in left_ms.items()}
+    uses = Counter(days.values())
+    return {feed: at_ms for feed, at_ms in left_ms.items() if uses[days[feed]] == 1}
+
+
 def distinct_name(feed: FeedId, face: "Face | None", words: Words | None = None) -> str:
     """Return a name with what tells it from a namesake's, or else a short id. Never publish it."""
     if face is None or face.name is None:
         return short_id(feed)
     if face.told_by is None:
         return face.name
+    if words and face.left_ms is not None:
+        return f"{face.name} ({words.isolate(leave_label(face.left_ms, words))})"
     key = (face.replaced_by or feed) if face.told_by == "id" else ""
     return marked_name(face.name, face.place, key, words)
 

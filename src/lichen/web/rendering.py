@@ -35,7 +35,7 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
 from lichen.node.runtime.home import Hosted
 from lichen.people.faces import Face
-from lichen.people.namesakes import distinct_name, place_label
+from lichen.people.namesakes import distinct_name, leave_label, place_label
 from lichen.people.namesakes import short_id as short_id  # noqa: PLC0414 (released here)
 from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
@@ -235,6 +235,7 @@ class Renderer:
             "segment": segment_of,
             "short_id": lambda ref: words.isolate(short_id(ref)),
             "place": lambda text: place_label(clean_line(text, PLACE_CHARACTERS_MAX), words),
+            "leave": lambda left_ms: leave_label(left_ms, words),
             "label": label_of,
             "voice": _voice,
             "chat_voice": _chat_voice,

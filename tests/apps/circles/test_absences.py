@@ -8,6 +8,7 @@ from circle_scenes import answer, ask, found_circle, poll, refused, text_of, unt
 
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import poll_path
+from lichen.apps.circles.polls import absences
 from lichen.gossip.exchange.uptime import Uptime
 from lichen.node.interface import replication
 from lichen.sdk import Peer
@@ -89,3 +90,20 @@ def test_a_host_counts_once_it_has_called_but_stops_no_script(
     assert poll(ana, key).state == "open"
     ana.run("poll", "close", key)
     assert poll(ana, key).state == "checked"
+
+
+def test_no_extension_is_offered_once_all_dates_have_passed(
+    trio: list[RunningPeer], skip_days: Callable[[float], None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ana, ben, _ = trio
+    circle = found_circle(ana, ben)
+    key = ask(ana, circle, "date", "in 5 days", "in 6 days", until="1d")
+    monkeypatch.setattr(absences, "missing", lambda *_: [api.Note("host-away", [ben.id])])
+    pages = "/", poll_path(key), f"{poll_path(key)}/close"
+    for days, is_offered in (3, True), (5, False):
+        skip_days(days)
+        for path in pages:
+            assert ("Extend the deadline" in text_of(ana.get(path))) == is_offered, path
+        shown = ana.run("poll", "show", key)
+        assert ("--until" in shown.stderr) == is_offered
+        assert shown.stdout.count("are missing from: Ben") == 1

@@ -1,5 +1,7 @@
 """The pages of a circle as its members and its visitors see them."""
 
+import re
+
 from circle_scenes import answer, ask, found_circle, refused, text_of, until
 
 from lichen.apps.circles import api
@@ -57,3 +59,23 @@ def test_a_link_leads_to_a_public_circle_and_into_it(trio: Trio) -> None:
     assert "The steward has not admitted you" in text_of(ben.get(path))
     missing = ben.get(f"/circles/{'A' * 43}")
     assert (missing.status, "This circle is not here yet" in missing.text) == (404, True)
+
+
+def test_founding_prints_the_role_and_one_next_step(trio: list[RunningPeer]) -> None:
+    said = trio[0].run("circle", "create", "Mill Lane").stderr
+    assert "founded" not in said
+    assert (said.count("Next:"), said.count("Or:")) == (1, 1)
+
+
+def test_a_member_is_told_who_can_make_a_poster(trio: list[RunningPeer]) -> None:
+    ana, ben, _ = trio
+    path = f"/circles/{segment_of(found_circle(ana, ben))}/poster"
+    assert re.search(r"Ask the steward, \W?Ana\W?, to make a poster", text_of(ben.get(path)))
+
+
+def test_search_shows_a_task_without_its_states(trio: list[RunningPeer]) -> None:
+    ana, ben, _ = trio
+    ask(ana, found_circle(ana, ben), "task", title="Fix the gate")
+    shown = text_of(ben.get("/search?q=gate"))
+    assert "Fix the gate" in shown
+    assert "taken" not in shown

@@ -40,8 +40,39 @@ def test_the_parts_of_a_date_come_in_any_order_and_language(time: str) -> None:
 
 
 def test_a_refusal_names_all_words_that_are_not_understood() -> None:
-    with pytest.raises(ApiError, match="not understood: nachmittags; after tea"):
+    with pytest.raises(ApiError, match="not understood: “nachmittags; after tea”"):
         BRITISH.read_dates(["16.1. nachmittags", "17 Jan", "18 Jan after tea"])
+
+
+@pytest.mark.parametrize(
+    ("typed", "hint"),
+    [
+        ("16 Jan 8", "a time like 15:00"),
+        ("9 or 10 Jan", "one date in each line"),
+        ("next Tuesday 7", "If 7 is the time, write 7:00."),
+    ],
+)
+def test_a_refusal_says_how_to_mend_the_line(typed: str, hint: str) -> None:
+    with pytest.raises(ApiError) as caught:
+        BRITISH.read_dates([typed])
+    assert hint in caught.value.hint
+
+
+def test_a_list_of_jobs_loses_its_heading() -> None:
+    assert BRITISH.read_slots(["Bring:", "- Cake x2", "- Grill"]).options == [
+        "Cake = 2",
+        "Grill = 1",
+    ]
+    assert len(BRITISH.read_slots(["Cake:", "Salad:"]).options) == 2
+
+
+def test_zu_zweit_counts_two() -> None:
+    assert BRITISH.read_slots(["Grill zu zweit", "Abwasch (zu fünft)"]).options == [
+        "Grill = 2",
+        "Abwasch = 5",
+    ]
+    for typed in "Bar 9.7. 10-12 Uhr zu zweit", "Bar zu zweit, 9.7. 10-12 Uhr":
+        assert BRITISH.read_slots([typed]).options == ["Bar, 2027-07-09 10:00-12:00 = 2"]
 
 
 def test_a_list_has_one_order() -> None:

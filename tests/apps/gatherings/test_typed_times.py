@@ -53,7 +53,7 @@ def test_the_form_takes_what_a_poll_takes(
     ("start", "end", "said"),
     [
         ("Sunday 16 Jan 7pm", "", "weekday"),
-        ("9 Jan after tea", "", "not understood: after tea"),
+        ("9 Jan after tea", "", "not understood: “after tea”"),
         ("9 Jan 10-12", "14:00", "a start and an end"),
         ("9 Jan 10:00", "9 Jan 11-12", "a start and an end"),
         ("9 Jan 10:00", "9 Jan 9:00", "after the start"),

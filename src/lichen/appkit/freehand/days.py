@@ -2,7 +2,7 @@
 
 import datetime as dt
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Literal
 
@@ -117,8 +117,16 @@ def day_of(found: re.Match[str], today: dt.date, order: Order) -> dt.date:
     day = day or parse_day(found[0] if is_numbered else _in_digits(found, order), today)
     if weekday not in (None, day.weekday()):
         words = N_("The weekday in “{text}” is not that of {day}.", text=found[0], day=day)
-        raise ApiError("usage", words)
+        raise ApiError("usage", words, _hour_hint(parts) if is_numbered else "")
     return day
+
+
+def _hour_hint(parts: Mapping[str, str]) -> str:
+    """Return how to write the number after a weekday as a time, if it can be one."""
+    number = int(parts["day"])
+    if parts["article"] or parts["ordinal"] or number > 23:
+        return ""
+    return N_("If {number} is the time, write {time}.", number=str(number), time=f"{number}:00")
 
 
 def is_on_its_weekday(found: re.Match[str], today: dt.date) -> bool:

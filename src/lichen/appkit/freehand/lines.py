@@ -45,6 +45,8 @@ _COUNTS_OF_SHIFTS = (
     rf"[,;|] ?{_NUMBER}(?= ?[,;|])",
 )
 """Without a date, these are part of the name: "Table for 2 people", "Milk 1,5"."""
+_GERMAN_COUNTS = {"zweit": "2", "dritt": "3", "viert": "4", "funft": "5", "sechst": "6"}
+_GERMAN_COUNT = re.compile(rf"(?:^|,? )\(?zu ({'|'.join(_GERMAN_COUNTS)})\b\)?")
 _ZONE = re.compile(r" \(?((?i:utc|gmt) ?[+-][\d:]+|[A-Z]{3,4}|[A-Z]\w+/[\w/]+)\)?(?=$|[ ,])")
 _LEFT_OVER = re.compile(rf"^[\d.]+(?: (?:{spans.TO}|&|or|oder|ou?))?$|\d[:/-]\d|^\+\d")
 _ALL_DAY = re.compile(
@@ -123,10 +125,16 @@ def split_count(line: str) -> tuple[str, str]:
     plain = folded(line).rstrip(".")
     for pattern in (*_COUNTS, *_COUNTS_OF_SHIFTS):
         if found := re.search(pattern, plain):
-            rest = (line[: found.start()] + line[found.end() : len(plain)]).strip(" ,;|:\u060c")
+            rest = _without(line, found)
             if rest and (pattern in _COUNTS or find_parts(rest)):
                 return rest, found[1]
+    if (found := _GERMAN_COUNT.search(plain)) and (rest := _without(line, found)):
+        return rest, _GERMAN_COUNTS[found[1]]
     return line, ""
+
+
+def _without(line: str, count: re.Match[str]) -> str:
+    return (line[: count.start()] + line[count.end() : len(count.string)]).strip(" ,;|:\u060c")
 
 
 def names_people(text: str) -> bool:

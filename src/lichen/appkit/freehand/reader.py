@@ -11,11 +11,13 @@ from lichen.appkit.freehand import clocks, doubts, lines
 from lichen.appkit.freehand.days import Order
 from lichen.appkit.freehand.lines import Parts
 from lichen.appkit.spans import Span
+from lichen.node.times.moments import DATE_HINT
 from lichen.sdk import ApiError, Zone, parse_zone
 from lichen.words import N_
 
 EXACT = re.compile(r"(?:^|, )\d{4}-\d\d-\d\d(?: \d\d:\d\d(?:-\d\d:\d\d)?)?$")
 """What the calendar of a form writes, and what a poll that is asked again has."""
+_HINT = N_("Write a day with its month, and a time like 15:00.")
 
 
 def read_date(text: str, zone: Zone, now_ms: float, order: Order) -> tuple[Span, list[str]]:
@@ -101,18 +103,26 @@ def date_parts(text: str, zone: Zone, now_ms: float) -> Parts | None:
     return parts if parts and lines.is_date(parts) else None
 
 
-def refuse_unread(texts: Sequence[str], zone: Zone, now_ms: float) -> None:
-    """Raise ApiError with the words beside a day that the released grammar refuses too."""
+def refuse_unread(texts: Sequence[str], zone: Zone, now_ms: float, hint: str = _HINT) -> None:
+    """Raise ApiError for texts that the released grammar refuses too, with the hint of a form.
+
+    It names the words beside a day, if those are the reason.
+    """
     unread = []
+    refusals = []
     for text in texts:
         try:
-            spans.parse_span(text, zone, now_ms)
-        except ApiError:
+            spans.parse_span(by_day(text), zone, now_ms)
+        except ApiError as error:
             if (parts := lines.find_parts(text)) and (parts.name or parts.needed):
                 unread.append(parts.name or parts.needed)
+            elif error.hint == DATE_HINT:
+                refusals.append(error.message)
     if unread:
-        words = N_("This part of a date is not understood: {text}", text="; ".join(unread))
-        raise ApiError("usage", words, N_("Write a day with its month, and a time like 15:00."))
+        words = N_("This part of a date is not understood: “{text}”.", text="; ".join(unread))
+        raise ApiError("usage", words, hint)
+    if refusals:
+        raise ApiError("usage", refusals[0], hint)
 
 
 def by_day(text: str) -> str:

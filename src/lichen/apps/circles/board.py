@@ -82,7 +82,7 @@ def _done_by_former_members(tally: Tally) -> list[SignedAnswer]:
     """Return the answers "done" that people gave before they left the circle."""
     if (circle := tally.circle) is None:
         return []
-    present = {*circle.members}.difference(circle.leavers())
+    present = {*circle.remaining()}
     former = [each for each in tally.messages.answers if each.author not in present]
     latest = latest_answers(each for each in former if _was_member(circle, each.statement))
     return [each for each in latest if each.vote and each.vote.choices == (STATUSES.index(DONE),)]

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import rota, rules
+from lichen.apps.circles import dates, rota, rules
 from lichen.apps.circles.content import (
     Close,
     Poll,
@@ -101,11 +101,17 @@ def is_extendable(poll: Poll) -> bool:
     return poll.deadline_ms is not None and not poll.counts_people and poll.origin is None
 
 
+def is_worth_extending(poll: Poll, now_ms: float) -> bool:
+    """Return whether to offer a later deadline. It is of no use once all dates have passed."""
+    ends = dates.day_ends(poll) if poll.kind.traits.has_dates else None
+    if ends is not None and all(ends.get(i, e) <= now_ms for i, e in enumerate(poll.times)):
+        return False
+    return is_extendable(poll)
+
+
 def has_left(feed: FeedId, circle: Circle | None) -> bool:
     """Return whether a former member has left a circle, or was removed from it."""
-    if circle is None or feed not in circle.ever_members:
-        return False
-    return feed not in circle.members or feed in circle.leavers()
+    return circle is not None and circle.has_left(feed)
 
 
 def _names_after(poll: Poll, text: Text, change: PollChange) -> Names:

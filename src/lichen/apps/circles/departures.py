@@ -57,6 +57,11 @@ def last_departures(circle: Circle) -> dict[FeedId, Statement]:
     return dict(all_departures(circle))
 
 
+def last_ends(circle: Circle) -> dict[FeedId, Statement]:
+    """Return the last message that ended each person's membership: an entry or their own leave."""
+    return last_departures(circle) | unrecorded_leaves(circle)
+
+
 def all_departures(circle: Circle) -> Iterator[tuple[FeedId, Statement]]:
     """Return each end of a membership with its entry, the earliest first."""
     return (

@@ -9,6 +9,7 @@ from lichen.apps.circles.membership import notices, results, stewardship
 from lichen.apps.circles.membership.news import (
     circle_news,
     edit_news,
+    leave_news,
     pin_news,
     poster_news,
     removal_news,
@@ -90,6 +91,7 @@ def _member_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
     for circle in circles:
         for news in circle_news(peer, circle):
             yield _about(circle, news, is_request=_is_request(peer, circle, news))
+        yield from (_about(circle, news, "/minutes") for news in leave_news(peer, circle))
 
 
 def _is_request(peer: Peer, circle: Circle, news: News) -> bool:

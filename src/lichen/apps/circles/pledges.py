@@ -10,6 +10,7 @@ import msgspec
 
 from lichen.apps.circles import rules
 from lichen.apps.circles.content import SignedAnswer, Vote
+from lichen.apps.circles.departures import cause_of, last_ends
 from lichen.apps.circles.rules import Tally
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
@@ -54,6 +55,36 @@ def if_chosen(tally: Tally, own: FeedId, *, would_count: bool) -> list[int | Non
         _step(rules.verdict_of(poll, tally.circle, without[:step] + within[step:], 0))
         for step in steps
     ]
+
+
+def has_fallen_short(tally: Tally) -> bool:
+    """Return whether a pledge was met when it closed, but the latest answers no longer meet it."""
+    if not tally.poll.kind.traits.has_steps or tally.state != rules.CHECKED or tally.poll.origin:
+        return False
+    step = _step(tally.verdict)
+    return step is not None and tally.latest.totals[step] < tally.poll.numbers[step]
+
+
+def shortfall_causes(tally: Tally) -> Iterator[Statement]:
+    """Yield the messages by which people have dropped out of a met pledge before doing their part.
+
+    That is a later answer, or the end of their membership.
+    """
+    step = _step(tally.verdict)
+    if step is None or not has_fallen_short(tally):
+        return
+    staying = {each.author for each in rules.pledgers(tally.latest.answers, step)}
+    last = {each.author: each for each in tally.messages.answers}
+    circle = tally.circle
+    ends = last_ends(circle) if circle else {}
+    for counted in rules.pledgers(tally.count.answers, step):
+        answer = last.get(counted.author, counted)
+        if counted.author in staying or answer.is_done:
+            continue
+        if answer.statement.key != counted.statement.key:
+            yield answer.statement
+        elif circle and counted.author in ends:
+            yield cause_of(circle, counted.author, ends[counted.author])
 
 
 def _needs(tally: Tally, step: int) -> Iterator[Need]:

@@ -13,8 +13,7 @@ from lichen.apps.circles.content import Poll, SignedAnswer, Vote
 from lichen.apps.circles.departures import (
     all_departures,
     cause_of,
-    last_departures,
-    unrecorded_leaves,
+    last_ends,
 )
 from lichen.apps.circles.rules import Count, Tally, add_up, latest_answers
 from lichen.feed.circles import Circle
@@ -79,7 +78,7 @@ def lapsed(
     The member is back, or the leave is not recorded yet. Others were offered the slots.
     No verdict rests on a sign-up, so the dates of messages can decide.
     """
-    departures = _last_ends(circle) if circle and poll.kind.traits.has_slots else {}
+    departures = last_ends(circle) if circle and poll.kind.traits.has_slots else {}
     for each in answers:
         entry = departures.get(each.author) if circle and each.author in circle.members else None
         left_ms = min(entry.claimed_ms, entry.received_ms) if entry else 0
@@ -140,16 +139,11 @@ def releases(tally: Tally) -> Iterator[tuple[Statement, set[int]]]:
             yield each.statement, freed
     if circle is None:
         return
-    for feed, entry in _last_ends(circle).items():
+    for feed, entry in last_ends(circle).items():
         if feed in held and feed not in circle.replaced:
             is_listed = feed in circle.members
             if freed := lapses[feed] if is_listed else set[int]().union(*held[feed].values()):
-                yield entry, freed
-
-
-def _last_ends(circle: Circle) -> dict[FeedId, Statement]:
-    """Return the last message that ended each person's membership: an entry or their own leave."""
-    return last_departures(circle) | unrecorded_leaves(circle)
+                yield cause_of(circle, feed, entry), freed  # the same before and after the entry
 
 
 def _past_shifts(

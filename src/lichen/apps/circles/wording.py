@@ -342,6 +342,8 @@ class Wording:
             verdict = self.verdict(poll, poll.verdict)
             if poll.is_cancelled:
                 verdict += " · " + self._say(N_("The gathering is cancelled"))
+            if poll.has_fallen_short:
+                verdict += " · " + self._say(N_("Has fallen short since"))
             unchecked = N_("{result} (not checked yet)", result=verdict)
             return self._say(unchecked) if poll.state == rules.REPORTED else verdict
         match poll.state:

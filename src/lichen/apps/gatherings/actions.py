@@ -79,7 +79,7 @@ class Origin(msgspec.Struct, frozen=True):
 
 def is_member(peer: Peer, circle: Circle) -> bool:
     """Return whether the owner may announce gatherings in a circle."""
-    return peer.id in circle.members and peer.id not in circle.leavers()
+    return peer.id in circle.remaining()
 
 
 async def own_circle(peer: Peer, text: str) -> Circle:

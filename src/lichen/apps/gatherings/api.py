@@ -59,6 +59,8 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     """A cancelled gathering stays in the lists, but has no reminder."""
     recipients: list[FeedId] = []
     """Who can read it, if another program has encrypted it for some people instead of a group."""
+    has_host_left: bool = False
+    """Its host is no longer in its circle."""
 
     @property
     def readers(self) -> str:
@@ -74,6 +76,10 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     def is_expected(self) -> bool:
         """Return whether the owner attends, or said yes to its date."""
         return self.is_attending or self.has_said_yes
+
+    def is_in_doubt(self, now_ms: float) -> bool:
+        """Return whether it is still announced, although its host has left its circle."""
+        return self.has_host_left and not (self.cancelled or self.is_over(now_ms))
 
     def is_over(self, now_ms: float) -> bool:
         """Return whether the gathering has ended."""

@@ -31,7 +31,8 @@ class Card(NamedTuple):
             return words.gettext("Cancelled") + (reason and f" · {words.isolate(reason)}")
         today = moment_at(now_s).date()
         span = times.format_span(words, one.start_ms, one.end_ms, one.zone, today)
-        return f"{span} · {words.isolate(one.location)}" if one.location else span
+        place = one.location and words.isolate(one.location)
+        return " · ".join(filter(None, [span, place, self._doubt(words, now_s)]))
 
     @property
     def day(self) -> dt.date | None:
@@ -51,7 +52,11 @@ class Card(NamedTuple):
         if one.going_count:
             going = words.ngettext("{n} going", "{n} going", one.going_count)
             parts.append(going.format(n=words.number(one.going_count)))
-        return " · ".join(parts)
+        return " · ".join(filter(None, [*parts, self._doubt(words, now_s)]))
+
+    def _doubt(self, words: Words, now_s: float) -> str:
+        is_in_doubt = self.gathering.is_in_doubt(now_s * 1000)
+        return words.gettext("The organiser has left") if is_in_doubt else ""
 
 
 def read_card(peer: Peer, key: MsgId) -> Card | None:

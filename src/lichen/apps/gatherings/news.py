@@ -111,7 +111,7 @@ def _concerns_owner(peer: Peer, one: Gathering) -> bool:
     if CANCELLED in one.sources and one.is_expected:
         return True
     if one.circle and (circle := peer.circles.get(one.circle)):
-        return circle.has_joined(peer.id) and {peer.id, one.host} <= {*circle.members}
+        return circle.has_joined(peer.id) and {peer.id, one.host} <= {*circle.remaining()}
     if one.group and (group := peer.groups.get(one.group)):
         return not group.is_left
     return one.is_expected or (bool(one.recipients) and one.host in peer.known())

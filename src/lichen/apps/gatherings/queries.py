@@ -450,6 +450,7 @@ def _assemble(peer: Peer, head: _Head, fields: dict[str, _Field]) -> Gathering:
         recipients=[] if group else [*map(FeedId, head.readers.split())],
         circle=circle.id if circle else None,
         circle_name=clean_line(circle.name, LINE_CHARACTERS_MAX) if circle else "",
+        has_host_left=circle is not None and circle.has_left(circle.newest_key(head.host)),
     )
     return _with_last_step(peer, one, circle) if head.has_steps else one
 

@@ -21,10 +21,10 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.node.interface.circles import Circles
 from lichen.people.faces import Face
 from lichen.people.names import Acquainted, asked_names, ranked_names
-from lichen.people.namesakes import imitations, tell_apart
+from lichen.people.namesakes import imitations, tell_apart, telling_leaves
 from lichen.people.network import network_of
 from lichen.people.records import Records
-from lichen.people.rules import Name
+from lichen.people.rules import Name, believable_ms
 from lichen.people.view import NamesView
 from lichen.store.errors import StoreError
 from lichen.text.lines import clean_line
@@ -96,10 +96,19 @@ def with_profiles(
             names[feed] = face.name
     told = tell_apart(names, places)
     imitated = imitations({feed: names[feed] for feed in told})
+    left_ms: dict[FeedId, float] = {}
+    if former := _former_members(circles, found):
+        # They are also told from each other, without marking the members who stay.
+        names = _names(peer, former - names.keys(), given) | names
+        told |= {feed: how for feed, how in tell_apart(names, places).items() if feed in former}
+        if is_private:
+            left_ms = _times_of_leaving(circles, {f for f in former if told.get(f) == "id"})
 
     def extended(feed: FeedId, face: Face) -> Face:
         if feed in told:
             face = replace(face, told_by=told[feed], has_namesake=feed != peer.id)
+        if feed in left_ms:
+            face = replace(face, left_ms=left_ms[feed])
         if feed in imitated and feed != peer.id and not face.is_petname:
             face = replace(face, looks_like=imitated[feed])
         if face.host and face.host in names:
@@ -115,6 +124,22 @@ def with_profiles(
 
     faces = {feed: extended(face.replaced_by or feed, face) for feed, face in found.items()}
     return faces | _outside_namesakes(peer, found, circle) if circle else faces
+
+
+def _former_members(circles: Sequence[Circle], shown: Collection[FeedId]) -> set[FeedId]:
+    """Return who has left some circles and is in none of them; nobody unless one is shown."""
+    if not any(each.has_left(feed) for each in circles for feed in shown):
+        return set()
+    former = {feed for each in circles for feed in each.ever_members}
+    return former.difference(*((*each.remaining(), *each.replaced) for each in circles))
+
+
+def _times_of_leaving(circles: Sequence[Circle], feeds: Collection[FeedId]) -> dict[FeedId, float]:
+    """Return when some people left, where the day tells them apart."""
+    notices = (notice for each in circles for notice in each.leaves().values())
+    return telling_leaves(
+        {e.author: believable_ms(e.claimed_ms, e.received_ms) for e in notices if e.author in feeds}
+    )
 
 
 def _named(face: Face, given: str) -> Face:

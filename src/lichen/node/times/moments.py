@@ -68,7 +68,7 @@ _SLASHED = r"(\d\d?)/(\d\d?)(?:/(\d{4}|\d\d))?"
 _HYPHENATED = r"(\d\d?)-(\d\d?)-(\d{4})"
 _FILLERS = r"(?<=\d)(?:st|nd|rd|th|er|o)\b|\b(?:de|del|of|the|on|le|el|am|den|feira)\b"
 _LEAP_YEARS_APART_MAX = 8
-_DATE_HINT = N_("Write year, month and day like this: 2031-05-17")
+DATE_HINT = N_("Write year, month and day like this: 2031-05-17")
 _Parts = tuple[int | None, int, int]
 """Year, month and day; no year if none was typed."""
 
@@ -210,7 +210,7 @@ def parse_day(text: str, today: dt.date) -> dt.date:
     """Parse a date; without a year it is the next such day from ``today`` on. Raises ApiError."""
     day = find_day(text, today)
     if day is None:
-        raise ApiError("usage", N_("“{text}” is not a date.", text=shown(text)), _DATE_HINT)
+        raise ApiError("usage", N_("“{text}” is not a date.", text=shown(text)), DATE_HINT)
     return day
 
 
@@ -265,7 +265,7 @@ def _numeric(typed: str) -> _Parts | None:
         raise ApiError(
             "usage",
             N_("In “{text}” it is not clear which is the day and which the month.", text=typed),
-            _DATE_HINT,
+            DATE_HINT,
         )
     return year, month, day
 
@@ -296,7 +296,7 @@ def _date(text: str, parts: _Parts, today: dt.date, direction: int) -> dt.date:
     raise ApiError(
         "usage",
         N_("“{text}” is not a date: the calendar has no such day.", text=shown(text)),
-        _DATE_HINT,
+        DATE_HINT,
     )
 
 

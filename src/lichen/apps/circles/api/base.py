@@ -49,6 +49,7 @@ class CircleSummary(Result, frozen=True):
     """The private group that it lives in, or null if it is public."""
     steward: FeedId
     member_count: int
+    """Without those who have left, even if the minutes do not record that yet."""
     role: str
     """The owner's: steward, member, applicant, listed (without having asked), or outsider."""
     parent: MsgId | None

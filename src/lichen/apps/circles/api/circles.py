@@ -86,6 +86,8 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """The members who would lose a shift or a slot by leaving. Null in the JSON of pages."""
     overdue_voters: list[FeedId] | None = None
     """Those whose removal would drop an answer to an overdue poll. Null in the JSON of pages."""
+    leavers: list[FeedId] = []
+    """Those of ``members`` who have left, which the minutes do not record yet."""
 
 
 class Person(Result, frozen=True):

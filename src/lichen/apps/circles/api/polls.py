@@ -95,6 +95,8 @@ class PollSummary(Result, frozen=True):
     """For a pledge before its deadline, what would bring it to a higher step."""
     hosts: list[HostShare] = []
     """The largest share first. The totals that a delegate reports count as one answer."""
+    has_fallen_short: bool = False
+    """It is a pledge that was met when it closed, but too few of its people are still in it."""
     is_cancelled: bool = False
     """The gathering on its chosen date is cancelled."""
     is_in_old_circle: bool = False
@@ -180,6 +182,13 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     """Those that were made from the chosen date."""
     offers_gathering: bool = False
     """The owner can make a gathering from the chosen date."""
+    missing: list[FeedId] | None = None
+    """If the owner has to close it: who could not answer, and could change the result.
+
+    Otherwise null, as in the JSON of pages.
+    """
+    unheard: list[FeedId] | None = None
+    """Likewise, the others whose answers may still be on their way."""
 
     def shows(self, text: TextRow) -> bool:
         """Return whether the title and the body are those of a wording."""

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -54,6 +55,7 @@ from lichen.sdk.cli import (
     warn_if_incomplete,
 )
 from lichen.text.lines import clean_line
+from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
@@ -74,6 +76,11 @@ _optional_people = click.argument("people", metavar="[WHO]...", nargs=-1)
 
 class _Identity(msgspec.Struct):
     id: str
+
+
+class _Unsettled(msgspec.Struct):
+    text: str
+    phrase: Any
 
 
 @command("list", examples=("lichen circle list", "lichen circle list --others"), exits=FINDS)
@@ -137,7 +144,8 @@ async def show_command(session: Session, circle: str) -> None:
         for e in one.moves
     ]
     lines += section(out, _("Pinned"), notice)
-    lines += section(out, _("Members"), (say.people([each]) for each in one.members))
+    members = (say.people([each]) for each in one.members if each not in one.leavers)
+    lines += section(out, _("Members"), members)
     lines += section(out, _("Seats"), seats)
     lines += section(out, _("Requests to join"), asking)
     lines += section(out, _("Invited"), (say.people([each]) for each in one.invited))
@@ -286,6 +294,7 @@ async def leave_command(session: Session, circle: str, yes: bool) -> None:
         own = msgspec.convert(await client.call("whoami"), _Identity)
         await _warn_of_reports(session.out, client, circle, [own.id], is_sure=yes)
         await _warn_of_slots(session.out, client, circle, [own.id], is_sure=yes)
+        await _warn_of_unsettled(session.out, client, circle, is_sure=yes)
         await _warn_leaving_host(session.out, client, circle, is_sure=yes)
         await _publish(session, client, api.Leave(circle))
 
@@ -625,6 +634,20 @@ async def _warn_of_undoing(
             out.alert(say.note(each))
 
 
+async def _warn_of_unsettled(out: Output, client: "Client", circle: str, *, is_sure: bool) -> None:
+    """Ask before a member leaves a private circle with an open matter, such as a debt."""
+    one = await api.GetCircle(circle).call(client)
+    matters: list[_Unsettled] = []
+    if one.group and one.role in ("steward", "member"):
+        with suppress(ApiError):  # a missing warning must not keep anybody from leaving
+            answer = await client.call("groups.unsettled", {"group": one.group})
+            matters = msgspec.convert(answer, list[_Unsettled])
+    for each in matters:
+        out.alert(safe_line(WORDS.translate(parse_phrase(each.phrase) or each.text)))
+    if matters:
+        confirm(out, _("Go ahead?"), is_sure=is_sure)
+
+
 async def _warn_leaving_host(out: Output, client: "Client", circle: str, *, is_sure: bool) -> None:
     """Ask before a host leaves the circle of their members or their poster."""
     if (await api.GetCircle(circle).call(client)).is_host:
@@ -651,7 +674,8 @@ async def _publish(
     say = await wording_for(client, [rows, notes], done.id)
     where = f"{_label(say, one.name, one.id)}, {readers(is_private=bool(one.group))}"
     role = f"{where}: {WORDS.translate(ROLES[one.role])}"
-    changes = [say.minutes(row, now_ms()) for row in rows]
+    # The role says that the owner has founded it.
+    changes = [say.minutes(row, now_ms()) for row in rows if row.event != "founded"]
     report(session.out, done, *changes, *map(say.note, notes), role)
     if isinstance(request, api.Create) and request.people:
         session.out.info(_INVITED)

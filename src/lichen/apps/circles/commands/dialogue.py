@@ -129,7 +129,8 @@ def report(out: Output, done: api.Done, *sentences: str) -> None:
 
 
 def suggest(out: Output, key: str, *commands: str) -> None:
-    """Print the commands to run next, with the beginning of an id for ``ID``."""
-    for each in commands:
+    """Print the command to run next and its alternatives, with the start of an id for ``ID``."""
+    for index, each in enumerate(commands):
         line = "lichen " + each.replace("ID", key[:ID_CHARACTERS], 1)
-        out.info(_("Next: {command}").format(command=line))
+        words = _("Or: {command}") if index else _("Next: {command}")
+        out.info(words.format(command=line))

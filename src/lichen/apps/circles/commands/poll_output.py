@@ -65,7 +65,18 @@ def state_lines(say: Wording, poll: api.PollDetails) -> list[str]:
     """Return the state of a poll, with its advice and notes."""
     is_gathering = poll.kind.traits.has_steps and poll.state == rules.OPEN and poll.origin is None
     progress = say.progress(poll) if is_gathering and not poll.is_withdrawn else ""
-    return [say.status(poll, now_ms()), progress, say.hosts(poll), *map(say.note, poll.notes)]
+    notes = [*map(say.note, poll.notes), *_awaited_lines(say, poll)]
+    return [say.status(poll, now_ms()), progress, say.hosts(poll), *notes]
+
+
+def _awaited_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
+    """Yield whose answers keep a poll from closing by itself, unless a note names them."""
+    if poll.missing and not missing_answers(poll):
+        words = _("Answers that could change the result are missing from: %(names)s.")
+        yield words % {"names": say.people(poll.missing)}
+    if poll.unheard:
+        words = _("Answers may still be on their way from: %(names)s.")
+        yield words % {"names": say.people(poll.unheard)}
 
 
 def option_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:

@@ -54,7 +54,8 @@ class Reader(Hidden, frozen=True):
         found = [reader.date_parts(each, self.zone, self.now_ms) for each in texts]
         order, notices = self._order_in(found)
         unread = [text for text, parts in zip(texts, found, strict=True) if not parts]
-        reader.refuse_unread(unread, self.zone, self.now_ms)
+        hint = N_("Write one date in each line: a day with its month, and a time like 15:00.")
+        reader.refuse_unread(unread, self.zone, self.now_ms, hint)
         options = []
         for text, parts in zip(texts, found, strict=True):
             if parts is None:
@@ -208,11 +209,7 @@ def _items(typed: Sequence[str]) -> list[str]:
     items = [*filter(None, map(lines.tidied, typed))]
     if len(items) > 2 * OPTIONS_MAX:  # some may repeat
         raise wrong_count(1, OPTIONS_MAX)
-    if (
-        items[1:]
-        and _HEADING.fullmatch(lines.folded(items[0]))
-        and all(map(_looks_dated, items[1:]))
-    ):
+    if _has_heading(items):
         del items[0]
     bulleted = {lines.tidied(each) for each in typed if lines.has_bullet(each)}
     unmarked = [each for each in items if each not in bulleted] or items
@@ -225,6 +222,14 @@ def _items(typed: Sequence[str]) -> list[str]:
             return [_without_number(each, place) for place, each in enumerate(items, 1)]
         rests[item] = rest
     return [rests.get(each, each) for each in items]
+
+
+def _has_heading(items: Sequence[str]) -> bool:
+    """Return whether the first line is a heading. In "Cake:" and "Salad:", both are jobs."""
+    if len(items) < 2 or not _HEADING.fullmatch(lines.folded(items[0])):
+        return False
+    has_colon = [each.endswith(":") for each in items]
+    return (has_colon[0] and not any(has_colon[1:])) or all(map(_looks_dated, items[1:]))
 
 
 def _without_number(item: str, place: int) -> str:

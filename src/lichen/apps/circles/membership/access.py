@@ -36,7 +36,8 @@ def other_readers(peer: Peer, circle: Circle) -> list[FeedId]:
 def outside_readers(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return who can read a private circle without being a member, also in a shared group."""
     info = peer.groups.get(circle.group) if circle.group else None
-    return [feed for feed in info.readers if feed not in circle.members] if info else []
+    members = {*circle.remaining()}
+    return [feed for feed in info.readers if feed not in members] if info else []
 
 
 def removal_obstacle(peer: Peer, circle: Circle) -> Note | None:

@@ -39,6 +39,17 @@ def circle_news(peer: Peer, circle: Circle) -> Iterator[News]:
             yield since("continued", new.minutes[0].statement, words)
 
 
+def leave_news(peer: Peer, circle: Circle) -> Iterator[News]:
+    """Yield who has left since the owner came. In a public circle, only the steward is told."""
+    is_steward = circle.steward == peer.id
+    if not (is_steward or circle.group) or peer.circles.is_continued(circle):
+        return
+    for feed, notice in circle.leaves().items():
+        # ``vacancy_news`` has the steward's.
+        if feed not in (peer.id, circle.steward) and peer.id in circle.members_known_to(notice):
+            yield since("left", notice, N_("{name} left a circle", name=NAME))
+
+
 def poster_news(peer: Peer, circle: Circle) -> Iterator[News]:
     """Yield that somebody else has made a poster to which the owner has to agree as a host."""
     if circle.poster and circle.poster.maker != peer.id and results.awaits_host(peer, circle):

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.content import Content
-from lichen.apps.circles.corrections import is_extendable
+from lichen.apps.circles.corrections import is_worth_extending
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import access, actions, removal, results
 from lichen.apps.circles.membership.stewardship import earlier_circles
@@ -68,7 +68,7 @@ async def hesitations(peer: Peer, circle: Circle, old: FeedId) -> list[Phrase]:
 
 def _hesitation(peer: Peer, tally: Tally) -> Phrase:
     title = tally.text.title
-    if is_extendable(tally.poll) and absences.missing(peer, tally, now_ms()):
+    if is_worth_extending(tally.poll, now_ms()) and absences.missing(peer, tally, now_ms()):
         return N_("“{title}” is overdue, and answers are missing. Extend it first.", title=title)
     return N_("“{title}” is overdue, and answers to it may still be on their way.", title=title)
 

@@ -51,7 +51,7 @@ def circle_summary(peer: Peer, circle: Circle) -> api.CircleSummary:
         name=name_of(circle),
         group=circle.group,
         steward=circle.steward,
-        member_count=len(circle.members),
+        member_count=len(circle.remaining()),
         role="outsider" if old or is_excluded(peer, circle) else role_of(circle, peer.id),
         parent=circle.parent,
         is_continued=continuation(peer, circle) is not None,
@@ -78,7 +78,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
             api.Move(
                 circle_summary(peer, old),
                 circle_summary(peer, new),
-                sum(new.newest_key(feed) in new.members for feed in old.members),
+                sum(new.newest_key(feed) in new.members for feed in old.remaining()),
                 is_by_deputy=_is_continuation(peer, old, new),
             )
             for old, new in pairs
@@ -94,6 +94,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         without_posters=[feed for feed in heirs if not circle.knows_posters(feed)],
         hosted=hosted_members(peer, circle),
         is_host=is_host_in(circle, peer.id),
+        leavers=circle.leavers(),
     )
 
 

@@ -86,7 +86,7 @@ def circle_notes(who: str) -> dict[str, Phrase]:
         ),
         "old-heir": N_("{people} may have to update Lichen to see who asks by poster.", people=who),
         "left": N_(
-            "No longer in the circle: {people}. The member list follows once the overdue questions "
+            "No longer in the circle: {people}. The minutes record that once the overdue questions "
             "are closed, or after two days.",
             people=who,
         ),

@@ -159,7 +159,7 @@ async def show_minutes(visit: Visit) -> Answer:
     is_steward = circle.steward == peer.id
     readers = await asyncio.to_thread(access.outside_readers, peer, circle)
     listed = {*details.invited, *(each.feed for each in details.applicants)}
-    members = await by_name(peer, circle.members)
+    members = await by_name(peer, circle.remaining())
     members.sort(key=lambda feed: (feed != circle.steward, feed != circle.deputy))
     data = {
         "version": version,

@@ -10,6 +10,7 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
+from lichen.appkit.moving_away import read_plan
 from lichen.apps.circles import api, board, queries
 from lichen.apps.circles.departures import last_departures, removal_of
 from lichen.apps.circles.expiry import STALE_MS
@@ -83,7 +84,11 @@ async def show_part(visit: Visit) -> Shown | None:
     agendas = [each.agenda.news for each in sections if each.agenda is not None]
     missing = [[*card.missing, *card.unheard] for each in sections for card in each.cards]
     named = [each.inviter for each in pending] + [each.steward for each in taken]
+    plan = read_plan(peer)
+    awaits_host = plan is not None and plan.stage == "awaits host"
+    state = bool(joined), awaits_host
     data = {
+        "move_awaits_host": awaits_host,
         "sections": sections,
         "pending": pending,
         "quiet": quiet,
@@ -92,7 +97,7 @@ async def show_part(visit: Visit) -> Shown | None:
         "is_quiet": not sections,
         "chats": chats,
         "faces": await peer.faces(named, is_private=True),
-        "version": digest_of([bool(joined), keys, agendas, missing, *map(sorted, linked)]),
+        "version": digest_of([state, keys, agendas, missing, *map(sorted, linked)]),
     }
     return Shown("circles/home.html", data)
 

@@ -171,6 +171,7 @@ async def _form_data(visit: Visit, departure: Departure) -> dict[str, object]:
         "hosting": leaving_warnings(is_final=departure.leaves_chat) if is_host else [],
         "unsettled": departure.unsettled,
         "shifts": await asyncio.to_thread(_shifts, visit, circle),
+        "promises": await asyncio.to_thread(_promises, visit, circle),
         "organised": await _organised(visit, circle),
         "others": _named(departure.others),
         "post_count": len(posts) if departure.owns_chat else 0,
@@ -188,6 +189,17 @@ async def _organised(visit: Visit, circle: Circle) -> list[dict[str, str]]:
     found = [{"path": poll_path(each.poll.key), "title": each.title} for each in asked]
     of_apps = await organised_in(visit, circle)
     return [*({"path": e.path, "title": e.title} for e in of_apps), *found]
+
+
+def _promises(visit: Visit, circle: Circle) -> list[dict[str, str]]:
+    """Return the pledges and tasks in which others count on the owner."""
+    now_ms = visit.now * 1000
+    tallies = queries.in_circle(visit.peer, circle, now_ms)
+    return [
+        {"path": poll_path(each.poll.key), "title": each.title}
+        for each in queries.select(visit.peer, tallies, "promises", now_ms)
+        if not each.poll.kind.traits.has_slots
+    ]
 
 
 def _shifts(visit: Visit, circle: Circle) -> list[dict[str, str]]:

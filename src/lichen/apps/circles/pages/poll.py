@@ -6,6 +6,7 @@ from typing import TypedDict, assert_never
 
 from lichen.apps.circles import api, gatherings, queries, rules
 from lichen.apps.circles.content import Poll, SignedAnswer
+from lichen.apps.circles.corrections import is_worth_extending
 from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.pages import card
 from lichen.apps.circles.pages.frame import begin, people_in, shown, subject_of
@@ -178,6 +179,7 @@ async def show_close(visit: Visit) -> Answer:
         "cautions": [(each, caution(each)) for each in doubts],
         "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
         "lacks_answers": any(each.code in ("host-away", "not-kept") for each in doubts),
+        "is_extendable": is_worth_extending(tally.poll, visit.now * 1000),
     }
     return await shown(visit, "close", data, [feed for each in doubts for feed in each.people])
 

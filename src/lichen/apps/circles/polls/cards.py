@@ -14,7 +14,7 @@ from lichen.appkit.member_names import member_names
 from lichen.apps.circles import api, board, queries, rota, rules
 from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import Vote
-from lichen.apps.circles.corrections import is_extendable
+from lichen.apps.circles.corrections import is_worth_extending
 from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.polls import absences, closes, moves, seats
 from lichen.apps.circles.polls.change_results import change_notes
@@ -96,7 +96,7 @@ class Card(Hidden, frozen=True, kw_only=True):
         task = poll.task and (poll.task.status, poll.task.last_ms, poll.task.by)
         result = poll.state, poll.verdict, poll.settled, poll.need, poll.deadline_ms, task
         counts = self.rows, poll.options, poll.answer_count, self.electorate
-        notes = self.refusal, self.note, poll.is_cancelled
+        notes = self.refusal, self.note, poll.is_cancelled, poll.has_fallen_short
         return digest_of([self.shape, result, counts, self.own, self.replaces, notes])
 
     @property
@@ -122,6 +122,11 @@ class Card(Hidden, frozen=True, kw_only=True):
         if self.own is None or self.note is not None or self.poll.duty == "answer":
             return False
         return bool(self.own_rows) or self.poll.kind.traits.has_dates
+
+    @property
+    def is_locked(self) -> bool:
+        """Return whether no option can be chosen or given up any more."""
+        return all(row.is_locked for row in self.rows)
 
     def shown(self, kept: Collection[int] = ()) -> Sequence[Row]:
         """Return the rows that fit, or those that are on the screen already."""
@@ -209,7 +214,7 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         is_hidden=hiding_cause(peer, tally) is not None,
         has_hosts=bool(poll.hosts or peer.hosts().keys() & queries.electors(tally)),
         missing=missing,
-        is_extendable=is_extendable(tally.poll),
+        is_extendable=is_worth_extending(tally.poll, now_ms),
         names=names,
     )
 

@@ -8,6 +8,7 @@ from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import (
     Content,
 )
+from lichen.apps.circles.corrections import has_left
 from lichen.apps.circles.input import (
     parse_choices,
 )
@@ -118,6 +119,8 @@ def unheard_from(peer: Peer, tally: Tally, now: float) -> Note:
     """Return whose answers may still be on their way, if any. Call it in the event loop."""
     poll = tally.poll
     people = moves.awaited(peer, tally) or [*{each.author for each in tally.count.answers}]
+    # A feed arrives in order, so all answers before a notice of leaving are here.
+    people = [feed for feed in people if not has_left(feed, tally.circle)]
     since_ms = min(poll.deadline_ms or now, now - RECENT_MS)
     if queries.is_overdue(poll, now):
         since_ms = poll.deadline_ms or now

@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator
 
-from lichen.apps.circles import board, queries, rules
+from lichen.apps.circles import board, pledges, queries, rules
 from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.corrections import has_left
 from lichen.apps.circles.departures import admitted_after
 from lichen.apps.circles.dropouts import dropped_answers
 from lichen.apps.circles.events import NAME, News, since
@@ -33,7 +34,8 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     if tally.withdrawal is not None:
         return
     is_new = tally.state == rules.OPEN and tally.predecessor is None
-    if poll.asker != own and is_new and (poll.circle or asked.readers):
+    is_for_owner = poll.asker != own and not _is_left_over(tally, own)
+    if is_new and is_for_owner and (poll.circle or asked.readers):
         if poll.kind.traits.is_on_board:
             yield since("asked", asked, N_("{name} put a task on the board", name=NAME))
         elif not (has_joined_late or queries.is_overdue(poll, asked.received_ms)):
@@ -55,6 +57,24 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
         yield from _overfull(tally, own)
     yield from _companion_news(tally, own)
     yield from _result_news(tally, own)
+    yield from _shortfall_news(tally, own)
+
+
+def _is_left_over(tally: Tally, own: FeedId) -> bool:
+    """Return whether a poll was asked before the owner came, by somebody who has left."""
+    poll = tally.poll
+    if not has_left(poll.asker, tally.circle):
+        return False
+    return own in admitted_after(tally.circle, poll.statement.claimed_ms)
+
+
+def _shortfall_news(tally: Tally, own: FeedId) -> Iterator[News]:
+    """Yield that a met pledge has fallen short, for its asker and for those who are still in it."""
+    cause = max(pledges.shortfall_causes(tally), key=lambda each: each.received_no, default=None)
+    if cause is None or cause.author == own:
+        return
+    if own == tally.poll.asker or any(each.author == own for each in queries.acting(tally)):
+        yield since(f"short {tally.poll.key}", cause, N_("A pledge that was met has fallen short"))
 
 
 def _companion_news(tally: Tally, own: FeedId) -> Iterator[News]:

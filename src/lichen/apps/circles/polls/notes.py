@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from lichen.apps.circles import (
     corrections,
     dropouts,
+    pledges,
     proposals,
     queries,
     rules,
@@ -69,8 +70,8 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         yield from vacancy
     elif tally.state == OPEN and not tally.verdict and closer and queries.is_overdue(poll, now_ms):
         yield Note("waiting" if poll.circle else "running", closer)
-        missing = absences.missing(peer, tally, now_ms) if corrections.is_extendable(poll) else []
-        if missing:
+        can_wait = corrections.is_worth_extending(poll, now_ms)
+        if can_wait and (missing := absences.missing(peer, tally, now_ms)):
             yield Note("answers-missing", [feed for each in missing for feed in each.people])
     if tally.state == REPORTED and close is not None:
         yield Note("unchecked", count=len(close.marks) - len(tally.count.answers))
@@ -130,8 +131,7 @@ def _late_notes(tally: Tally) -> Iterator[Note]:
     if former:
         yield Note("counted-former", former)
     if tally.poll.kind.traits.has_steps and verdict is not None and verdict.name == MET:
-        step = verdict.choices[0] if is_final else None
-        if step is not None and tally.latest.totals[step] < tally.poll.numbers[step]:
+        if pledges.has_fallen_short(tally):
             yield Note("broken")
     elif late or gone or dropped:
         differs = tally.latest.verdict != verdict or (dropped and dropouts.would_change(tally))

@@ -95,6 +95,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         is_withdrawn=tally.withdrawal is not None,
         next_shift=rota.next_shift(tally, peer.id, now_ms),
         hosts=[api.HostShare(*each) for each in shares.items()],
+        has_fallen_short=pledges.has_fallen_short(tally),
         is_cancelled=gatherings.is_cancelled(peer, tally),
     )
 

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, lists, queries
 from lichen.apps.circles.input import one_of
-from lichen.apps.circles.polls import actions, changes, closes, keep, results, slots
+from lichen.apps.circles.polls import actions, cards, changes, closes, keep, results, slots
 from lichen.apps.circles.view import folded
 from lichen.sdk import Peer, check_limit, method_table
 
@@ -36,7 +36,13 @@ async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.P
 
 async def _get_poll(peer: Peer, request: api.GetPoll) -> api.PollDetails:
     tally = await queries.open_tally(peer, request.id)
-    return await asyncio.to_thread(results.poll_details, peer, tally, actions.now_ms())
+    now_ms = actions.now_ms()
+    details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
+    if details.duty != queries.CLOSE:
+        return details
+    card = await asyncio.to_thread(cards.card_of, peer, tally, now_ms)
+    card = await cards.with_unheard(peer, card, now_ms)
+    return replace(details, missing=[*card.missing], unheard=[*card.unheard])
 
 
 METHODS = method_table(

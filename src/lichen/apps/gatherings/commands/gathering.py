@@ -1,5 +1,6 @@
 """The ``lichen gathering`` commands."""
 
+import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -107,6 +108,8 @@ async def show_command(session: Session, gathering: str) -> None:
     }
     lines = [session.out.style(_title(one), "bold"), one.id]
     lines += [f"{label}: {cli.safe_line(fact)}" for label, fact in facts.items() if fact]
+    if one.is_in_doubt(time.time() * 1000):
+        lines.append(_("The organiser has left the circle, so this may not take place."))
     lines += ["", description]
     session.out.value(one, "\n".join(lines).rstrip())
 

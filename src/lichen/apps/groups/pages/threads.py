@@ -12,7 +12,7 @@ from functools import cached_property, partial
 from msgspec.structs import replace
 
 from lichen.appkit.chat import Chat, Form, Window, changes_of, version_of
-from lichen.appkit.chat_joins import Join, joins_in
+from lichen.appkit.chat_joins import Join, joins_in, leaves_in
 from lichen.appkit.chat_list import muted_among, people_in
 from lichen.appkit.private_posts import Prepared
 from lichen.appkit.private_requests import PrivatePostRequest
@@ -121,8 +121,8 @@ def _joins(
 ) -> list[Join]:
     if circle is None:
         return []
-    earlier = reversed(circle.predecessors(peer.circles.get, peer.id))
-    return [*joins_in([*earlier, circle], since[0], until[0])]
+    circles = [*reversed(circle.predecessors(peer.circles.get, peer.id)), circle]
+    return [*joins_in(circles, since[0], until[0]), *leaves_in(circles, since[0], until[0])]
 
 
 def _released(peer: Peer, group: Group, before: queries.Cursor | None) -> dict[str, object]:

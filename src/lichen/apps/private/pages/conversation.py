@@ -8,6 +8,7 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from lichen.appkit.chat import Chat, Form, FormDraft, Window, saved_drafts, version_of
+from lichen.appkit.own_circles import own_circles
 from lichen.appkit.private_posts import Prepared
 from lichen.appkit.private_requests import PrivatePostRequest, WritePrivately
 from lichen.apps.private import queries
@@ -18,7 +19,7 @@ from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.sdk import Peer
+from lichen.sdk import Circle, Peer
 from lichen.sdk.web import Answer, Sent, Visit, query_number
 from lichen.text.chat import chat_words
 
@@ -86,12 +87,14 @@ async def _show(chat: Chat, form: Form) -> Answer:
     shown = await chat.show(form, read, lambda _newest_no: queries.mark_read(peer, found))
     moved = cast("dict[FeedId, FeedId]", shown.data["moved"])
     replaced = await asyncio.to_thread(_replaced_among, peer, others)
+    circles = await own_circles(peer)
     data = {
         **asdict(form),
         **shown.data,
         "conversation": found,
         "others_max": OTHERS_MAX,
         "replaced": replaced,
+        "departed": await asyncio.to_thread(_departed_among, peer, circles, found),
         "new_path": path_of({(moved or replaced).get(feed, feed) for feed in others}),
         "draft": Draft.of(form.draft, others),
         "composers": peer.composers("conversation") if len(chat.readers) > 1 else [],
@@ -107,6 +110,27 @@ def _replaced_among(peer: Peer, feeds: Collection[FeedId]) -> dict[FeedId, FeedI
     circles = (each for each in peer.circles.joined() if each.replaced)
     found = {old: new for each in circles for old, new in peer.replacements(each).items()}
     return {old: new for old, new in found.items() if old in feeds and peer.id not in (old, new)}
+
+
+def _departed_among(
+    peer: Peer, circles: Collection[Circle], conversation: queries.Conversation
+) -> list[FeedId]:
+    """Return who has left the owner's private circles and their chats, and not written since.
+
+    Their peer may have stopped, or may no longer fetch the owner's messages.
+    """
+    present = {feed for each in circles for feed in each.remaining()}
+    departed = []
+    for feed in (each for each in conversation.others if each not in present):
+        left = [each for each in circles if each.has_left(feed) and feed not in each.replaced]
+        chats = (peer.groups.get(each.readers) for each in left)
+        if not left or any(chat and feed in chat.members for chat in chats):
+            continue
+        notices = [notice.sequence for each in left if (notice := each.leaves().get(feed))]
+        written = (each.stored.sequence for each in conversation.messages if each.feed == feed)
+        if not notices or max(written, default=0) < max(notices):
+            departed.append(feed)
+    return departed
 
 
 async def write(visit: Visit) -> Answer:

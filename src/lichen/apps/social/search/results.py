@@ -406,7 +406,8 @@ def _shown(
 def _as_written(content: Mapping[str, JsonValue]) -> Mapping[str, JsonValue]:
     """Return a content without the choices of a poll that a program wrote, such as timestamps."""
     details = content.get("details")
-    is_coded = isinstance(details, dict) and details.get("type") in ("proposal", "meetingTime")
+    coded = "proposal", "meetingTime", "task"
+    is_coded = isinstance(details, dict) and details.get("type") in coded
     return {**content, "details": None} if is_coded else content
 
 

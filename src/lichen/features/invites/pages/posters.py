@@ -46,7 +46,14 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "can_host": RUNS_SERVERS and circle.group is not None and not visit.peer.host,
         "wording": wording,
         "faces": await visit.peer.faces(
-            [*poster.doors, *poster.volunteers, *poster.awaited_hosts, *circle.hosts], circle=circle
+            [
+                circle.steward,
+                *poster.doors,
+                *poster.volunteers,
+                *poster.awaited_hosts,
+                *circle.hosts,
+            ],
+            circle=circle,
         ),
     }
     return shown_form(visit, "web/invites/poster.html", data, error)
