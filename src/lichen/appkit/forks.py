@@ -4,7 +4,7 @@ A peer keeps the branch that it got first, and accepts no more once it has seen 
 another branch only after deleting the feed. Otherwise the author needs a new identity.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -12,7 +12,7 @@ from lichen.feed.message import FeedId
 from lichen.node.interface.peer import Peer
 from lichen.people.network import network_of
 from lichen.store.errors import StoreError
-from lichen.words import N_
+from lichen.words import N_, Phrase, Words
 
 REACH_AGAIN = N_(
     "Tell them in another way. On a computer of their own, they can block and remove you in "
@@ -61,6 +61,29 @@ def apart_in_circles(peer: Peer, fellows: Collection[FeedId]) -> Apart:
             current = (each for each in joined if each.id not in continued)
             return apart_among(peer, {feed for each in current for feed in each.remaining()})
     return Apart([], [])
+
+
+def fork_warnings(
+    peer: Peer, apart: Apart, words: Words, names: Callable[[Sequence[FeedId]], str]
+) -> list[str]:
+    """Return whose messages no longer arrive and whom the owner's miss, each with its remedy."""
+    found = []
+    if apart.forked:
+        text = N_(
+            "The messages of {people} have split in two, so new ones no longer arrive here.",
+            people=names(apart.forked),
+        )
+        found.append((text, receive_again(peer, apart.forked)))
+    if apart.unreached:
+        found.append((unreached_words(names(apart.unreached)), REACH_AGAIN))
+    return [" ".join(map(words.translate, each)) for each in found]
+
+
+def unreached_words(names: str) -> Phrase:
+    """Return the sentence about the people who have another branch of the owner's feed."""
+    return N_(
+        "Your messages have split in two, so new ones no longer reach {people}.", people=names
+    )
 
 
 def receive_again(peer: Peer, forked: Iterable[FeedId]) -> str:

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
-from lichen.appkit.forks import REACH_AGAIN, Apart, apart_among, receive_again
+from lichen.appkit.forks import apart_among, fork_warnings
 from lichen.appkit.member_names import member_faces
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
@@ -156,7 +156,7 @@ class DeliveryTexts:
         joined are unknown until they write. A fork is certain, so it is always named.
         """
         words = self._words
-        of_forks = self.fork_warnings(apart_among(self._peer, readers))
+        of_forks = fork_warnings(self._peer, apart_among(self._peer, readers), words, self._list)
         found = self._peer.unreachable(readers)
         if is_group and len(found) < len({*readers} - {self._peer.id}):
             found = {}
@@ -180,24 +180,6 @@ class DeliveryTexts:
         text = " ".join([*of_forks, *of_routes])
         watched = ",".join(found) if len(found) <= NAMES_MAX and not of_forks else ""
         return {"text": text, "watched": watched, "can_invite": "no-route" in found.values()}
-
-    def fork_warnings(self, apart: Apart) -> list[str]:
-        """Return whose messages no longer arrive and whom the owner's miss, each with a remedy."""
-        words = self._words
-        found = []
-        if apart.forked:
-            text = words.gettext(
-                "The messages of {people} have split in two, so new ones no longer arrive here."
-            )
-            remedy = words.translate(receive_again(self._peer, apart.forked))
-            found.append(f"{text.format(people=self._list(apart.forked))} {remedy}")
-        if apart.unreached:
-            text = words.gettext(
-                "Your messages have split in two, so new ones no longer reach {people}."
-            )
-            remedy = words.translate(REACH_AGAIN)
-            found.append(f"{text.format(people=self._list(apart.unreached))} {remedy}")
-        return found
 
     def _list(self, feeds: Sequence[FeedId]) -> str:
         peer = self._peer

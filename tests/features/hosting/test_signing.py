@@ -9,6 +9,7 @@ import pytest
 from hosts import Phone, Street
 from msgspec.structs import replace
 
+from lichen.appkit.forks import apart_among, receive_again
 from lichen.apps.circles.api import RemoveForGood
 from lichen.features.hosting import api, limits, records
 from lichen.features.hosting import member as members
@@ -81,6 +82,19 @@ async def test_a_host_is_told_of_members_who_have_seen_its_fork(
         other = copy.store.log.at(host.keyring.id, 1)
     await bea.context.ingest([copy.format.parse(other.data)])
     assert "Members who no longer get them: 1." in str(hosting_problems(host))
+
+
+async def test_a_member_is_told_of_a_fork_that_only_the_host_has_seen(
+    street: Street, author: Any
+) -> None:
+    bea = (await street.join("Bea")).service.peer_for("")
+    one = author(1)
+    other = author(1)
+    await street.service.context.ingest(one.write(1))
+    assert not any(apart_among(bea, [one.id]))
+    await street.service.context.ingest(other.write(1, POST))
+    assert apart_among(bea, [one.id]).forked == [one.id]
+    assert "moving to a new identity" in receive_again(bea, [one.id])
 
 
 async def test_nothing_is_signed_from_the_moment_of_moving_out(

@@ -38,6 +38,7 @@ Caution = Literal[
     "not-kept",
     "rule-changed",
     "unheard",
+    "unreached",
     "unreported",
 ]
 """A reason not to close a poll yet."""
@@ -136,6 +137,7 @@ CircleNote = Literal[
     "undo",
     "undo-left",
     "undone",
+    "unreached",
 ]
 
 NoteCode = Literal[CloseProblem, Caution, PollNote, CircleNote]

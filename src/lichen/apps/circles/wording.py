@@ -92,6 +92,10 @@ _CAUTIONS = {
         "Some people may not have been able to answer, because their host's computer was out of "
         "reach."
     ),
+    "unreached": N_(
+        "Some people may not have been able to answer, because your messages have split in two "
+        "and no longer reach them."
+    ),
     "not-kept": N_(
         "Some people answered in the old circle or with an old identity, and have not kept that "
         "answer yet."

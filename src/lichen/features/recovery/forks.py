@@ -18,7 +18,7 @@ def findings(service: Service) -> Iterator[Finding]:
     if apart.forked:
         words = N_(
             "People in your circles whose messages have split in two and no longer arrive: "
-            "{number}. Their circle's page and lichen circle show name them.",
+            "{number}. Home and lichen circle show name them.",
             number=len(apart.forked),
         )
         yield Finding("forks", "warn", words, receive_again(peer, apart.forked))
@@ -26,7 +26,7 @@ def findings(service: Service) -> Iterator[Finding]:
     if number := sum(feed not in hosted for feed in apart.unreached):
         words = N_(
             "Your messages have split in two. People in your circles who no longer get them: "
-            "{number}. Their circle's page and lichen circle show name them.",
+            "{number}. Home and lichen circle show name them.",
             number=number,
         )
         yield Finding("forks", "warn", words, REACH_AGAIN)

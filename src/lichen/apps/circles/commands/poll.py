@@ -27,7 +27,6 @@ from lichen.apps.circles.commands.poll_output import (
     answer_line,
     answer_lines,
     joined,
-    missing_answers,
     next_commands,
     option_lines,
     outcome_line,
@@ -381,8 +380,9 @@ async def close_command(session: Session, key: str, anyway: bool) -> None:
     out = session.out
     async with session.client() as client:
         poll = await _get(client, key)
-        if (missing := missing_answers(poll)) and not anyway:
-            out.warning((await wording_for(client, poll)).note(missing))
+        for note in () if anyway else poll.notes:
+            if note.code in ("answers-missing", "unreached"):
+                out.warning((await wording_for(client, poll)).note(note))
         request = api.ClosePoll(poll.id, anyway, strict=out.can_ask(), await_absent=out.can_ask())
         try:
             await _publish(session, client, request)

@@ -112,7 +112,7 @@ def _notes(peer: Peer, circle: Circle) -> list[Note]:
         *([Note("removed")] if removal_of(circle, peer.id) else []),
         *feed_notes(peer, circle.members),
         *cut_off_notes(peer, circle),
-        *fork_notes(peer, circle.steward),
+        *fork_notes(peer, [circle.steward, *circle.remaining()]),
     ]
 
 
@@ -238,6 +238,11 @@ def feed_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
     return [each for each in notes if each.people]
 
 
-def fork_notes(peer: Peer, feed: FeedId | None) -> list[Note]:
-    """Return a note if a feed has forked."""
-    return [Note("forked", [feed])] if feed and peer.log.is_forked(feed) else []
+def fork_notes(peer: Peer, people: Sequence[FeedId | None]) -> list[Note]:
+    """Return notes on those whose feed has forked, or who have another branch of the owner's."""
+    feeds = [*dict.fromkeys(filter(None, people))]
+    notes = (
+        Note("forked", peer.replication.stopped_by_fork(feeds)),
+        Note("unreached", peer.replication.on_other_branch(feeds)),
+    )
+    return [each for each in notes if each.people]

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from functools import reduce
 
+from lichen.appkit.forks import unreached_words
 from lichen.words import N_, Phrase
 
 ROLES = {
@@ -77,9 +78,11 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "New answers from {people} are not fetched: a size limit is reached.", people=who
         ),
         "forked": N_(
-            "The messages of {people} have split in two, so others may see a different result.",
+            "The messages of {people} have split in two. New ones no longer arrive here, and "
+            "others may see a different result.",
             people=who,
         ),
+        "unreached": unreached_words(who),
         **_removal_notes(who),
         "hand-on": N_(
             "You have left, but are the steward. Hand the circle to a member, or join again."

@@ -10,6 +10,8 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
+from lichen.appkit.forks import apart_in_circles, fork_warnings
+from lichen.appkit.member_names import member_faces
 from lichen.appkit.moving_away import read_plan
 from lichen.apps.circles import api, board, queries
 from lichen.apps.circles.departures import last_departures, removal_of
@@ -17,6 +19,7 @@ from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.results import circle_summary
 from lichen.apps.circles.membership.stewardship import current_circles, earlier_circles
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
+from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.polls.cards import Card, card_of, with_unheard
 from lichen.apps.circles.polls.moves import shown_in
 from lichen.apps.circles.rules import Tally
@@ -86,9 +89,11 @@ async def show_part(visit: Visit) -> Shown | None:
     named = [each.inviter for each in pending] + [each.steward for each in taken]
     plan = read_plan(peer)
     awaits_host = plan is not None and plan.stage == "awaits host"
-    state = bool(joined), awaits_host
+    forks = await asyncio.to_thread(_fork_warnings, visit, joined)
+    state = bool(joined), awaits_host, forks
     data = {
         "move_awaits_host": awaits_host,
+        "forks": forks,
         "sections": sections,
         "pending": pending,
         "quiet": quiet,
@@ -113,6 +118,15 @@ async def watch_unread(visit: Visit) -> JsonValue:
 
 def _count(unread: int) -> str:
     return f"{COUNT_MAX}+" if unread > COUNT_MAX else str(unread or "")
+
+
+def _fork_warnings(visit: Visit, circles: Sequence[Circle]) -> list[str]:
+    peer = visit.peer
+    apart = apart_in_circles(peer, {feed for each in circles for feed in each.members})
+    if not any(apart):
+        return []
+    say = wording_of(visit, member_faces(peer, [*apart.forked, *apart.unreached]))
+    return fork_warnings(peer, apart, visit.words, say.people)
 
 
 def _removed_from(peer: Peer, now_ms: float) -> list[api.CircleSummary]:

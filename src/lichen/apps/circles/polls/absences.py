@@ -26,10 +26,11 @@ LAST_DAYS_MS = 2 * DAY_MS
 def missing(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
     """Return who could not answer, or has not kept an answer, if they could change the result."""
     not_kept = moves.not_answered_again(peer, tally)
-    cut_off = sorted(_cut_off(peer, tally, now_ms).difference(not_kept))
-    if not could_change(tally, [*cut_off, *not_kept]):
+    unreached = sorted(_unreached(peer, tally).difference(not_kept))
+    cut_off = sorted(_cut_off(peer, tally, now_ms).difference(not_kept, unreached))
+    if not could_change(tally, [*cut_off, *unreached, *not_kept]):
         return []
-    found = Note("host-away", cut_off), Note("not-kept", not_kept)
+    found = Note("host-away", cut_off), Note("unreached", unreached), Note("not-kept", not_kept)
     return [each for each in found if each.people]
 
 
@@ -69,8 +70,24 @@ def _cut_off(peer: Peer, tally: Tally, now_ms: float) -> set[FeedId]:
     keys = peer.replication.cut_off(peer.hosts(), from_ms / 1000, to_ms / 1000)
     if not keys:
         return set()
-    answered = {e.author for e in tally.messages.answers if rules.is_timely(e, deadline_ms)}
     people = {person for key, person in _keys(peer, tally, from_ms).items() if key in keys}
+    return _without_answer(tally, people)
+
+
+def _unreached(peer: Peer, tally: Tally) -> set[FeedId]:
+    """Return who has not answered, and has another branch of the closer's feed.
+
+    Only the closer's peer knows that. A member can feign it, so a close by hand stays possible.
+    """
+    electors = queries.electors(tally) if tally.closer == peer.id else ()
+    people = {*peer.replication.on_other_branch(electors)}
+    return _without_answer(tally, people) if people else people
+
+
+def _without_answer(tally: Tally, people: set[FeedId]) -> set[FeedId]:
+    """Return those who have neither answered in time nor left."""
+    deadline_ms = tally.poll.deadline_ms
+    answered = {e.author for e in tally.messages.answers if rules.is_timely(e, deadline_ms)}
     return people.difference(answered, unrecorded_leaves(tally.circle, deadline_ms))
 
 

@@ -32,6 +32,7 @@ from lichen.sdk import Peer, Statement
 
 def notes_of(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
     """Return all notes on a poll."""
+    electors = queries.electors(tally) if tally.state != CHECKED else ()
     return [
         *change_notes(tally, peer.id),
         *moves.notes(peer, tally),
@@ -40,7 +41,8 @@ def notes_of(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
         *_companion_notes(tally, peer.id),
         *_copy_notes(peer, tally),
         *seats.notes(peer, tally),
-        *feed_notes(peer, queries.electors(tally) if tally.state != CHECKED else ()),
+        *feed_notes(peer, electors),
+        *fork_notes(peer, [tally.closer, *electors]),
     ]
 
 
@@ -71,8 +73,10 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
     elif tally.state == OPEN and not tally.verdict and closer and queries.is_overdue(poll, now_ms):
         yield Note("waiting" if poll.circle else "running", closer)
         can_wait = corrections.is_worth_extending(poll, now_ms)
-        if can_wait and (missing := absences.missing(peer, tally, now_ms)):
-            yield Note("answers-missing", [feed for each in missing for feed in each.people])
+        missing = absences.missing(peer, tally, now_ms) if can_wait else []
+        # More time alone does not help those whom a fork cuts off. They have their own note.
+        if late := [feed for each in missing if each.code != "unreached" for feed in each.people]:
+            yield Note("answers-missing", late)
     if tally.state == REPORTED and close is not None:
         yield Note("unchecked", count=len(close.marks) - len(tally.count.answers))
     if tally.problem:
@@ -90,7 +94,6 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         slots = zip(poll.numbers, tally.latest.totals, strict=True)
         if any(total > needed for needed, total in slots):
             yield Note("overfull")
-    yield from fork_notes(peer, tally.closer if close else None)
 
 
 def _vacancy_notes(peer: Peer, tally: Tally) -> list[Note]:
