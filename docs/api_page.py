@@ -50,23 +50,24 @@ arguments. A method with a table of members takes one object:
 
 - Members marked as positional can also be given as bare arguments, in the order of their numbers.
 - A missing required member or a wrong type is a `usage` error.
-- Unknown members are ignored, unless the method is marked as **strict**, or they ask for
-  [privacy or a dry run](#privacy-and-dry-runs).
+- Unknown members are ignored, unless the method is marked as **strict**, they ask for
+  [privacy or a dry run](#privacy-and-dry-runs), or they are [flags](#flags-of-commands).
 
 In the methods of apps, null, 0 and 1 count as booleans, and a number counts as a string. Otherwise
 null counts as a missing member, unless the type includes null.
 
 ## Privacy and dry runs
 
-The flags of a command are not always members of its method. If a method lacks one of these members,
-a call with it is a `usage` error whose hint names the right call:
+If a method lacks one of these members, a call with it is a `usage` error whose hint names the right
+call:
 
 | member | refused if the call would |
 |---|---|
 | `private`, `encrypt`, `encrypted`, or `public: false` | publish or store something unencrypted |
 | `visibility`, if it is `private` or `direct` | do the same |
-| `to`, `recps`, `recipient`, `recipients`, `invite`, `group` | do the same |
-| `circle`, unless it names a public circle | do the same |
+| `to`, `recps`, `recipient`, `recipients`, `readers`, `invite`, `group`, `groupId` | do the same |
+| `people`, if it is a list or a string | do the same |
+| `circle` or `circleId`, unless it names a public circle | do the same |
 | `dryRun` | publish anything, even encrypted |
 
 Other spellings count too, such as `dry_run`, `dry-run` and `isPrivate`. Apart from `public: false`,
@@ -75,6 +76,13 @@ but an app's method that can also publish in plain text may refuse `recps` even 
 
 The content that you give to `publish` is signed as it is, and only its `recps` encrypts it. The
 rule applies to members beside the content. An installed app's untyped methods check their own.
+
+## Flags of commands
+
+The flags of a command are not always members of its method: `--warning` is `contentWarning`, and
+`circle remove --for-good` calls `circles.removeForGood`. If such a flag would change what is
+signed, a member with its name is a `usage` error whose hint names the right member or method. So is
+a member of a built-in publishing method that is spelled with `_` or `-`, such as `content_warning`.
 
 ## Errors
 

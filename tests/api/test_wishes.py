@@ -108,6 +108,7 @@ def test_privacy_is_refused_with_the_right_call(visit: Any, writer: Any, tmp_pat
         wishes = {"private": True, "is_private": 1, "public": False, "to": [other]}
         wishes |= {"recps": [other], "group": "Lane", "circle": "Lane"}
         wishes |= {"recipient": other, "visibility": "private"}
+        wishes |= {"people": [other], "readers": [other], "circleId": "Lane"}
         calls = [
             ("social.post", {"text": "x"}, "private.write"),
             ("social.block", {"id": other}, "moderation.block"),

@@ -5,7 +5,7 @@ parses arguments into it, commands send it, and the API reference is generated f
 
 Parsing accepts what JavaScript callers send: null, 0 and 1 for a boolean, a number for a text, and
 null for a member that is left out. Unknown members are ignored, except those that ask for privacy
-or a dry run; see ``api/wishes.py``.
+or a dry run, or are named like a flag of the method's command; see ``api/wishes.py``.
 """
 
 from collections.abc import AsyncIterator, Mapping, Sequence

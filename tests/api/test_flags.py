@@ -1,0 +1,234 @@
+"""A member that is named like a flag of the method's command is never dropped."""
+
+import ast
+import inspect
+import json
+import re
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
+from importlib import import_module
+from types import FunctionType
+from typing import Any
+
+import click
+import pytest
+
+from lichen.api import publishers
+from lichen.api.flags import FLAGS
+from lichen.api.methods import methods_of
+from lichen.apps import load_apps
+from lichen.cli.group import build_group
+from lichen.sdk import ApiError
+
+METHODS = methods_of(load_apps())
+SIGNING = publishers.PUBLISHING | {"git.who"}
+SIGN_THE_SAME = "again anyway dry-run encoding no-remote qr remote svg yes"
+"""Flags that change no message. The guard has its own rule for a dry run."""
+HARMLESS = {
+    # The flag chooses this method, so the method does what it asks for.
+    ("block", "moderation.remove"): "remove",
+    ("circle remove", "circles.removeForGood"): "for-good",
+    ("group leave", "groups.leave"): "for-good",
+    ("rooms alias", "rooms.revokeAlias"): "revoke publish",
+    ("name", "social.setPrivateName"): "private",
+    # The rule for privacy refuses these, since the method never encrypts.
+    ("block", "social.block"): "private",
+    ("name", "social.setName"): "private",
+    ("name", "social.setProfile"): "private",
+    ("post", "social.post"): "group to",
+    ("git create", "git.create"): "private",  # it does encrypt, but then as the flag asks
+    # The command refuses these together with the flag that chooses this method.
+    ("circle admit", "circles.replace"): "all new",
+    ("poster admit", "circles.replace"): "new share-history",
+    ("post", "groups.write"): "channel fork to",
+    ("post", "private.write"): "channel fork group",
+    ("reply", "groups.write"): "channel fork",
+    ("reply", "private.write"): "channel fork",
+    # These are about the output, or another step of the command.
+    ("activity", "activity.setThread"): "before kind limit mark-read since threads unread",
+    ("channels", "social.subscribe"): "before",
+    ("hidden", "moderation.setShown"): "no-threshold threshold",
+    ("hidden", "moderation.setThreshold"): "always-show no-always-show",
+    ("invite create", "invite.friend"): "file long",
+    ("join", "lichen.join"): "moved-out sign-in",
+    ("join", "poster.ask"): "moved-out sign-in",
+    ("poster create", "poster.make"): "wifi",
+}
+"""By command and method: the flags that need no entry in ``FLAGS``."""
+OTHER_STEPS = {
+    "block": "social.follow",
+    "circle invite": "circles.removeForGood",
+    "host setup": "circles.create lichen.join poster.make social.introduce",
+    "host take-over": "lichen.join host.takeOver",  # which is strict, too
+    "identity move": "lichen.claimMove",
+    "poster create": "lichen.join",
+    "shares give": "lichen.publishMany",
+}
+"""By command: the methods that it calls, but that its flags are not about."""
+WITHOUT_COMMAND = """
+blobs.add blobs.push git.push invite.accept invite.create lichen.pushBlob private.publish publish
+"""
+"""The methods that no command calls with a request or by a literal name."""
+
+
+def members_of(name: str) -> tuple[str, ...]:
+    return getattr(METHODS[name].request, "__struct_encode_fields__", ())
+
+
+def camel(flag: str) -> str:
+    return re.sub("-(.)", lambda found: found[1].upper(), flag)
+
+
+def commands(group: click.Group, path: str = "") -> Iterator[tuple[str, Callable[..., object]]]:
+    """Yield the name and function of each command."""
+    context = click.Context(group)
+    for name in group.list_commands(context):
+        found: Any = group.get_command(context, name)
+        if isinstance(found, click.Group):
+            yield from commands(found, f"{path}{name} ")
+        else:
+            run = getattr(found.callback, "args", [found.callback])[0]
+            yield path + name, inspect.getclosurevars(run).nonlocals["function"]
+
+
+def types_in(node: ast.AST) -> Sequence[ast.AST]:
+    """Return the parts of a node that name a request without making one."""
+    match node:
+        case ast.Call(func=ast.Name("isinstance")):
+            return node.args[1:]
+        case ast.arg(annotation=ast.expr() as annotation):
+            return [annotation]
+    return [node] if isinstance(node, ast.pattern) else []
+
+
+@cache
+def named_in(function: FunctionType) -> tuple[set[str], set[FunctionType]]:
+    """Return the methods that a function calls, and the functions that it names."""
+    function = inspect.unwrap(function)
+    source = inspect.getsource(function)
+    nodes = list(ast.walk(ast.parse(f"if True:\n{source}" if source[0] == " " else source)))
+    scope = function.__globals__ | inspect.getclosurevars(function).nonlocals
+    for node in nodes:
+        if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("lichen"):
+            for alias in node.names:
+                found = getattr(import_module(node.module or ""), alias.name, None)
+                name = alias.asname or alias.name
+                scope[name] = found or import_module(f"{node.module}.{alias.name}")
+
+    def value(node: ast.AST) -> object:
+        if isinstance(node, ast.Attribute):
+            return getattr(value(node.value), node.attr, None)
+        return scope.get(node.id) if isinstance(node, ast.Name) else None
+
+    tested = {inner for node in nodes for each in types_in(node) for inner in ast.walk(each)}
+    values = [value(node) for node in nodes if node not in tested]
+    methods = {getattr(each, "METHOD", "") for each in values if isinstance(each, type)}
+    calls = [node for node in nodes if isinstance(node, ast.Call) and node.args]
+    first = [each.args[0] for each in calls if ast.unparse(each.func).endswith(".call")]
+    methods |= {each.value for each in first if isinstance(each, ast.Constant)}
+    functions = {each for each in values if isinstance(each, FunctionType)}
+    return methods, {each for each in functions if each.__module__.startswith("lichen.")}
+
+
+def methods_called(function: Any) -> set[str]:
+    seen = set()
+    todo = {function}
+    while todo:
+        seen |= todo
+        todo = {each for one in todo for each in named_in(one)[1]} - seen
+    return {name for each in seen for name in named_in(each)[0]} & SIGNING
+
+
+def flags_of(function: Any) -> set[str]:
+    options = getattr(function, "__click_params__", [])
+    spelled = (each for option in options for each in option.opts + option.secondary_opts)
+    return {each.removeprefix("--") for each in spelled if each.startswith("--")}
+
+
+def test_every_flag_that_changes_what_is_signed_is_a_member_or_refused() -> None:
+    dropped = {}
+    met = set()
+    called = set()
+    for command, function in commands(build_group()):
+        called |= methods_called(function)
+        for name in methods_called(function) - {*OTHER_STEPS.get(command, "").split()}:
+            met |= {(name, flag) for flag in flags_of(function)}
+            known = {*SIGN_THE_SAME.split(), *HARMLESS.get((command, name), "").split()}
+            others = flags_of(function) - known - FLAGS.get(name, {}).keys()
+            if lacking := sorted(each for each in others if camel(each) not in members_of(name)):
+                dropped[command, name] = " ".join(lacking)
+    assert dropped == {}
+    assert SIGNING - called == {*WITHOUT_COMMAND.split()}
+    assert {(name, flag) for name in FLAGS for flag in FLAGS[name]} - met == set()
+
+
+def test_the_recommended_members_and_calls_exist() -> None:
+    for refused, flags in FLAGS.items():
+        for flag, right in flags.items():
+            assert camel(flag) not in members_of(refused)
+            if "{" in right:
+                name, *members = re.findall(r"[\w.]+", re.sub(r": (\w+|{.*?})", "", right))
+                assert {*members} <= {*members_of(name)}, right
+            else:
+                member, _, value = right.partition(": ")
+                assert member in members_of(refused), right
+                json.loads(value or "null")
+
+
+async def refusal(site: Any, name: str, members: Any) -> ApiError:
+    before = site.own_messages()
+    with pytest.raises(ApiError) as caught:
+        await site.call(name, members)
+    assert site.own_messages() == before, name
+    return caught.value
+
+
+def test_a_flag_is_refused_with_the_right_member_or_method(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        other = writer(1).id
+        key = (await site.call("publish", {"type": "post", "text": "x"}))["key"]
+        await site.call("circles.create", {"name": "Club", "private": True})
+        poll = {"kind": "proposal", "title": "x"}
+        club = {"circle": "Club", "people": [other]}
+        split = {"amount": "30 EUR", "note": "x", **club}
+        private = {"name": "x", "private": True}
+        for name, members, flag, value, right in [
+            ("circles.remove", club, "forGood", True, "circles.removeForGood {circle, people}"),
+            ("circles.remove", club, "for_good", 1, "circles.removeForGood {circle, people}"),
+            ("circles.create", private, "invite", [other], "circles.create {people}"),
+            ("market.accounts.split", split, "withoutMe", True, "split {withoutOwner}"),
+            ("market.accounts.split", split, "without_owner", True, "split {withoutOwner}"),
+            ("polls.ask", poll, "pass", "consent", "polls.ask {rule}"),
+            ("polls.ask", poll | {"rule": "majority"}, "pass", "consent", "polls.ask {rule}"),
+            ("social.post", {"text": "x"}, "warning", "y", "social.post {contentWarning}"),
+            ("social.post", {}, "message", "y", "social.post {text}"),
+            ("social.subscribe", {"channel": "x"}, "subscribe", False, "subscribe {subscribed}"),
+            ("social.vote", {"id": key}, "undo", True, "social.vote {value: 0}"),
+        ]:
+            error = await refusal(site, name, members | {flag: value})
+            assert (error.slug, error.message) == (
+                "usage",
+                f"{name} would ignore {flag} and publish.",
+            )
+            assert error.hint.endswith(right)
+        await refusal(site, "circles.create", {"name": "x", "people": [other]})
+
+    visit(scene)
+
+
+def test_a_flag_that_asks_for_nothing_else_is_ignored(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        key = (await site.call("publish", {"type": "post", "text": "x"}))["key"]
+        for name, members in [
+            ("social.post", {"text": "x", "warning": "", "attach": [], "place": "Oslo"}),
+            ("social.post", {"text": "x", "warning": "y", "contentWarning": "y"}),
+            ("social.subscribe", {"channel": "x", "subscribe": True, "request_id": 7}),
+            ("social.vote", {"id": key, "undo": False}),
+            ("social.vote", {"id": key, "undo": True, "value": 0}),
+            ("polls.ask", {"kind": "proposal", "title": "x", "people": 20}),
+        ]:
+            count = len(site.own_messages())
+            await site.call(name, members)
+            assert len(site.own_messages()) == count + 1, members
+
+    visit(scene)
