@@ -162,10 +162,15 @@ def _meant(
     fellows: Mapping[str, set[FeedId]],
     viewer: FeedId,
 ) -> set[FeedId]:
-    """Return those whom the viewer gave this name or else all who have it, also in a circle."""
-    fitting = {feed: name for feed, its in names.items() if (name := answers_to(its, typed))}
+    """Return those whom the viewer gave this name, else all who have it, also in a circle.
+
+    Failing both, return those who had it until the viewer gave them another.
+    """
+    matches = {feed: answers_to(its, typed, with_replaced=False) for feed, its in names.items()}
+    fitting = {feed: name for feed, name in matches.items() if name}
     named = {feed for feed, name in fitting.items() if viewer in name.by}
-    return named or {*fitting, *fellows.get(plain_name(typed), ())}
+    found = named or {*fitting, *fellows.get(plain_name(typed), ())}
+    return found or {feed for feed, its in names.items() if answers_to(its, typed)}
 
 
 def _similar_contacts(

@@ -6,7 +6,7 @@ that leaves this machine.
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from heapq import merge
-from itertools import groupby, islice
+from itertools import chain, groupby, islice
 from typing import Any, Protocol, TypeGuard
 
 from lichen.feed.message import FeedId, MsgId
@@ -210,10 +210,12 @@ def names_of(
     return {subject: names[0].text for subject, names in found.items() if names}
 
 
-def answers_to(names: Sequence[Name], typed: str) -> Name | None:
+def answers_to(names: Sequence[Name], typed: str, *, with_replaced: bool = True) -> Name | None:
     """Return the name of a subject that matches ``typed``, if it identifies the subject.
 
     The private name does, as do the displayed public one and the owner's if it was outvoted.
+    ``with_replaced`` adds those that did before the viewer gave a public name. A lookup tries them
+    last, because the viewer may have renamed somebody who imitates another.
     """
     wanted = plain_name(clean_line(typed, NAME_CHARACTERS_MAX))
     public = next((name for name in names if name.source != "private"), None)
@@ -222,6 +224,9 @@ def answers_to(names: Sequence[Name], typed: str) -> Name | None:
         counts = name.source == "private" or name is public or is_outvoted
         if counts and plain_name(name.text) == wanted:
             return name
+    if with_replaced and public is not None and public.source == "mine":
+        earlier = [name for name in names if name.source in {"circle", "owner"}]
+        return answers_to(earlier, typed)
     return None
 
 
@@ -251,7 +256,9 @@ def _called(
     """Yield the subjects that a name means, of those whose id begins with one of the sigils."""
     skeleton = name_skeleton(clean_line(name, NAME_CHARACTERS_MAX))
 
-    def find(more: Mapping[str, str], author: str | None, start: str) -> Iterator[tuple[str, str]]:
+    def find(
+        more: Mapping[str, str], author: str | None, start: str, *, with_replaced: bool = False
+    ) -> Iterator[tuple[str, str]]:
         alike = sorted(
             s for s, text in more.items() if s > start and name_skeleton(text) == skeleton
         )
@@ -260,14 +267,17 @@ def _called(
         while some := list(islice(subjects, SUBJECTS_AT_ONCE)):
             ranked = ranked_names(store, network, some)
             for subject, names in (ranked | asked_names(store, network.viewer, ranked)).items():
-                if (meant := answers_to(names, name)) is not None:
+                if (meant := answers_to(names, name, with_replaced=with_replaced)) is not None:
                     yield subject, meant.text
 
     if mine := list(find(private_names(store, network.viewer), network.viewer, "")):
         return (each for each in mine if each[0] > after)
-    return find(
-        {**all_asked_names(store, network.viewer), **introduced(store, "name")}, None, after
-    )
+    unlisted = {**all_asked_names(store, network.viewer), **introduced(store, "name")}
+    found = find(unlisted, None, after)
+    if first := next(found, None):
+        return chain([first], found)
+    has_earlier_page = bool(after) and any(find(unlisted, None, ""))
+    return found if has_earlier_page else find(unlisted, None, after, with_replaced=True)
 
 
 def _with_skeleton(store: Records, skeleton: str, author: str | None, after: str) -> Iterator[str]:

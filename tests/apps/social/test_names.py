@@ -15,6 +15,7 @@ from lichen.node.errors import ApiError
 from lichen.people.faces import faces
 from lichen.people.names import feeds_named, names_of
 from lichen.people.rules import name_skeleton, plain_name
+from lichen.people.suggestions import people_named
 
 
 def call(person: Any, subject: Any, name: str) -> None:
@@ -63,6 +64,21 @@ def test_an_invisible_name_is_ignored(viewer: Any, anna: Any, bert: Any) -> None
     assert faces(viewer.store, viewer.id, [anna.id])[anna.id].name == "Anna of the Mill"
     for typed in ("anna of the mill", "Anna\u202e  of the\tMill"):
         assert feeds_named(viewer.store, viewer.id, typed) == {anna.id: "Anna of the Mill"}
+
+
+def test_a_renamed_person_keeps_their_own_name_unless_another_has_it(
+    viewer: Any, anna: Any, bert: Any
+) -> None:
+    call(anna, anna, "Anna Mill")
+    call(viewer.me, anna, "Bore")
+    viewer.receive(anna, viewer.me)
+    assert feeds_named(viewer.store, viewer.id, "anna mill") == {anna.id: "Anna Mill"}
+    (found,) = people_named(viewer.store, viewer.id, "Anna Mill")
+    assert (found.feed, found.is_exact) == (anna.id, True)
+    call(bert, bert, "Anna Mill")
+    viewer.receive(bert)
+    assert feeds_named(viewer.store, viewer.id, "anna mill") == {bert.id: "Anna Mill"}
+    assert feeds_named(viewer.store, viewer.id, "anna mill", after=bert.id) == {}
 
 
 def test_the_index_finds_whatever_differs_by_capitals_alone() -> None:
