@@ -17,6 +17,7 @@ from lichen.gossip.node import Node
 from lichen.lab.world.formats import encode_message, parse_message
 from lichen.lab.world.memory import MemoryLog
 from lichen.lab.world.peers import lab_feed_id
+from lichen.node.neighbours.reasons import STRANGER, describe_feeds
 from lichen.wire.events import BodyType, CallEnded, ItemsReceived, OpenCall
 
 HOUR_S, DAY_S = 3600.0, 86400.0
@@ -153,6 +154,16 @@ def test_scarce_feeds_count_and_not_many_feeds() -> None:
     choices = scene.node.choices(scene.now)
     assert (choices.feeds_wanted, choices.feeds_single, choices.feeds_uncovered) == (42, 2, 10)
     assert scene.node.snapshot().addresses == ()
+
+
+def test_a_stranger_who_calls_is_said_to_be_no_source() -> None:
+    stranger = STRANGERS[0]
+    scene = Scene({1: FEEDS[:5], stranger: FEEDS[:5]}, friends=[1])
+    scene.offer([1])
+    _as_client, notes = scene.open(stranger, "")
+    scene.dispatch(events.Connected(scene.links[stranger], feed(stranger), False, "", {}), notes)
+    said = [describe_feeds(each) for each in scene.node.choices(scene.now).links]
+    assert [STRANGER in each for each in said] == [False, True]
 
 
 def test_an_unknown_peer_is_judged_by_the_follow_graph() -> None:

@@ -220,7 +220,7 @@ async def explain_peers(service: Service, _request: api.ExplainPeers) -> api.Exp
 def _explain(choice: Choice, now: float, *, is_connected: bool) -> api.ExplainedChoice:
     sentences = [REASONS[choice.why], *describe_feeds(choice)]
     members = asdict(choice)
-    del members["next_at"]
+    del members["next_at"], members["is_stranger"]
     return api.ExplainedChoice(
         **members,
         next_in_s=_seconds_until(choice.next_at, now),

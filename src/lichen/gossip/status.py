@@ -86,6 +86,8 @@ class Choice(msgspec.Struct, frozen=True):
     """Consecutive attempts that brought nothing."""
     next_at: float | None = None
     last_error: str | None = None
+    is_stranger: bool = False
+    """It called us and its feed is not wanted, so what it carries is in nobody else's figures."""
 
 
 class Choices(msgspec.Struct, frozen=True):
@@ -188,6 +190,7 @@ def _link(neighbours: Neighbours, link: Session, cover: Cover, why: Why | None) 
         is_estimate=link.carried is None and not neighbours.coverage.is_met(link.peer),
         brought=link.brought,
         last_error=link.last_error,
+        is_stranger=not (link.is_in_process or neighbours.counts(link)),
     )
 
 

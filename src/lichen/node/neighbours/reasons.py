@@ -37,6 +37,9 @@ REASONS: Mapping[Why, str] = {
     "dismissed": N_("You disconnected this computer."),
     "blocked": N_("You block them."),
 }
+STRANGER = N_(
+    "It is a stranger's computer, so it does not count as a source, and you may not see a name."
+)
 _SOURCES = {
     "lan": N_("on this Wi-Fi"),
     "called-us": N_("incoming"),
@@ -56,8 +59,14 @@ def describe_source(source: str) -> str:
 
 def describe_feeds(choice: Choice) -> list[str]:
     """Return sentences about the feeds that a peer has."""
+    if choice.why in {"room", "blocked"}:
+        return []
+    return _describe_counts(choice) + ([STRANGER] if choice.is_stranger else [])
+
+
+def _describe_counts(choice: Choice) -> list[str]:
     count = choice.carries
-    if choice.why in {"room", "blocked"} or (choice.is_estimate and not count):
+    if choice.is_estimate and not count:
         return []
     if choice.is_estimate:
         return [
