@@ -175,12 +175,30 @@ def test_a_missed_tolerance_is_reported_and_fails_the_command(
     assert lab.MARKS in ended.err
 
 
+def test_a_sweep_says_that_its_folder_has_other_runs(lichen: Lichen, tmp_path: Path) -> None:
+    sweep = ("lab", "sweep", "flood", "--peers", "100", "--jobs", "1", "--out", str(tmp_path))
+    assert "only this sweep" not in lichen(*sweep, "--seeds", "1").err
+    second = lichen(*sweep, "--seeds", "2")
+    assert "2 runs in " in second.out
+    assert "only this sweep" in second.err
+
+
+def test_a_corpus_is_to_be_imported_into_a_data_folder_of_its_own(
+    lichen: Lichen, tmp_path: Path
+) -> None:
+    ended = lichen("lab", "corpus", "--messages", "9", "--authors", "2", str(tmp_path))
+    assert f"corpus.jsonl.gz --home {tmp_path / 'peer'}" in ended.err
+
+
 def test_a_run_is_replayed_from_its_seed(lichen: Lichen) -> None:
     first, again, other = (lichen("lab", "replay", seed) for seed in ("7", "7", "8"))
     assert first.code == 0
     assert first.out == again.out != other.out
     assert "all checks passed" in first.out
-    assert "Checked: " in first.err
+    assert re.search(r"swizzle .* Clog links one after the other", first.out)
+    assert re.search(r"each rule was checked:\n +\d+  \w", first.err)
+    assert "nothing to shrink" not in first.err
+    assert "nothing to shrink" in lichen("lab", "replay", "7", "--shrink").err
     told, looks = map(msgspec.json.decode, lichen("lab", "replay", "7", "--json").out.splitlines())
     assert sum(looks["looks"].values()) > 100
     assert told["trace_hash"] in first.out
@@ -190,7 +208,7 @@ def test_a_run_is_replayed_from_its_seed(lichen: Lichen) -> None:
 def test_runs_in_which_a_checker_never_fired_prove_nothing(lichen: Lichen) -> None:
     ended = lichen("lab", "replay", "1,2")
     assert ended.code == 3
-    assert "Nothing to check in any run: " in ended.err
+    assert "Nothing to check in any run:" in ended.err
     assert len(ended.out.splitlines()) == 2
     told = msgspec.json.decode(lichen("lab", "replay", "1,2", "--json").out.splitlines()[-1])
     assert all(name in ended.err for name in told["idle"])

@@ -2,6 +2,8 @@
 
 import re
 
+import msgspec
+
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import ResultRow, Run, Values, perform
 from lichen.research.report.page import report
@@ -32,11 +34,11 @@ def plain(run: Run) -> str:
 
 def test_the_small_world_is_praised_only_where_it_wins() -> None:
     wins = plain(topology(regular=(22.0, 0.7, 24.0), small_world=(11.0, 0.9, 6.0)))
-    assert "more robust than: small world (11 rounds, robustness 90 %)." in wins
+    assert "a mix of both: small world (11 rounds, robustness 90 %)." in wins
     assert "50 % of the time and 25 % of the cable, and its robustness is 90 % against 70 %" in wins
     assert "too long: all to all, star, tree, ring, grid and a few hubs." in wins
     loses = plain(topology(regular=(8.0, 0.95, 17.0), small_world=(12.0, 0.9, 6.0)))
-    assert "more robust than: random links (8 rounds, robustness 95 %)." in loses
+    assert "a mix of both: random links (8 rounds, robustness 95 %)." in loses
     assert "150 % of the time" in loses
     mixed = plain(topology(regular=(8.0, 0.85, 17.0), small_world=(11.0, 0.9, 6.0)))
     assert "random links (8 rounds, robustness 85 %) and small world (11 rounds" in mixed
@@ -47,7 +49,15 @@ def test_networks_that_never_deliver_are_named() -> None:
     assert "never reaches 90 % of the peers in: tree." in said
     nobody = plain(topology(tree=(None, 0.3, 1.0), small_world=(None, 0.9, 6.0)))
     assert "never reaches 90 % of the peers in: tree and small world." in nobody
-    assert "faster" not in nobody
+    assert "Best" not in nobody
+
+
+def test_the_best_number_of_links_is_named() -> None:
+    run = perform(EXPERIMENTS["degree"], 7, {"peers": 100})
+    best = next(row["degree"] for row in run.results if row["is_best"])
+    assert summary([run], ENGLISH).startswith(f"The best number of links is {best}: ")
+    never = msgspec.structs.replace(run, results=[row | {"score": None} for row in run.results])
+    assert summary([never], ENGLISH).startswith("With no number of links")
 
 
 def test_only_errors_that_occur_under_loss_are_mentioned() -> None:
@@ -82,7 +92,7 @@ def test_every_summary_is_translated() -> None:
         topology(regular=(18.0, 0.7, 17.0), small_world=(11.0, 0.9, 6.0), tree=(None, 0.1, 1.0))
     ]
     said = summary(wins, GERMAN)
-    assert "robuster als: kleine Welt (11 Runden, Robustheit 90" in said
+    assert "aus beidem: kleine Welt (11 Runden, Robustheit 90" in said
     assert "nie 90 % der Peers bei: Baum." in said
     quiet = summary([perform(EXPERIMENTS["election"], 1, {"peers": 100})], GERMAN)
     assert quiet.endswith("endet jede Art ohne Fehler.")

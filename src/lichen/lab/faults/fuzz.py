@@ -3,14 +3,14 @@
 A campaign in which some checker never had anything to check also fails, as it proves nothing.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
 from lichen.lab.checkers.ledger import Tally
-from lichen.lab.faults.plan import Fault, Plan, draw_plan
+from lichen.lab.faults.plan import Plan, draw_plan
 from lichen.lab.faults.run import CHECKS, Outcome, run_plan
 
 RUNS_MAX: Final = 400
@@ -108,11 +108,3 @@ def shrink(plan: Plan) -> Plan:
     check = run_plan(plan).check
     assert check is not None, "only what fails can be made smaller"
     return Shrinker(plan, lambda smaller: run_plan(smaller).check == check).shrink()
-
-
-def describe(faults: Sequence[Fault]) -> str:
-    """Format faults, one per line."""
-    return "\n".join(
-        f"{fault.at_s:8.3f} s  {fault.kind} {fault.first} {fault.second} {fault.count}"
-        for fault in faults
-    )

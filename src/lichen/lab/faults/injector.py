@@ -284,3 +284,9 @@ def _links(peer: LabPeer, other: LabPeer) -> list[End]:
 def _clog(end: End, until: float) -> None:
     if end.is_alive:
         end.pipe.clogged_until = until
+
+
+def describe(kind: str) -> str:
+    """Return what a kind of fault does: the first line of its method's docstring."""
+    method = getattr(Injector, kind, None)  # a plan from a file may name anything
+    return (method.__doc__ or "").partition("\n")[0] if method else ""

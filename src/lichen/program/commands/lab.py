@@ -39,6 +39,7 @@ from lichen.research.experiments.experiment import (
 )
 from lichen.research.reproduce.catalogue import NAMES, PAGES, load, named
 from lichen.research.reproduce.table import Effort, Origin, Row, Table
+from lichen.system import shell
 
 if TYPE_CHECKING:
     from lichen.lab.checkers.ledger import Tally
@@ -207,7 +208,7 @@ def _sweep_command(experiment: Experiment) -> LichenCommand:
     words = _("over seeds and parameters. Finished runs are kept; an interrupted sweep goes on.")
     run.__doc__ = f"{_(experiment.title)}, {words}"
     examples = (
-        f"--seeds 1-20 {experiment.size.flag} 200,500 --out results",
+        f"--seeds 1-20 {experiment.size.flag} 200,500 --out {experiment.name}",
         "--scheduler tcp://127.0.0.1:8786",
     )
     return _experiment_command(
@@ -255,10 +256,13 @@ def _sweep(
         for run in made:
             out.line_of_json(msgspec.to_builtins(run))
     else:
-        words = ngettext("{count} run in {path}", "{count} runs in {path}", len(made))
-        out.text(words.format(count=WORDS.number(len(made)), path=folder / "results.jsonl"))
+        count = len(results.runs)
+        words = ngettext("{count} run in {path}", "{count} runs in {path}", count)
+        out.text(words.format(count=WORDS.number(count), path=folder / "results.jsonl"))
     if made:
         write_report_of(out, folder / "report.html", made)
+        if len(made) < len(results.runs):
+            out.info(_("The page shows only this sweep. To keep each page, use another --out."))
     if refused:
         out.info(
             _("{count} runs are not possible: {words}.").format(
@@ -424,7 +428,6 @@ def _show_verdicts(out: Output, words: str, rows: Sequence[Row]) -> None:
         "lichen lab replay 7",
         "lichen lab replay 1-200 --json",
         "lichen lab replay 7 --shrink",
-        "lichen lab replay --plan life.json",
     ),
     exits=(Exit.PARTLY_DONE, Exit.NOT_FOUND),
     sets=(),
@@ -434,7 +437,7 @@ def _show_verdicts(out: Output, words: str, rows: Sequence[Row]) -> None:
     "path",
     type=click.Path(path_type=Path, dir_okay=False),
     metavar="FILE",
-    help=_("Run the simulation described in a file."),
+    help=_("Run a plan from a file, such as one that --shrink has printed."),
 )
 @click.option("--shrink", "shrinks", is_flag=True, help=_("Reduce a failing run to a smaller one."))
 @click.argument("seeds", required=False, metavar="[SEED]")
@@ -468,6 +471,8 @@ def replay_command(session: Session, path: Path | None, shrinks: bool, seeds: st
             _("Checks failed in {failed} of {count} runs.").format(failed=failed, count=len(plans))
         )
         return Exit.FAILED
+    if shrinks:
+        session.out.info(_("No check failed, so there is nothing to shrink."))
     return _judge_checks(session.out, tally, tally.idle(CHECKS), len(plans))
 
 
@@ -499,12 +504,10 @@ def _show_outcome(out: Output, plan: "Plan", outcome: "Outcome", *, is_long: boo
     if out.is_json:
         out.line_of_json({"plan": _plain(plan), **_plain(outcome)})
         return
-    from lichen.lab.faults.fuzz import describe  # noqa: PLC0415 (slow)
-
     if is_long:
         roles = ", ".join(f"{number} {role}" for number, role in sorted(plan.roles.items()))
         out.text(
-            _("{peers} peers, {links} links, {follows} follows; not honest: {roles}").format(
+            _("Peers: {peers}; links: {links}; follows: {follows}; not honest: {roles}").format(
                 peers=plan.peers,
                 links=len(plan.links),
                 follows=len(plan.follows),
@@ -512,7 +515,7 @@ def _show_outcome(out: Output, plan: "Plan", outcome: "Outcome", *, is_long: boo
             )
         )
         if plan.faults:
-            out.text(describe(plan.faults))
+            _show_faults(out, plan)
     verdict = _("all checks passed") if outcome.failure is None else outcome.failure
     out.text(
         _("seed {seed}: {events} events in {seconds} s, trace {trace}: {told}").format(
@@ -523,6 +526,24 @@ def _show_outcome(out: Output, plan: "Plan", outcome: "Outcome", *, is_long: boo
             told=verdict,
         )
     )
+
+
+def _show_faults(out: Output, plan: "Plan") -> None:
+    """Print the faults under the names that a plan has for them, each with what it does."""
+    from lichen.lab.faults.injector import describe  # noqa: PLC0415 (slow)
+
+    header = [_("seconds"), _("event"), _("peers"), _("amount"), _("meaning")]
+    rows = [
+        [
+            f"{each.at_s:.3f}",
+            each.kind,
+            f"{each.first} {each.second}",
+            str(each.count),
+            describe(each.kind),
+        ]
+        for each in plan.faults
+    ]
+    out.table(header, rows)
 
 
 def _plain(value: msgspec.Struct) -> dict[str, JsonValue]:
@@ -543,12 +564,11 @@ def _judge_checks(out: Output, tally: "Tally", idle: list[str], count: int) -> i
     """Report what was checked. A check that had no case in several runs proves nothing."""
     if out.is_json:
         out.line_of_json({"looks": dict(sorted(tally.counts.items())), "idle": [*idle]})
-    looks = ", ".join(f"{name} {number}" for name, number in sorted(tally.counts.items()))
-    out.info(_("Checked: {looks}").format(looks=looks))
+    looks = "".join(f"\n{number:>8}  {name}" for name, number in sorted(tally.counts.items()))
+    out.info(_("How often each rule was checked:") + looks)
     if not idle:
         return Exit.DONE
-    names = ", ".join(idle)
-    out.info(_("Nothing to check in any run: {names}.").format(names=names))
+    out.info(_("Nothing to check in any run:") + "".join(f"\n  {name}" for name in idle))
     return Exit.DONE if count == 1 else Exit.PARTLY_DONE
 
 
@@ -556,7 +576,7 @@ def _judge_checks(out: Output, tally: "Tally", idle: list[str], count: int) -> i
     "corpus",
     examples=(
         "lichen lab corpus --messages 10000 --authors 50 --seed 1 village",
-        "lichen import village/corpus.jsonl.gz",
+        "lichen import village/corpus.jsonl.gz --home village/peer",
     ),
     exits=(Exit.REFUSED,),
     sets=(settings.HMAC_KEY,),
@@ -588,7 +608,9 @@ def corpus_command(session: Session, messages: int, authors: int, seed: int, out
         count=WORDS.number(messages), authors=WORDS.number(authors), path=path
     )
     session.out.value({"folder": str(out), **msgspec.to_builtins(summary)}, text)
-    session.out.info(_("Next: lichen import {path}").format(path=path))
+    # With a data folder of its own, since made-up messages would stay in the user's log.
+    step = f"lichen import {shell.quote(str(path))} --home {shell.quote(str(out / 'peer'))}"
+    session.out.info(_("Next: {command}").format(command=step))
 
 
 lab_command = command_group(

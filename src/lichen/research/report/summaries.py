@@ -1,6 +1,7 @@
 """Summaries of plots, in a few sentences generated from their figures."""
 
 from collections.abc import Callable, Iterable, Sequence
+from math import isnan
 
 from lichen.research.experiments.experiment import ResultRow, Run
 from lichen.research.experiments.topology import NETS, best_of_both
@@ -91,7 +92,7 @@ def _topology(runs: Sequence[Run], words: Words) -> str:
     late = [name_label(name, words) for name in found if name not in came]
     missing = [name_label(name, words) for name in NETS if name not in found]
     lists = {
-        _("No network is both faster and more robust than: {nets}."): best,
+        _("Best in speed, in robustness or in a mix of both: {nets}."): best,
         _("The news never reaches 90 % of the peers in: {nets}."): late,
         _("Left out, because the links would be too long: {nets}."): missing,
     }
@@ -122,6 +123,23 @@ def pareto_front(came: dict[str, list[float]]) -> dict[str, list[float]]:
     rows: list[ResultRow] = [{"rounds_p90": row[0], "robustness": row[1]} for row in came.values()]
     chosen = dict(zip(came, best_of_both(rows), strict=True))
     return {name: came[name] for name in sorted(came, key=lambda n: came[n][0]) if chosen[name]}
+
+
+def _degree(runs: Sequence[Run], words: Words) -> str:
+    found = means(runs, "degree", "score", "rounds_p99", "infected")
+    scored = {links: row for links, row in found.items() if not isnan(row[0])}
+    if not scored:
+        return words.gettext("With no number of links does the news reach 99 % of the peers.")
+    best = min(scored, key=lambda links: scored[links][0])
+    _score, rounds, infected = scored[best]
+    return words.gettext(
+        "The best number of links is {links}: news reaches 99 % of the peers in {rounds} rounds, "
+        "and a bad message reaches {infected} of them."
+    ).format(
+        links=words.number(int(best)),
+        rounds=words.number(round(rounds, 1)),
+        infected=percent(infected, words, 1),
+    )
 
 
 def _election(runs: Sequence[Run], words: Words) -> str:
@@ -203,6 +221,7 @@ def _list(names: Sequence[str], words: Words) -> str:
 
 SUMMARIES: dict[str, Read] = {
     "topology": _topology,
+    "degree": _degree,
     "election": _election,
     "broadcast": _broadcast,
     "slime": _slime,

@@ -298,6 +298,14 @@ def _thresholds(effort: Effort) -> dict[str, float]:
     return found
 
 
+def _threshold_figures() -> Iterator[Figure]:
+    """Yield the figures. A prediction is the law itself, so it checks only our own arithmetic."""
+    for kind, share in THRESHOLDS.items():
+        gate = within(0.0005) if kind.endswith("regular") else None
+        yield Figure(f"from degrees: {kind}", round(share, 3), "R", None, gate)
+        yield Figure(f"as it breaks: {kind}", round(share, 3), "S")
+
+
 PERCOLATION = Table(
     name="small_world/threshold",
     title=N_("The share of accidents at which a net falls apart"),
@@ -305,17 +313,7 @@ PERCOLATION = Table(
     parameters="n = 10000, 4 graphs each; measured = where the second largest part is largest",
     gate="the law 1 - 1/(<k^2>/<k> - 1): 1 - 1/(k-1) for regular graphs to the digit; no tolerance "
     "is stated for graphs by lot",
-    figures=tuple(
-        Figure(
-            f"{name}: {kind}",
-            round(share, 3),
-            "S",
-            None,
-            within(0.0005) if name == "from degrees" and kind.endswith("regular") else None,
-        )
-        for kind, share in THRESHOLDS.items()
-        for name in ("from degrees", "as it breaks")
-    ),
+    figures=tuple(_threshold_figures()),
     measure=_thresholds,
     terms={
         **KIND_TERMS,
