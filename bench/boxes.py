@@ -8,6 +8,9 @@ posts, each in its own process. ``try`` has a running peer try all boxes again, 
 ssb-db2 and with the bare function that ssb-db2 calls. Our bare functions follow. Envelopes are
 tried with the keys of 100 groups on the first slot and one key on 16 slots, as ssb-box2 does for a
 stranger's message.
+
+Two threads are slower than one for envelopes. Each key takes four calls of a few microseconds, and
+each call hands Python's global lock to the other thread. A peer therefore tries them in one thread.
 """
 
 import argparse

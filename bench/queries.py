@@ -66,6 +66,7 @@ AUTHORS = 1_000
 SEED = 2020
 RUNS = 200
 STARTS = 5
+SETTLE_S_MAX = 600
 REPLIES, LIKES = 5, 5
 """Of the thread and the message that is asked about."""
 
@@ -293,8 +294,15 @@ def row_of(name: str, subject: str, taken: list[float]) -> figures.Row:
 
 
 def measure_start(home: Path, messages: int) -> figures.Row:
-    """Return how long it takes from a process's start to its answer to a handshake."""
-    peer = LichenPeer(home)
+    """Return how long it takes from a process's start to its answer to a handshake.
+
+    The first start is not timed, because it decrypts the private messages. The owner wrote a
+    twentieth of this log, so each start includes the longest wait for the scan of the own feed
+    (``node/net/blob_sharing.py``). ``cold.py`` measures a peer that has written nothing.
+    """
+    peer = LichenPeer(home).start()
+    peer.wait_until_ready(SETTLE_S_MAX)
+    peer.stop()
     times, used = [], []
     for _ in range(STARTS):
         began = time.monotonic()
