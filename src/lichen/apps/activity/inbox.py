@@ -25,6 +25,7 @@ from lichen.feed.intervals import Interval, count, without_interval
 from lichen.feed.marks import link_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.revisions import DELETIONS, original_of
+from lichen.people.arrival import arrived_ms
 from lichen.people.network import as_numbers
 from lichen.sdk import (
     FOLLOWS,
@@ -43,8 +44,6 @@ BATCH_MESSAGES = 1_000
 """The number of messages read at once. Up to this many new ones are read without the links view."""
 RUN_BYTES_MAX = 1 << 20
 """The bytes of the owner's feed that are read at once."""
-MOVED_MS_MIN = 3_600_000
-"""The identity has migrated if its first message arrived this long after it was written."""
 
 
 class Cursor(msgspec.Struct, frozen=True):
@@ -66,12 +65,12 @@ class Inbox(msgspec.Struct, frozen=True):
     events: Mapping[str, Sequence[Event]]
     newest_no: int
     is_whole: bool
-    moved_ms: float
     requests: Mapping[str, Sequence[Event]]
     senders: Mapping[FeedId, Mapping[str, Sequence[int]]]
     known_no: Mapping[FeedId, int]
     interests: Interests
     newest_update_no: int = 0
+    moved_ms: float = 0
 
     def with_requests(self) -> "Inbox":
         """Return a copy that has the requests among its events."""
@@ -106,7 +105,6 @@ class _OwnFeed:
         self.records: set[MsgId] = set()
         self.follows: dict[FeedId, int] = {}
         """The ``received_no`` of each public follow."""
-        self.moved_ms = 0.0
         self._sequence = 0
 
     def read_new(self, peer: Peer) -> list[MsgId]:
@@ -116,8 +114,6 @@ class _OwnFeed:
         open_types = peer.home_types()
         while run := peer.log.run(peer.id, self._sequence + 1, last, RUN_BYTES_MAX):
             for row in map(decode_row, run):
-                if row.sequence == 1 and row.received_ms - row.timestamp > MOVED_MS_MIN:
-                    self.moved_ms = row.received_ms
                 thread = self.written[row.key] = rules.thread_of(row.key, row.content)
                 found.append(row.key)
                 if row.type == "post" and thread != row.key and thread not in self.joined:
@@ -185,7 +181,6 @@ class _Collector:
             found.activity,
             newest_no,
             count(folded) == newest_no,
-            self._own.moved_ms,
             found.requests,
             found.senders,
             ChainMap(self._own.follows, self._known_no),
@@ -321,7 +316,7 @@ async def _collected(peer: Peer, shows_hidden: bool) -> Inbox:
     ]
     return replace(
         inbox,
-        moved_ms=max(inbox.moved_ms, peer.imported_ms()),
+        moved_ms=arrived_ms(peer),
         events={**inbox.events, UPDATE: [each for each in updates if not each.is_request]},
         requests={**inbox.requests, UPDATE: [each for each in updates if each.is_request]},
         newest_update_no=newest_number(peer),

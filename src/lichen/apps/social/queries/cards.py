@@ -17,6 +17,7 @@ from lichen.apps.social.queries.entries import (
     is_unread,
     named_by,
     person_in,
+    read_mark,
     read_numbers,
     titled,
 )
@@ -228,7 +229,10 @@ def _card(
 ) -> Card:
     rows = sketch.rows
     thread = root.key if isinstance(root, Stored) else root
-    read_to_no = store.read_to(thread)
+    numbers = {row.received_no for row in rows}
+    if isinstance(root, Stored):
+        numbers.add(root.received_no)
+    read_to_no = read_mark(store, thread, numbers)
     # A reply may have been removed from the log since.
     last = [stored for row in sketch.replies if (stored := messages.get(row.received_no))]
     worded = causes_of(network, map(read_entry, last)) if network.choices.words else {}

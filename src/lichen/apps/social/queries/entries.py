@@ -8,6 +8,7 @@ import msgspec
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.moves import ANSWER, MOVE
 from lichen.feed.refs import is_feed_id
+from lichen.people.arrival import arrived_ms
 from lichen.people.records import Records
 from lichen.sdk import Cause, LogPage, SocialNetwork, SqlValue, link_of
 from lichen.sdk.web import Entry, read_entry
@@ -91,6 +92,21 @@ def titled(store: Records, root: Entry) -> Entry:
     return (
         msgspec.structs.replace(root, content={**root.content, "title": title}) if title else root
     )
+
+
+def read_mark(store: Records, thread: MsgId, numbers: Iterable[int]) -> int:
+    """Return the ``received_no`` up to which a thread is read; ``numbers`` are those of its posts.
+
+    Posts from before the identity came to this computer count as read, up to the first later one.
+    """
+    read_to_no = store.read_to(thread)
+    later = sorted(number for number in numbers if number > read_to_no)
+    since_ms = arrived_ms(store) if later else 0
+    for stored in store.log.at_numbers(later) if since_ms else ():
+        if stored.received_ms >= since_ms and read_entry(stored).shown_ms >= since_ms:
+            break
+        read_to_no = stored.received_no
+    return read_to_no
 
 
 def is_unread(item: object, viewer: FeedId, read_to_no: int) -> bool:

@@ -13,6 +13,7 @@ from lichen.apps.social.queries.entries import (
     causes_of,
     fold_hidden,
     is_unread,
+    read_mark,
     read_numbers,
     titled,
 )
@@ -133,7 +134,7 @@ def open_thread(
     )
     places = with_gaps(store, thread, ordered, network.hidden)
     items = list(fold_hidden((each for each in places if each.key != thread), hidden))
-    read_to_no = store.read_to(thread)
+    read_to_no = read_mark(store, thread, (entry.received_no for entry in ordered))
     unread = None if since_no is None else _first_new(items, viewer, max(since_no, read_to_no))
     start = _window_start(items, key, limit, after, unread)
     shown = [entry for entry in ordered if entry.key not in hidden]
