@@ -90,9 +90,10 @@ async def render_text(text: str, names: Names, prefix: str = INDENT) -> str:
 
     A note follows for each mention whose label is not the name of that person.
     """
-    from lichen.text.names import split_mentions  # noqa: PLC0415 (most commands show no post)
+    from lichen.text.emoji import with_emoji  # noqa: PLC0415 (most commands show no post)
+    from lichen.text.names import split_mentions  # noqa: PLC0415
 
-    shown, mentions = split_mentions(safe_block(text).strip("\n"))
+    shown, mentions = split_mentions(safe_block(with_emoji(text)).strip("\n"))
     lines = [prefix + line for line in shown.split("\n")]
     return "\n".join([*lines, *await names.mention_notes(mentions)])
 
