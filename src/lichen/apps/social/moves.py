@@ -19,7 +19,6 @@ from lichen.sdk import (
     BLOCKS,
     ActivityItem,
     ApiError,
-    Circle,
     FactsView,
     FeedId,
     JsonValue,
@@ -61,13 +60,9 @@ async def list_moves(peer: Peer, request: ListMoves) -> list[Succession]:
 def _concerning_owner(peer: Peer) -> list[Succession]:
     network = network_of(peer, peer.id)
     olds = {*network.mine, *network.blocks, *network.choices.people, *network.successors}
-    olds.update(feed for each in _stewarded(peer) for feed in each.members)
+    # A member whose key the steward has replaced is no longer among the known people.
+    olds.update(peer.known(), *(each.ever_members for each in peer.circles.joined()))
     return successions(peer, network, sorted(olds))
-
-
-def _stewarded(peer: Peer) -> list[Circle]:
-    """Return the circles in which accepting a move replaces a member."""
-    return [each for each in peer.circles.joined() if each.steward == peer.id]
 
 
 async def answer_move(peer: Peer, request: AnswerMove) -> MoveAnswered:
@@ -197,7 +192,7 @@ def _feed(given: str) -> FeedId:
 async def activity(peer: Peer, _now_ms: float) -> list[ActivityItem]:
     """Return the most credible open claim for each old id, and at most one by each new id."""
     await peer.folded(*VIEWS)
-    changes = [*map(peer.views.changes, VIEWS), peer.circles.version()]
+    changes = [*map(peer.views.changes, VIEWS), peer.circles.version(), peer.known()]
     return await asyncio.to_thread(lambda: cached(peer, _items, network_of(peer, peer.id), changes))
 
 
