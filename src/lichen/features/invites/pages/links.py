@@ -8,6 +8,7 @@ from lichen.appkit.forms import read_form, shown_form
 from lichen.features.invites import api, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink, request_notice
+from lichen.features.invites.join import own_name
 from lichen.features.invites.pages.network import circle_named, feed_named
 from lichen.features.invites.pages.rooms import meeting_places
 from lichen.features.invites.qr import qr_svg
@@ -39,6 +40,7 @@ async def show_inviting(visit: OwnVisit, error: ApiError | None) -> Answer:
         "replaced": replaced,
         "faces": await visit.peer.faces([replaced] if replaced else [], is_private=True),
         "circle": linked,
+        "own_name": await own_name(visit.service, is_public=not (linked and linked.group)),
     }
     return shown_form(visit, "web/invites/inviting.html", data, error)
 

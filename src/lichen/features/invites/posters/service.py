@@ -136,7 +136,7 @@ async def _full_link(
         friend=PeerAddress(tunnel_address(room.id, own), own),
         seed=os.urandom(32),
         room=PeerAddress(room.address, room.id),
-        name=await join.own_name(service),
+        name=await join.own_name(service, is_public=circle.group is None),
         circle=replace(linked, name=clean_line(linked.name, rendezvous.NAME_CHARACTERS_MAX)),
         poster=terms,
     )
@@ -265,7 +265,8 @@ async def _join_room(service: Service, circle: Circle, poster: Poster) -> None:
     link = await websites.open_link(service.http_client, short)
     if link.room and link.room.peer == poster.room and link.circle and link.circle.id == circle.id:
         await service.http_client.require_public(link.room.address)
-        await join.ask(service, link, short, await join.own_name(service) or "?", "")
+        name = await join.own_name(service, is_public=circle.group is None)
+        await join.ask(service, link, short, name or "?", "")
 
 
 async def choose_helpers(service: Service, request: api.ChooseHelpers) -> api.PosterRow:
