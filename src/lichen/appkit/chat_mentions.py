@@ -8,9 +8,10 @@ from msgspec.structs import replace
 from lichen.feed.message import FeedId
 from lichen.node.interface.peer import Peer
 from lichen.people.acquaintances import IN_THREAD, Acquaintance
+from lichen.people.circle_names import shared_names
 from lichen.people.faces import faces
 from lichen.people.mentions import CANDIDATES_MAX, Choices, Named, Resolved, resolve
-from lichen.people.names import all_asked_names, given_names, names_of
+from lichen.people.names import names_of
 from lichen.people.network import network_of
 from lichen.people.rules import plain_name
 
@@ -30,7 +31,7 @@ def resolve_among(
     if not said.unknown:
         return said, choices
     network = network_of(peer, peer.id)
-    called = _by_first_name(peer, others - network.blocks)
+    called = _by_first_name(peer, others - network.blocks, others)
     chosen = {**choices}
     asked = []
     for name in said.unknown:
@@ -46,15 +47,18 @@ def resolve_among(
     return replace(said, named=(*said.named, *asked), unknown=unknown), chosen
 
 
-def _by_first_name(peer: Peer, people: Collection[FeedId]) -> dict[str, set[FeedId]]:
+def _by_first_name(
+    peer: Peer, people: Collection[FeedId], readers: Collection[FeedId]
+) -> dict[str, set[FeedId]]:
     """Group people by first name, and by its plainer spellings that are nobody's name.
 
-    Private names do not count, since a mention would reveal them.
+    Only names that all ``readers`` may know count, since a mention would reveal the others.
     """
     found: dict[str, set[FeedId]] = {}
     public = names_of(peer, peer.id, [*people], is_public=True)
-    given = [(feed, name) for feed, names in given_names(peer, peer.id).items() for name in names]
-    for feed, name in (*public.items(), *all_asked_names(peer, peer.id).items(), *given):
+    shared = shared_names(peer, peer.id, readers)
+    given = [(feed, name) for feed, names in shared.items() for name in names]
+    for feed, name in (*public.items(), *given):
         if feed in people:
             found.setdefault(plain_name(name).partition(" ")[0], set()).add(FeedId(feed))
     plainer: dict[str, set[FeedId]] = {}

@@ -372,6 +372,14 @@ async def send_together(peer: Peer, posts: Sequence[Prepared]) -> list[Stored]:
     return stored
 
 
+def readers_of_chat(
+    peer: Peer, people: Collection[FeedId], group: str | None
+) -> Collection[FeedId]:
+    """Return who can read a new post in a chat. Those who have left a group keep its key."""
+    info = peer.groups.get(group) if group else None
+    return info.readers if info else people
+
+
 async def compose(
     peer: Peer,
     request: PrivatePostRequest,
@@ -388,8 +396,9 @@ async def compose(
     said = Resolved(request.text)
     choices = parse_choices(request.mentions)
     if not request.as_written:
+        readers = await asyncio.to_thread(readers_of_chat, peer, people, group)
         said = await asyncio.to_thread(
-            resolve, peer, peer.id, said.text, choices, people, is_private=True
+            resolve, peer, peer.id, said.text, choices, readers, is_private=True
         )
     files = await asyncio.to_thread(file_mentions, peer.blobs, said.text, is_chat=True)
     root, branch = place or (None, ())

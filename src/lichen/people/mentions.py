@@ -2,8 +2,8 @@
 
 If one person matches, ``@Anna`` becomes the link that other clients write: ``[@Anna](ID)``. If
 several match, the writer must choose, unless one is a contact and the others are two hops away. A
-name without a match is left as it is. A private name in a link is always replaced with the public
-one, or, for a reader of a private text, with the name that they have in circles.
+name without a match is left as it is. A private name in a link is always replaced, and in a private
+text so is a name from a circle that one of its readers cannot read.
 """
 
 import re
@@ -14,7 +14,8 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.people.acquaintances import NEARBY, Acquaintance, acquaintances
-from lichen.people.names import all_asked_names, given_names, names_of, private_names
+from lichen.people.circle_names import secret_names, shared_names
+from lichen.people.names import given_names, names_of, private_names
 from lichen.people.records import Records
 from lichen.people.rules import NAME_CHARACTERS_MAX, plain_name
 from lichen.text.emoji import with_emoji
@@ -101,15 +102,16 @@ def resolve(
     """Link the unambiguous names in a text to the people they mean.
 
     ``choices`` override the lookup. ``writers`` are the people in the thread or conversation.
-    In a text that ``is_private``, they are also found by the names that only their circles know.
+    In a text that ``is_private``, they are its readers, and names in circles count too.
     """
     places = places_in(text)
-    readers = writers if is_private else ()
+    readers = {viewer, *writers} if is_private else set()
     if not places:
         return Resolved(without_private_names(store, viewer, text, readers))
     chosen = {name_key(name): feed for name, feed in (choices or {}).items()}
     written = {text[place.start + 1 : end] for place in places for end in place.ends}
-    known = acquaintances(store, viewer, written, writers, is_private=is_private)
+    present = {*writers, *_bearers_of_secrets(store, viewer, written, readers)}
+    known = acquaintances(store, viewer, written, present, is_private=is_private)
     named: dict[str, Named] = {}
     unknown: dict[str, None] = {}
     links = []
@@ -130,25 +132,42 @@ def resolve(
     return Resolved(linked, tuple(named.values()), tuple(unknown))
 
 
+def _bearers_of_secrets(
+    store: Records, viewer: FeedId, written: Collection[str], readers: Collection[FeedId]
+) -> set[FeedId]:
+    """Return those whose written name a reader must not learn. Only a mention can replace it."""
+    if not readers:
+        return set()
+    keys = {*map(name_key, written)}
+    given = given_names(store, viewer)
+    called = {feed: its for feed, names in given.items() if (its := keys & {*map(name_key, names)})}
+    secret = secret_names(store, viewer, readers) if called else {}
+    return {feed for feed, its in called.items() if its & secret.get(feed, set())}
+
+
 def without_private_names(
     store: Records, viewer: FeedId, text: str, readers: Collection[FeedId] = ()
 ) -> str:
     """Replace the viewer's private names in the mentions of a text with public ones.
 
-    The ``readers`` of a private text get their name in a circle that they all share. Those without
-    a public name get that in any circle.
+    With the ``readers`` of a private text, also replace the names in circles that one of them must
+    not learn, and prefer a name in a circle that all of them can read.
     """
-    private = private_names(store, viewer) if "](@" in text else {}
+    if "](@" not in text:
+        return text
+    private = private_names(store, viewer)
+    secret = secret_names(store, viewer, readers) if readers else {}
     pieces = []
     done = 0
     for link in _LINK_TO_FEED.finditer(text):
-        feed = link[1]
+        feed = FeedId(link[1])
         end = link.start()
+        withheld = secret.get(feed, set()) | ({_bare(private[feed])} if feed in private else set())
         # A name may contain brackets, and each of its characters may be escaped.
-        near = range(max(done, end - 2 * (NAME_CHARACTERS_MAX + 1)), end) if feed in private else ()
+        near = range(max(done, end - 2 * (NAME_CHARACTERS_MAX + 1)), end) if withheld else ()
         for start in (at + 2 for at in near if text.startswith("[@", at)):
-            if _bare(text[start:end]) == _bare(private[feed]):
-                name = _name_for(store, viewer, FeedId(feed), readers)
+            if _bare(text[start:end]) in withheld:
+                name = _name_for(store, viewer, feed, readers)
                 pieces += [text[done:start], _MARKUP.sub("", name) or feed[1 : ID_CHARACTERS + 1]]
                 done = end
                 break
@@ -156,12 +175,9 @@ def without_private_names(
 
 
 def _name_for(store: Records, viewer: FeedId, feed: FeedId, readers: Collection[FeedId]) -> str:
-    if feed in readers and (given := given_names(store, viewer, readers).get(feed)):
-        return given[0]
-    name = names_of(store, viewer, [feed], is_public=True).get(feed, "")
-    if not name and feed in readers:
-        return clean_line(all_asked_names(store, viewer).get(feed, ""), NAME_CHARACTERS_MAX)
-    return name
+    public = names_of(store, viewer, [feed], is_public=True).get(feed, "")
+    shared = shared_names(store, viewer, readers).get(feed) if readers else None
+    return shared[0] if shared and (feed in readers or not public) else public
 
 
 def was_typed_as(store: Records, viewer: FeedId, sent: str, typed: str) -> bool:

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 import msgspec
 
 from lichen.feed.message import FeedId
+from lichen.people.circle_names import beginnings
 from lichen.people.mentions import name_key, resolve
 from lichen.people.names import given_names, mention_label, private_names
 from lichen.people.network import network_of
@@ -116,14 +117,9 @@ def _by_name(store: Records, viewer: FeedId) -> dict[str, set[FeedId]]:
     """Return who has each name in a circle. A name's first words count too."""
     found: dict[str, set[FeedId]] = {}
     for feed, names in given_names(store, viewer).items():
-        for key in (key for name in names for key in _beginnings(name)):
+        for key in beginnings(names):
             found.setdefault(key, set()).add(feed)
     return found
-
-
-def _beginnings(name: str) -> list[str]:
-    words = name_key(name).split()
-    return [" ".join(words[:count]) for count in range(1, len(words) + 1)]
 
 
 def _mentions(
@@ -136,7 +132,7 @@ def _mentions(
     def unpublished(name: str, feeds: set[FeedId]) -> Bearers:
         present = {network_of(store, viewer).latest(feed) for feed in feeds}
         labels = {feed: mention_label(store, viewer, feed) for feed in feeds | present}
-        is_public = any(name_key(name) in _beginnings(label) for label in labels.values())
+        is_public = name_key(name) in beginnings(labels.values())
         if is_public or name_key(name) in private:
             return {}
         return {feed: labels[feed] for feed in sorted(present)}

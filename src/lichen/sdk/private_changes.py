@@ -43,7 +43,7 @@ async def edit_private(
             words = N_("This message only announces something, so it cannot be edited.")
             raise ApiError("refused", words, N_("Change what it announces: {id}", id=card))
         group = peer.groups.get(post.group) if post.group else None
-        readers = group.members if group else post.recps
+        readers = group.readers if group else post.recps
         said = await asyncio.to_thread(
             resolve, peer, peer.id, text, choices, readers, is_private=True
         )

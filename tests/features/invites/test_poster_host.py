@@ -240,7 +240,7 @@ async def test_a_member_is_known_only_in_private(
             assert (face.name, face.host) == (None, None)
     assert resolve(ana.peer, ana.id, "@Bea", None, [bea.id]).text == "@Bea"
     assert bea.id in resolve(ana.peer, ana.id, "@Bea", None, [bea.id], is_private=True).text
-    for form, is_named in ({}, False), ({"chat": "yes"}, True):
+    for form, is_named in ({}, False), ({"chat": f"/private/{segment_of(bea.id)}"}, True):
         (found,) = (await ana.browser.post("/suggest", data={"typed": "@be", **form})).json()
         assert ("Bea" in found["text"] + found["plain"]) == is_named
 

@@ -7,7 +7,7 @@ stored, and no picture is requested from other peers.
 import asyncio
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import islice
+from itertools import islice, pairwise
 from urllib.parse import quote
 
 import msgspec
@@ -18,12 +18,13 @@ from lichen.apps.social.search.people import channels_beginning, people_called
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 from lichen.people import suggestions
+from lichen.people.circle_names import shared_names
 from lichen.people.mentions import resolve
 from lichen.people.names import mention_label
 from lichen.people.namesakes import distinct_name
 from lichen.people.revealing import mention_link
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk import Face, network_of
+from lichen.sdk import network_of
 from lichen.sdk.web import Answer, Sent, Visit, feed_of, segment_of
 from lichen.text.emoji import emoji_beginning
 from lichen.text.lines import clean_line
@@ -50,8 +51,8 @@ class Suggestion(msgspec.Struct, frozen=True):
 async def suggest(visit: Visit) -> Answer:
     """Return JSON suggestions for the field ``typed``; ``present`` lists the people on the page.
 
-    With ``chat``, the path of a chat, the text is encrypted and can have the names that only
-    circles know.
+    With ``chat``, the path of a chat, the text can have the names from those circles that all its
+    readers can read.
     """
     typed = clean_line(visit.form.get("typed", ""), NAME_CHARACTERS_MAX)
     find = {"@": _people, "#": _channels, ":": _emoji}.get(typed[:1])
@@ -72,22 +73,30 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     if not visit.has_public_network:
         left_out |= {*found} - peer.known()
     feeds = [feed for feed in dict.fromkeys(found) if feed not in left_out][:SUGGESTIONS_MAX]
-    circle = _circle_of_chat(visit)
+    readers, circle = _chat_of(visit)
+    shared = shared_names(peer, peer.id, readers) if readers else {}
     seen = member_faces(peer, feeds, circle)
     known = peer.known()
     around = known.union(_present(visit))
-    is_chat = "chat" in visit.form
+    is_chat = bool(readers)
     for feed in feeds:
         face = seen[feed]
         name = mention_label(peer, peer.id, feed)
-        if is_chat and (own_name := _name_in_chat(visit, feed, face, circle)):
+        own_name = face.name if face.source == "owner" else face.own_name
+        if own_name and own_name in shared.get(feed, ()):
             name = own_name.removeprefix("@")
         link = mention_link(name, feed)
         plain = f"@{name}"
+        meant = resolve(peer, peer.id, plain, None, around, is_private=is_chat).named
         is_clear = (
             feed in known
             and not face.looks_like
-            and resolve(peer, peer.id, plain, None, around, is_private=is_chat).text == link
+            and [(each.name, each.feed) for each in meant] == [(name, feed)]
+        )
+        is_plain = (
+            is_clear
+            and resolve(peer, peer.id, plain, None, readers or around, is_private=is_chat).text
+            == link
         )
         hints = [] if is_clear or face.told_by else [f"{feed[:ID_CHARACTERS]}…"]
         if face.looks_like:
@@ -105,7 +114,7 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
             distinct_name(feed, face, words) if face.name else name,
             " · ".join(hints),
             image,
-            plain if is_clear else "",
+            plain if is_plain else "",
         )
 
 
@@ -115,25 +124,17 @@ def _present(visit: Visit) -> Iterator[FeedId]:
             yield feed_of(segment)
 
 
-def _circle_of_chat(visit: Visit) -> Circle | None:
+def _chat_of(visit: Visit) -> tuple[set[FeedId], Circle | None]:
+    """Return the readers and the circle of the chat at a path; no readers for any other path."""
     peer = visit.peer
-    segments = visit.form.get("chat", "").split("/")
-    for circle in peer.circles.joined() if "groups" in segments else ():
-        group = peer.groups.get(circle.group) if circle.group else None
-        if group and segment_of(group.root) in segments:
-            return circle
-    return None
-
-
-def _name_in_chat(visit: Visit, feed: FeedId, face: Face, circle: Circle | None) -> str | None:
-    """Return somebody's own name, which may be from a private circle, if a chat may have it.
-
-    For a person with a public name, everybody in the chat must be in that circle.
-    """
-    name = face.name if face.source == "owner" else face.own_name
-    if not face.public_name or (circle and feed in circle.ever_members):
-        return name
-    return name if name in visit.peer.given_names([*_present(visit)]).get(feed, ()) else None
+    after = dict(pairwise(visit.form.get("chat", "").split("/")))
+    for group in peer.groups.all() if "groups" in after else ():
+        if segment_of(group.root) == after["groups"]:
+            circles = (each for each in peer.circles.joined() if each.group == group.id)
+            return {peer.id, *group.readers}, next(circles, None)
+    with suppress(KeyError, ValueError):
+        return {peer.id, *map(feed_of, after["private"].split("."))}, None
+    return set(), None
 
 
 def _channels(visit: Visit, typed: str) -> Iterator[Suggestion]:
