@@ -1,6 +1,7 @@
 """How much of an identity has come back: who was asked for its feed, and what has arrived."""
 
 import asyncio
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from msgspec import UNSET
@@ -9,11 +10,12 @@ from lichen.features.recovery.api.comeback import IdentityStatus, NewestMessage
 from lichen.features.recovery.unheard import read_unheard
 from lichen.features.recovery.view import SharesView
 from lichen.feed.addresses import encode_address
-from lichen.feed.canonical import parse_json
+from lichen.feed.canonical import JsonValue, parse_json
 from lichen.feed.circles import MEMBER
 from lichen.feed.content import pub_address_of
 from lichen.feed.group_access import ADD
 from lichen.feed.message import BlobId, FeedId
+from lichen.feed.refs import is_msg_id
 from lichen.gossip.limits import GUARD_PEERS_MIN, WANTS_OWN_MAX
 from lichen.node.interface.peer import Peer
 from lichen.node.net.blob_sharing import named_in
@@ -31,6 +33,8 @@ if TYPE_CHECKING:
 
 PUBS_MAX = 5
 """The latest pubs of the own feed that are offered."""
+ABOUTS_MAX = 100
+"""The latest ``about`` messages of a gathering that are searched for its title."""
 _KINDS = {
     "post": N_("A post"),
     "contact": N_("A change of whom you follow or block"),
@@ -136,7 +140,29 @@ def newest_own(peer: Peer, *, decrypts: bool = False) -> NewestMessage | None:
     excerpt = (chat_words if opened else first_words)(text) if isinstance(text, str) else ""
     other = N_("A step in a loan, deal or account") if kind.startswith("market/") else kind
     label = str(labels.get(kind, other))
+    if kind == "about" and (subject := _subject_of(peer, content)):
+        label = str(labels.get(subject[0], label))
+        excerpt = first_words(subject[1])
     return NewestMessage(stored.key, timestamp, excerpt, label, True if opened else UNSET)
+
+
+def _subject_of(peer: Peer, about: Mapping[str, JsonValue]) -> tuple[str, str] | None:
+    """Return the type and title of the gathering or book that an ``about`` changes or answers."""
+    key = about.get("about")
+    if not is_msg_id(key) or "name" in about:
+        return None
+    stored = peer.log.get(key)
+    if stored is None:
+        return ("gathering", "") if "attendee" in about else None
+    # A private title is shown only where the ``about`` itself was decrypted.
+    opened = peer.private.get(key) if "recps" in about else None
+    first = opened.content if opened else content_of(stored)
+    if not isinstance(first, dict):
+        return None
+    later = peer.views.by_link(key, LogPage(ABOUTS_MAX), rel="about")
+    contents = [about, *(content_of(each) for each in later if each.author == stored.author), first]
+    titles = (each.get("title") for each in contents if isinstance(each, dict))
+    return str(first.get("type")), next((each for each in titles if isinstance(each, str)), "")
 
 
 def _pubs(peer: Peer) -> dict[FeedId, str]:
