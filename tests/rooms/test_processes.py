@@ -110,6 +110,7 @@ def test_a_guarded_pub_keeps_its_invite_until_the_operator_confirms(
         assert "cannot publish now" in browser.post("/invite/consume", json=claim).text
         assert run(pub, "members") == []
         assert "lichen allow-publishing" in pub.printed
+        assert "invites-refused" not in pub.printed
         assert "accepts invites once" in run_command(pub.home, "pub", "invite").stderr
         assert run_command(pub.home, "log").returncode == 0
         assert "Your newest message" in run_command(pub.home, "allow-publishing").stderr

@@ -13,7 +13,6 @@ from lichen.feed.message import FeedId, Message
 from lichen.gossip.events import DisclosureChanged, PeerDismissed
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites.guests import Guests
-from lichen.node.logs import log
 from lichen.node.net.links import Link
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.service import Service
@@ -44,9 +43,7 @@ class Pub(Server):
             service.set_hops(HOPS_DEFAULT)
         if not self._may_publish:
             db.settings.put(adoption.WAITS, "yes")  # for the commands
-            if adoption.has_adopted(db):
-                notice = adoption.wait_notice(db, service.home.directory)
-                log.warning("invites-refused", words=str(notice))
+            self.wait_notice = adoption.wait_notice(db, service.home.directory)
         self._is_waiting = bool(db.settings.get(adoption.WAITS))
 
     @property

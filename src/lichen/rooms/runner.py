@@ -58,7 +58,8 @@ class Options(msgspec.Struct, frozen=True):
     """The local port of the reverse proxy that serves the names that are not lent."""
 
 
-OnReady = Callable[[ServerDatabase, str], None]
+OnReady = Callable[[ServerDatabase, str, str], None]
+"""Gets the database, the origin of the website and the server's ``wait_notice``."""
 """Called with the database and the origin at which the website listens."""
 
 
@@ -142,7 +143,7 @@ class _Run:
             site = Website(server, self._options.metrics_token)
             web = WebListener(listener, site.asgi, self._certificate, loops=server.loops)
             async with aclosing(web):
-                self._on_ready(self.db, web.origin)
+                self._on_ready(self.db, web.origin, server.wait_notice)
                 yield
 
     @asynccontextmanager
@@ -163,7 +164,8 @@ class _Run:
                 stack.push_async_callback(
                     HttpsPort(listener, room, partial(_hand_over, web)).aclose
                 )
-                self._on_ready(self.db, f"https://{join_host(*listener.getsockname()[:2])}")
+                origin = f"https://{join_host(*listener.getsockname()[:2])}"
+                self._on_ready(self.db, origin, room.wait_notice)
             yield
 
 

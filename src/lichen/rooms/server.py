@@ -20,6 +20,8 @@ class Server(ABC):
     def __init__(self, db: ServerDatabase) -> None:
         self.db = db
         self.site = db.settings.site
+        self.wait_notice = ""
+        """What the operator has to do before the server works fully, as of its start."""
         self._last_error = ""
         self._tasks: set[asyncio.Task[None]] = set()
         self.loops = Loops()
@@ -78,7 +80,7 @@ class Server(ABC):
                 applied = version
                 self._last_error = ""
             except ApiError as error:
-                if error.words != self._last_error:
+                if error.words not in {self._last_error, self.wait_notice}:
                     log.warning("book-not-applied", words=error.words)
                 self._last_error = error.words
             await asyncio.sleep(limits.TICK_S)

@@ -209,10 +209,12 @@ def start_command(
 
     is_new = not home_of(session).has_secret
 
-    def on_ready(db: "ServerDatabase", listening: str) -> None:
+    def on_ready(db: "ServerDatabase", listening: str, wait_notice: str) -> None:
         nonlocal is_new  # a pub is ready again after a repair
         _introduce(session, db, listening, is_new=is_new)
         _describe_lending(session, db, is_lending=options["lend_names"])
+        if wait_notice:
+            session.out.alert(WORDS.translate(wait_notice))
         is_new = False
 
     raise_file_limit(limits.FILES_MAX)
