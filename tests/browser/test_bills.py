@@ -66,7 +66,7 @@ def test_split_agree_and_pay_back(open_window: OpenWindow, make_web_peer: MakeWe
     neighbour.go(chat)
     audit_page(page)
     tea = page.locator(".bill-card", has_text="Tea")
-    expect(tea).to_contain_text("you owe 48 EUR in all")
+    expect(tea).to_contain_text("you owe 48 EUR in this account")
     account = bea.call("market.accounts.list")[0]["id"]
     (share,) = bea.call("market.accounts.statement", {"id": account})["waiting"]
     ana.call("market.accounts.dispute", {"id": share["id"]})

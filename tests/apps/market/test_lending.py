@@ -14,6 +14,7 @@ from lichen.apps.circles import api as circles
 from lichen.apps.market.app import APP, LOANS_PATH, circle_offers_path, offer_path
 from lichen.apps.market.deals.api import AcceptOffer, GetDeal, ListDeals, TakeStep
 from lichen.apps.market.export.api import ExportMarket
+from lichen.apps.market.lending.queries import items_of
 from lichen.apps.market.offers import queries
 from lichen.apps.market.offers.api import AddOffer, GetOffer, ListOffers, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import DAY_MS, encode_state
@@ -22,6 +23,7 @@ from lichen.sdk import content_of
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 from lichen.web.data.readonly import PublicScriptPeer
+from lichen.words import words_for
 
 Street = list[RunningPeer]
 UNLISTED = "Your request to {name} has ended, as this is no longer listed"
@@ -92,7 +94,7 @@ def test_a_loan_takes_one_tap_for_each_step_and_notifies(street: Street, lane: s
     assert "Lent to" in press(bea, home, "Lend")
     assert news(cy, ladder.id) == ["{name} said yes"]
     assert "On loan" in text_of(ana.get(chat)).rpartition(HOSTILE)[2]
-    assert f"“{HOSTILE}” is still on loan" in text_of(cy.get(f"{home}/settings"))
+    assert f"You still have to return “{HOSTILE}” to" in text_of(cy.get(f"{home}/settings"))
     for path in (LOANS_PATH, offer_path(ladder.id)):
         shown = text_of(cy.get(path))
         assert HOSTILE in shown
@@ -117,7 +119,7 @@ def test_of_two_who_ask_while_apart_one_waits(street: Street, lane: str) -> None
         ana.call(TakeStep(second, "agree"))
     assert news(cy, key) == ["{name} has promised it to somebody else"]
     assert not ana.call(GetDeal(second)).is_turn
-    with refused("“Drill” is still on loan"):
+    with refused("still has to return “Drill” to you"):
         ana.call(circles.RemoveForGood(lane, [bea.id]))
 
     bea.call(TakeStep(first, "finish"))
@@ -315,3 +317,27 @@ def test_a_loan_can_be_ended_after_the_lender_was_replaced(street: Street) -> No
     for each in (bea, bea, ana):
         each.post(f"{offer_path(asked)}/again", {})
     assert titles(ana, yard) == ["Spade"]
+
+
+@pytest.mark.usefixtures("lane")
+def test_a_leaver_is_told_who_has_what_and_so_are_the_others(street: Street) -> None:
+    ana, bea, cy = street
+    court = found_circle(*street, name="Court", is_private=True)
+    ladder = offer(cy, court, "Ladder")
+    cy.call(TakeStep(bea.call(AcceptOffer(ladder)).id, "agree"))
+    saw = offer(ana, court, "Saw", side="need")
+    ana.call(TakeStep(cy.call(AcceptOffer(saw)).id, "agree"))
+    assert "No longer needed" not in text_of(ana.get(offer_path(saw)))
+    page = text_of(cy.get(f"/circles/{segment_of(court)}/settings"))
+    assert "still has to return “Ladder” to you." in page
+    assert "You have promised “Saw” to" in page
+    cy.call(circles.Leave(court))
+    left = "{name} is no longer in the circle, and this is not finished"
+    assert news(bea, ladder) == news(ana, saw) == [left]
+
+
+def test_a_need_that_has_expired_says_so(street: Street, lane: str) -> None:
+    need = street[0].call(GetOffer(offer(street[0], lane, "Pump", side="need")))
+    peer = street[0]._service.peer_for("market")
+    (item,) = items_of(peer, queries.read_offers(peer, [need.id]).values(), need.expires_ms / 1000)
+    assert (item.status, item.line(words_for("en"))) == ("gone", "Expired")

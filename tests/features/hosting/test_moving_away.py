@@ -285,7 +285,7 @@ async def test_a_loan_is_listed_and_a_shared_chat_is_kept(street: Street) -> Non
     deal = (await call(bea.service, "market.accept", {"offer": offer}))["id"]
     await street.until(lambda: street.service.store.log.get(deal))
     await street.call("market.step", {"id": deal, "act": "agree"})
-    await street.until(lambda: _shows(bea.http, PATH, "“Drill” is still on loan."))
+    await street.until(lambda: _shows(bea.http, PATH, "You still have to return “Drill” to"))
     assert "Leave although this is not settled" in await bea.reads(PATH)
 
     await call(bea.service, "circles.create", {"name": "Garden", "group": group_of(street)})

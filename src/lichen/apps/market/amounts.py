@@ -192,7 +192,7 @@ def format_unit(unit: str, words: Words) -> str:
 def typed(amount: Amount, language: str, *, is_price: bool = False) -> str:
     """Return a text for an input field that parses to exactly this amount."""
     mark = decimal_mark(language)
-    number = encode_value(amount.value).replace(".", mark)
+    number = encode_value(amount.value).replace(".", mark) + _padding(amount.value, amount.unit)
     if len(_readings(number, mark)) > 1:
         number += "0"
     unit = _METRES.get(language, "metres") if is_price and amount.unit == "m" else amount.unit

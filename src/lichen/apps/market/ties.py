@@ -3,6 +3,7 @@
 from lichen.apps.market.accounts.queries import accounts_of
 from lichen.apps.market.app import account_path, deal_path
 from lichen.apps.market.deals.queries import my_deals
+from lichen.apps.market.matters import open_in_account
 from lichen.feed.message import FeedId
 from lichen.sdk import Peer, Tie
 from lichen.words import N_
@@ -18,6 +19,7 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
             account_path(account.id),
             tuple(each for each in account.balances if each != peer.id),
             is_exempt=peer.id in account.limits,
+            unsettled=tuple(open_in_account(peer, account)) if feed == peer.id else (),
         )
         for account in accounts_of(peer, with_requests=True)
         if feed in account.balances

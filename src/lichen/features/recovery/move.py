@@ -126,6 +126,7 @@ async def preview_move(service: "Service", request: PreviewMove | Move) -> MoveP
         circles=circles,
         hosting=_hosting(service) if old == keyring.id else None,
         repositories=owned,
+        unsettled=[to_json(each.to_json()) for tie in ties for each in tie.unsettled],
     )
 
 

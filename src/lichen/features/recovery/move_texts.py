@@ -29,6 +29,7 @@ _FACTS = {
 """The title for each kind of fact that Lichen writes, unless it has a section or is a move."""
 PUBLIC = N_("This becomes public")
 PRIVATE = N_("This stays private")
+UNSETTLED = N_("Settle this first, if you can")
 TASKS = N_("This does not move with you")
 TASKS_HINT = N_(
     "Ask the people there to add your new identity, or set these up again. For a private circle, "

@@ -60,6 +60,8 @@ class Tie(msgspec.Struct, frozen=True, rename="camel"):
     a message or propose a deal."""
     group: str | None = None
     """Its id, if it is a private group."""
+    unsettled: tuple[Phrase, ...] = ()
+    """If the feed is the owner's: a sentence for each thing to settle there, such as a debt."""
 
 
 TiesOf = Callable[[FeedId], Awaitable[list[Tie]]]

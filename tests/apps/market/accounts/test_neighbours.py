@@ -14,7 +14,8 @@ from commanding import run_command
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
-from lichen.apps.market.accounts.gaps import open_in_group, request_feeds
+from lichen.apps.market.accounts.gaps import request_feeds
+from lichen.apps.market.matters import open_in_group
 from lichen.feed.message import RawMessage
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
@@ -247,6 +248,7 @@ def test_a_claim_binds_its_author_after_leaving(play: Play) -> None:
         paid = await bo.do("pay", account, amount="2")
         (warning,) = await open_in_group(bo.service.peer_for("market"), group)
         assert "open entries" in warning
+        assert getattr(warning, "path", "") == f"/market/accounts/{segment_of(account)}"
         await bo.service.groups.leave(group)
         await meet(ada, bo)
         await ada.do("confirm", paid)

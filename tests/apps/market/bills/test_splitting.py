@@ -102,7 +102,7 @@ def test_a_bill_takes_one_form_and_one_tap_for_each_person(new_street: Street) -
         assert shown.count("Your share: 28.83 EUR") == 1, path
         assert "anybody may owe up to 1,000 EUR" in shown, path
     card = bea.get("/activity")
-    assert "You owe 28.83 EUR in all" in text_of(submit(bea, card, "Agree"))
+    assert "You owe 28.83 EUR in this account" in text_of(submit(bea, card, "Agree"))
     before = written(bea)
     assert "You owe 28.83 EUR" in text_of(submit(bea, card, "Agree"))
     assert written(bea) == before
@@ -200,7 +200,7 @@ def test_whoever_would_exceed_the_limit_is_named_and_left_out(street: Street, la
     assert text_of(bea.get(chat_of(bea, lane))).count("Your share: 15 EUR") == 1
 
     before = written(cy)
-    with refused("The present one is 30 EUR"):
+    with refused("add --credit-limit. The present limit is 30 EUR"):
         cy.call(accounts.ConfirmEntry(wine.id))
     with refused("more than the agreed limit"):
         cy.call(accounts.ConfirmEntry(wine.id, limit="10"))
@@ -267,11 +267,11 @@ def test_commands_split_confirm_and_repay(street: Street, lane: str) -> None:
     account = bill["account"]
     (share,) = (each["entry"] for each in bill["shares"] if each["person"] == bea.id)
     confirmed = bea.run("market", "account", "confirm", share, "--credit-limit", "1000")
-    assert "You now owe 33.33 EUR in all." in confirmed.stderr
+    assert "You now owe 33.33 EUR in this account." in confirmed.stderr
     assert "Paint (100 EUR): 1 has not" in bea.run("market", "account", "show", account).stderr
 
     paid = bea.run("market", "account", "pay", account, "33.33", "paid back", "--with", ana.id)
-    assert "Once it is confirmed, you owe 66.66 EUR in all." in paid.stderr
+    assert "Once it is confirmed, you owe 66.66 EUR in this account." in paid.stderr
     bea.call(accounts.DisputeEntry(paid.stdout.strip()))
     cake = cy.call(SplitBill("5", "Cake", lane, people=[bea.id], without_owner=True))
     assert bea.call(accounts.ConfirmEntry(share_of(bea, cake))).balance.value == "-38.33"

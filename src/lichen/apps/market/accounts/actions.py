@@ -21,6 +21,8 @@ from lichen.apps.market.accounts.wording import (
     NO_MINUTES,
     ONLY_MEMBERS,
     PAID,
+    THEY_WRITE,
+    UNREAD,
     describe_hindrance,
 )
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
@@ -264,7 +266,7 @@ async def _confirm(
     account, joining = (account, []) if limit is None else joined(peer, account, limit)
     if entry.bill and peer.id in account.people and peer.id not in account.traders:
         present = amounts.phrase_of(account.amount(account.lowest_limit))
-        hint = N_("Give a limit to do both at once. The present one is {limit}.", limit=present)
+        hint = N_("To do both, add --credit-limit. The present limit is {limit}.", limit=present)
         raise ApiError("refused", N_("Both people must agree to the account first."), hint)
     # Leaving a group does not revoke what one has signed there. In the account of a circle,
     # nothing shows whether the author was a member when signing.
@@ -303,6 +305,8 @@ async def _claim(
         raise ApiError("usage", N_("An amount must be more than zero."))
     own = [each for each in earlier if each.is_open and each.author == peer.id]
     _check_people(account, {payer: -amount, payee: amount})
+    if not account.can_ask(payee if payer == peer.id else payer):
+        raise ApiError("refused", UNREAD, THEY_WRITE)
     await asyncio.to_thread(_check_key, peer, account, amount if payee == peer.id else -amount)
     await _check_limit(peer, account, payer, amount, own)
     # Answer withdrawn entries too: only that shows that the new entry does not conflict.

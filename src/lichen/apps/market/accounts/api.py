@@ -47,7 +47,7 @@ class Booked(Published, frozen=True, rename="camel"):
     It has a default because a command may talk to an older peer, which has published by then.
     """
     final_balance: ExactAmount | None = None
-    """After an entry: the balance once the owner's other unanswered entries are confirmed too."""
+    """After an entry: the balance once the owner's other entries that can be confirmed are, too."""
 
 
 class Correction(Published, frozen=True):

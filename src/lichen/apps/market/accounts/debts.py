@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any
 
+from lichen.apps.market.accounts.queries import own_hindered
 from lichen.apps.market.accounts.rules import ZERO, Account, added_up
 from lichen.apps.market.amounts import amount_of
 from lichen.sdk import FeedId, Peer, as_list
@@ -43,9 +44,16 @@ def unpaid(peer: Peer, account: Account) -> Decimal:
 
 
 def repaying(peer: Peer, account: Account) -> Decimal:
-    """Return the total of the owner's repayments that wait for a confirmation."""
+    """Return the total of the owner's repayments that wait, and can be confirmed."""
     rows: list[Any] = peer.private.views.read(_WAITING, (account.book, peer.id))
-    return amount_of(rows[0][0], account.unit).value
+    hindered = (each for each in own_hindered(peer, account) if each.state == "claimed")
+    stuck = sum(each.amount for each in hindered if each.is_repayment)
+    return amount_of(rows[0][0], account.unit).value - stuck
+
+
+def repayable(peer: Peer, account: Account) -> dict[FeedId, Decimal]:
+    """Return the debts whose repayment the owner can enter."""
+    return {feed: part for feed, part in debts_of(peer, account).items() if account.can_ask(feed)}
 
 
 def debts_of(peer: Peer, account: Account) -> dict[FeedId, Decimal]:

@@ -14,7 +14,6 @@ from itertools import islice
 from msgspec.structs import replace
 
 from lichen.appkit.loops import app_loop
-from lichen.apps.market import amounts
 from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.view import AccountsView
@@ -22,7 +21,6 @@ from lichen.apps.market.deals.view import DealsView, sql_for
 from lichen.feed.message import FeedId
 from lichen.people.network import public_blockers
 from lichen.sdk import ApiError, Peer, StoreError, as_list
-from lichen.words import N_, Phrase
 
 GAPS_MAX = 5
 """The most gaps of one kind that are reported; more would add nothing."""
@@ -36,9 +34,6 @@ _UNANSWERED = """
 SELECT value FROM json_each(?2) j WHERE EXISTS (SELECT 1 FROM market_entries
     WHERE book = ?1 AND asked = j.value AND state = 0 AND author != ?4
     AND NOT EXISTS (SELECT 1 FROM market_shares WHERE entry = market_entries.key)) LIMIT ?3
-"""
-_OPEN = """
-SELECT 1 FROM market_entries WHERE book = ? AND state = 0 AND ? IN (payer, payee) LIMIT 1
 """
 _OWN_STEP = "SELECT 1 FROM market_deal_steps WHERE author = ? LIMIT 1"
 _PUBLIC_DEALS = DealsView(is_public=True).name
@@ -61,7 +56,7 @@ async def open_statement(
     """Return a page of an account with all its gaps, including ``unanswered``."""
     await folded(peer)
     statement = await asyncio.to_thread(queries.statement_of, peer, account, after, count)
-    others = [feed for feed in account.balances if feed != peer.id]
+    others = [feed for feed in account.balances if feed != peer.id and account.can_ask(feed)]
     gaps = await asyncio.to_thread(gaps_of, peer, account)
     gaps += await asyncio.to_thread(_asked_for, peer, "unanswered", account, others, peer.id)
     return replace(statement, gaps=gaps)
@@ -89,45 +84,6 @@ def _is_cut_off(peer: Peer, feed: FeedId) -> bool:
     """Return whether the owner's block stops messages to or from somebody."""
     replication = peer.replication
     return replication.is_stopped_by_block(feed) or replication.blocks_publicly(peer.id, feed)
-
-
-async def open_in_group(peer: Peer, group: str) -> list[Phrase]:
-    """Return what the owner would leave unsettled in the accounts of a group."""
-    await queries.folded(peer)
-    return await asyncio.to_thread(_open_in_group, peer, group)
-
-
-def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
-    found = []
-    for account in queries.accounts_of(peer):
-        if account.group != group:
-            continue
-        balance = account.balances[peer.id]
-        name = account.title or N_("Account")
-        amount = amounts.phrase_of(account.amount(abs(balance)))
-        if balance < 0:
-            found.append(N_("You owe {amount} in the account “{name}”.", amount=amount, name=name))
-        elif balance > 0:
-            owed = N_("You are owed {amount} in the account “{name}”.", amount=amount, name=name)
-            found.append(owed)
-        if queries.statement_of(peer, account, count=1).waiting:
-            found.append(N_("The account “{name}” has open entries with you.", name=name))
-    return found
-
-
-async def open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
-    """Name the accounts of a group in which somebody has a balance or an open entry."""
-    await queries.folded(peer)
-    return await asyncio.to_thread(_open_with_member, peer, group, feed)
-
-
-def _open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
-    return [
-        N_("This person has not settled the account “{name}”.", name=each.title or N_("Account"))
-        for each in queries.accounts_of(peer)
-        if each.group == group
-        and (each.balances.get(feed) or peer.private.views.read(_OPEN, (each.book, feed)))
-    ]
 
 
 def _asked_for(

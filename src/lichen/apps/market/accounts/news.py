@@ -9,10 +9,12 @@ from lichen.apps.market.amounts import phrase_of
 from lichen.apps.market.app import account_path
 from lichen.apps.market.bills.news import share_items
 from lichen.apps.market.bills.queries import waiting_shares
+from lichen.apps.market.members import left_ms
 from lichen.sdk import ActivityItem, Peer, Stored, cached, network_of
 from lichen.words import N_, Phrase
 
 PROPOSES = N_("{name} proposes an account to you", name="{name}")
+_LEFT = N_("{name} is no longer in the circle, and has an open balance", name="{name}")
 _CLAIMS = N_("{name} asks you to confirm a payment", name="{name}")
 _DISPUTES = N_("{name} disputes a payment", name="{name}")
 
@@ -30,7 +32,8 @@ def _items(peer: Peer) -> list[ActivityItem]:
     blocks = network_of(peer, peer.id).blocks
     accounts = queries.accounts_of(peer)
     shares = [item for account in accounts for item in share_items(peer, account)]
-    return shares + [
+    leavers = [item for account in accounts for item in _leavers(peer, account)]
+    requests = [
         ActivityItem(
             id=cause.key,
             message=cause.key,
@@ -45,17 +48,43 @@ def _items(peer: Peer) -> list[ActivityItem]:
         for cause, sentence, text in _causes(peer, account)
         if cause and cause.author != peer.id and (account.circle or cause.author not in blocks)
     ]
+    return [*shares, *leavers, *requests]
+
+
+def _leavers(peer: Peer, account: Account) -> Iterator[ActivityItem]:
+    """Yield an item for each former member with whom the owner could settle a balance."""
+    own = account.balances[peer.id]
+    circle = peer.circles.get(account.circle) if account.circle and own else None
+    if circle is None or account.lacks_minutes:
+        return
+    remaining = circle.remaining()
+    former = circle.ever_members.difference(remaining, circle.replaced)
+    for feed, balance in account.balances.items():
+        if peer.id in remaining and feed in former and balance * own < 0:
+            at_ms = left_ms(circle, feed)
+            yield ActivityItem(
+                id=f"left {account.id} {feed} {at_ms}",
+                message=account.id,
+                author=feed,
+                sentence=_LEFT,
+                text=account.title,
+                path=account_path(account.id),
+                at_ms=at_ms,
+                is_private=True,
+            )
 
 
 def _causes(peer: Peer, account: Account) -> Iterator[tuple[Stored | None, Phrase, str]]:
     """Yield the message, the sentence and the text of each thing that needs an answer."""
     if peer.id not in account.traders:
         # Agreeing to a share answers the proposal too.
-        if queries.waiting_in(peer, account) and not waiting_shares(peer, account):
+        is_proposed = account.author in account.people and queries.waiting_in(peer, account)
+        if is_proposed and not waiting_shares(peer, account):
             yield peer.log.get(account.id), PROPOSES, ""
         return
     blocks = network_of(peer, peer.id).blocks
-    for entry in (each for each in queries.to_confirm(peer, account) if not each.bill):
+    payments = (each for each in queries.to_confirm(peer, account) if not each.bill)
+    for entry in (each for each in payments if not account.hindrance(each, peer.id)):
         note = "" if entry.author in blocks else entry.note
         yield peer.log.get(entry.id), _request(account, entry), note
     for each in queries.signed(peer, queries.own_disputed(peer, account)):

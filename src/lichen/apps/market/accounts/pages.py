@@ -41,7 +41,7 @@ class _Listed(NamedTuple):
     waiting: dict[MsgId, int]
     """The number of items that wait for the owner in each."""
     warned: list[MsgId]
-    """Those with gaps."""
+    """Those that the owner uses, and whose balances may be wrong."""
     joinable: list[MsgId]
     """Those of circles that the owner has not answered, and that ask for no payment."""
 
@@ -148,9 +148,9 @@ async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
     after = visit.query.get("after", "")
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
     data["stays_behind"] = await asyncio.to_thread(_has_stranded_balance, visit.peer, account)
-    data["unpaid"] = await asyncio.to_thread(debts.unpaid, visit.peer, account)
+    data["repayable"] = await asyncio.to_thread(debts.repayable, visit.peer, account)
     data["repaying"] = await asyncio.to_thread(debts.repaying, visit.peer, account)
-    data["pending"] = await asyncio.to_thread(queries.unanswered_change, visit.peer, account)
+    data["pending"] = await asyncio.to_thread(queries.expected_change, visit.peer, account)
     people = statement.named
     suggested = await _repayment(visit, account) if "repay" in visit.query else {}
     data["is_repaying"] = is_repaying = bool(suggested) or visit.form.get("act") == "repay"
@@ -162,7 +162,7 @@ async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
 
 async def _repayment(visit: Visit, account: rules.Account) -> dict[str, str]:
     """Return the fields of an entry that pays a debt back, if possible to the person named."""
-    owed = await asyncio.to_thread(debts.debts_of, visit.peer, account)
+    owed = await asyncio.to_thread(debts.repayable, visit.peer, account)
     if not owed:
         return {}
     person = min(owed, key=lambda feed: segment_of(feed) != visit.query["repay"])
@@ -257,7 +257,7 @@ async def _listed(peer: Peer, circle: MsgId | None = None) -> _Listed:
         if circle:
             accounts = [a for a in accounts if a.circle == circle and not a.lacks_minutes]
         waiting = {each.id: queries.waiting_in(peer, each) for each in accounts}
-        warned = [each.id for each in accounts if gaps.gaps_of(peer, each)]
+        warned = [each.id for each in accounts if _may_be_wrong(peer, each)]
         joinable = [
             each.id
             for each in accounts
@@ -268,6 +268,12 @@ async def _listed(peer: Peer, circle: MsgId | None = None) -> _Listed:
 
     await gaps.folded(peer)
     return await asyncio.to_thread(read)
+
+
+def _may_be_wrong(peer: Peer, account: rules.Account) -> bool:
+    if peer.id not in account.limits and peer.id not in account.traders:
+        return False
+    return not all(each.is_absence for each in gaps.gaps_of(peer, account))
 
 
 async def _statement(visit: Visit, segment: str) -> rules.Statement:
@@ -292,7 +298,7 @@ def _version(visit: Visit, shown: object) -> str:
 
 async def _render_list(visit: Visit, template: str, listed: _Listed, **more: object) -> Shown:
     people = [feed for each in listed.accounts for feed in each.people[: NAMED_MAX + 1]]
-    data = {**listed._asdict(), **more}
+    data = {**listed._asdict(), "lookalikes": rules.lookalikes(listed.accounts), **more}
     return await render(
         visit, f"accounts/{template}", people, None, None, version=_version(visit, listed), **data
     )

@@ -47,6 +47,10 @@ _OWN_OPEN = """
 SELECT rowid FROM market_entries WHERE book = ? AND author = ? AND state < 2
 ORDER BY state = 0 AND EXISTS (SELECT 1 FROM market_shares WHERE entry = key) LIMIT ?
 """
+_OWN_WITH_ABSENT = """
+SELECT rowid FROM market_entries WHERE book = ?1 AND author = ?2 AND state < 2
+AND NOT (payer IN (SELECT value FROM json_each(?3)) AND payee IN (SELECT value FROM json_each(?3)))
+"""
 _OPEN_BILLS = """
 SELECT key, e.author, note, s.total, count(*), sum(state), max(at_ms) AS newest_ms
 FROM market_entries e INDEXED BY market_entries_open CROSS JOIN market_shares s ON s.entry = e.key
@@ -316,6 +320,19 @@ def unanswered_change(peer: Peer, account: Account) -> Decimal:
     return _number(_read(peer, sql, account.book, peer.id)[0][0])
 
 
+def expected_change(peer: Peer, account: Account) -> Decimal:
+    """Like ``unanswered_change``, without the entries that have a hindrance."""
+    hindered = (each for each in own_hindered(peer, account) if each.state == "claimed")
+    return unanswered_change(peer, account) - sum(each.change_for(peer.id) for each in hindered)
+
+
+def has_unanswered(peer: Peer, account: Account, feed: FeedId) -> bool:
+    """Return whether somebody is payer or payee of an unanswered entry."""
+    sql = """SELECT 1 FROM market_entries
+        WHERE book = ? AND state = 0 AND ? IN (payer, payee) LIMIT 1"""
+    return bool(_read(peer, sql, account.book, feed))
+
+
 def waiting_in(peer: Peer, account: Account) -> int:
     """Count what needs the owner's answer: a proposal, others' entries, own disputed ones."""
     if peer.id not in account.traders:
@@ -342,7 +359,7 @@ def own_disputed(peer: Peer, account: Account) -> list[Entry]:
 
 def own_hindered(peer: Peer, account: Account) -> list[Entry]:
     """Return the owner's open entries that a change in the circle keeps from being confirmed."""
-    own = select_entries(peer, _OWN_OPEN, account.book, peer.id, PAGE_ENTRIES)
+    own = select_entries(peer, _OWN_WITH_ABSENT, account.book, peer.id, as_list(account.present))
     return [each for each in own if account.hindrance(each, peer.id)]
 
 
@@ -397,6 +414,7 @@ def read_account(peer: Peer, key: str) -> Account | None:
     book, author, name, unit, readers, typed, named = rows[0]
     group = None
     people = readers.split()
+    keyless: tuple[FeedId, ...] = ()
     circle = peer.circles.get(named) if named else None
     circle = circle if circle and rules.is_opened_for(circle, readers, author) else None
     lacks_minutes = bool(named) and circle is None
@@ -404,6 +422,9 @@ def read_account(peer: Peer, key: str) -> Account | None:
         group = readers
         info = peer.groups.get(readers)
         people = sorted(info.members if info and not lacks_minutes else ())
+        # An owner who lacks the newest key too writes under an older one.
+        if info and info.keyless and not peer.groups.keys.status(readers).lacks_key:
+            keyless = tuple(feed for feed in info.keyless if feed != peer.id)
         if circle:
             people, name = [feed for feed in people if feed in circle.members], name or circle.name
         name = name or group_name(peer, group)
@@ -431,7 +452,7 @@ def read_account(peer: Peer, key: str) -> Account | None:
     replaced = {old: circle.newest_key(old) for old in circle.replaced} if circle else {}
     title = f"{name} ({typed})" if circle and name == circle.name else name
     keys = (carried, to_carry, replaced)
-    return Account(MsgId(key), *fields, named, lacks_minutes, is_request, *keys, title)
+    return Account(MsgId(key), *fields, named, lacks_minutes, is_request, *keys, title, keyless)
 
 
 def _page(peer: Peer, account: Account, after: Entry | None, count: int) -> list[Entry]:

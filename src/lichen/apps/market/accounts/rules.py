@@ -4,6 +4,7 @@ Every entry that both people signed counts. A limit restricts only what a peer s
 clock, so nobody could determine afterwards which entry exceeded it.
 """
 
+from collections import Counter
 from collections.abc import Collection, Mapping
 from decimal import Decimal
 
@@ -56,6 +57,11 @@ class Account(Struct, frozen=True, rename="camel"):
     """All keys that were replaced in ``circle``, each with the person's newest key."""
     title: str = ""
     """``name`` for people. If that is the name of ``circle``, the unit tells its accounts apart."""
+    keyless: tuple[FeedId, ...] = ()
+    """Who cannot read the owner's new entries, since the circle has a key that they are not given.
+
+    They can still write entries, which the owner can confirm.
+    """
 
     @property
     def counts_money(self) -> bool:
@@ -73,16 +79,27 @@ class Account(Struct, frozen=True, rename="camel"):
 
     def hindrance(self, entry: "Entry", viewer: FeedId) -> "Hindrance | None":
         """Return why a change in the circle keeps an open entry from being confirmed."""
-        if not (entry.is_open and self.circle) or self.lacks_minutes:
+        if not entry.is_open or self.lacks_minutes:
             return None
-        for feed in (each for each in (entry.payer, entry.payee) if each not in self.people):
+        people = (entry.payer, entry.payee)
+        for feed in (each for each in people if self.circle and each not in self.people):
             may_settle = settles(self.balances.get(feed, ZERO), entry.change_for(feed))
             # A replaced key may still settle, but only its holder knows whether it can sign.
             if feed in self.replaced and not (may_settle and feed in (entry.author, viewer)):
                 return Hindrance("author replaced" if feed == entry.author else "replaced", feed)
             if not may_settle:
                 return Hindrance("left", feed)
-        return None
+        asked = entry.payee if entry.author == entry.payer else entry.payer
+        return Hindrance("keyless", asked) if asked in self.keyless else None
+
+    def can_ask(self, feed: FeedId) -> bool:
+        """Return whether a new entry of the owner can reach somebody, who has to confirm it."""
+        return feed not in self.keyless
+
+    @property
+    def present(self) -> list[FeedId]:
+        """Return the people between whom no entry has a hindrance."""
+        return [*filter(self.can_ask, self.people)]
 
     def has(self, feed: FeedId) -> bool:
         """Return whether a person takes part."""
@@ -174,7 +191,7 @@ class Advice(Struct, frozen=True):
 
 
 class Hindrance(Struct, frozen=True):
-    """Why an entry cannot be confirmed: ``left``, ``replaced`` or ``author replaced``."""
+    """Why nobody confirms an entry: ``left``, ``keyless``, ``replaced`` or ``author replaced``."""
 
     kind: str
     person: FeedId
@@ -190,6 +207,11 @@ class Gap(Struct, frozen=True):
     kind: str
     person: FeedId
     other: FeedId | None = None
+
+    @property
+    def is_absence(self) -> bool:
+        """Return whether it only says that somebody has left, which makes no balance wrong."""
+        return self.kind in {"left", "outside"}
 
 
 class OpenBill(Struct, frozen=True):
@@ -234,6 +256,15 @@ class Statement(Struct, frozen=True):
 def is_opened_for(circle: Circle, group: str | None, author: FeedId) -> bool:
     """Return whether an account is in a circle's group, and its author is or was a member."""
     return circle.group == group and any(author in each.state.members for each in circle.minutes)
+
+
+def lookalikes(accounts: Collection[Account]) -> list[Account]:
+    """Return the accounts of circles that have the name and unit of another one there.
+
+    They arise when two members who are out of sync each split the first bill.
+    """
+    counts = Counter((each.circle, each.name, each.unit) for each in accounts if each.circle)
+    return [each for each in accounts if counts[each.circle, each.name, each.unit] > 1]
 
 
 def carriers(circle: Circle, agreed: Collection[FeedId]) -> dict[FeedId, FeedId]:

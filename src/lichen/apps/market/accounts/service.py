@@ -9,10 +9,14 @@ from lichen.apps.market import amounts
 from lichen.apps.market.accounts import actions, api, debts, gaps, queries
 from lichen.apps.market.accounts.rules import Account, Statement
 from lichen.apps.market.checks import language_or_english
+from lichen.apps.market.members import names_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError, Peer, method_table
 from lichen.words import N_, words_for
+
+CHOICES_MAX = 10
+"""How many people a refusal suggests."""
 
 
 async def _list(peer: Peer, _request: api.ListAccounts) -> list[api.ListedAccount]:
@@ -61,10 +65,10 @@ async def _record(peer: Peer, request: api.EntryRequest) -> api.Booked:
     account, named = await queries.open_account(peer, request.id), FeedId(request.person)
     others = [named] if named else [feed for feed in account.everybody if feed != peer.id]
     if len(others) != 1:
-        raise ApiError("usage", N_("In a common account, name the other person."))
+        raise await _ask_for_person(peer, account, others)
     amount = _read_value("amount", request.amount, request.language, account)
     payer, payee = (peer.id, others[0]) if isinstance(request, api.Pay) else (others[0], peer.id)
-    others_open = await asyncio.to_thread(queries.unanswered_change, peer, account)
+    others_open = await asyncio.to_thread(queries.expected_change, peer, account)
     key = await actions.record(peer, account.id, payer, payee, amount, request.note)
     return _booked(peer, key, account, amount if payee == peer.id else -amount, others_open)
 
@@ -76,7 +80,7 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
         if not owed:
             raise await asyncio.to_thread(_nothing_to_repay, peer, account)
         if not request.person and len(owed) > 1:
-            raise ApiError("usage", N_("In a common account, name the other person."))
+            raise await _ask_for_person(peer, account, [*owed])
         person = FeedId(request.person) or next(iter(owed))
         if request.amount:
             amount = _read_value("amount", request.amount, request.language, account)
@@ -86,9 +90,18 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
             raise ApiError("usage", N_("You owe this person nothing. Say how much you paid."))
         words = words_for(language_or_english(request.language))
         note = request.note or words.translate(debts.NOTE)
-        others_open = await asyncio.to_thread(queries.unanswered_change, peer, account)
+        others_open = await asyncio.to_thread(queries.expected_change, peer, account)
         key = await actions.repay(peer, account.id, person, amount, note)
     return _booked(peer, key, account, amount, others_open)
+
+
+async def _ask_for_person(peer: Peer, account: Account, choices: list[FeedId]) -> ApiError:
+    """Return the refusal of an entry that names nobody, with the people to choose from."""
+    shown = [*filter(account.can_ask, choices)][:CHOICES_MAX]
+    names = await names_in(peer, account.circle, shown)
+    hint = N_("Add --with and a person, such as: {names}", names=", ".join(names.values()))
+    reason = N_("In a common account, name the other person.")
+    return ApiError("usage", reason, hint if shown else "")
 
 
 def _nothing_to_repay(peer: Peer, account: Account) -> ApiError:

@@ -1,7 +1,7 @@
 """The texts about accounts that pages, commands and errors share."""
 
 from lichen.apps.market.accounts.conflicts import DONE, DOUBLE, RIVAL, VOID
-from lichen.apps.market.accounts.rules import Gap, Hindrance
+from lichen.apps.market.accounts.rules import Account, Gap, Hindrance
 from lichen.apps.market.amounts import Amount, format_amount
 from lichen.words import N_, N_many, Phrase, Words
 
@@ -18,6 +18,12 @@ STAYS_BEHIND = N_(
 NO_KEY = N_(
     "The circle has a new key, which you do not have, so you see no new entries or answers. "
     "Your open entries may already be confirmed. Ask a member for your balance."
+)
+UNREAD = N_("This person cannot read new entries, and so could never confirm this one.")
+THEY_WRITE = N_("Ask the other person to write the entry, and confirm it.")
+LOOKALIKE = N_(
+    "The circle has more than one account of this name. Each has its own balance, and new bills "
+    "go to the one in which most take part."
 )
 JOIN_FIRST = N_("Agree to the account first. Your balance then includes that of your old identity.")
 ASK_AGAIN = N_(
@@ -40,11 +46,11 @@ def describe_balance(balance: Amount, words: Words, *, is_confirmed: bool) -> st
     """Return the owner's balance after an entry, which may still need its confirmation."""
     amount = format_amount(Amount(abs(balance.value), balance.unit), words)
     if balance.value < 0:
-        now = N_("You now owe {amount} in all.", amount=amount)
-        later = N_("Once it is confirmed, you owe {amount} in all.", amount=amount)
+        now = N_("You now owe {amount} in this account.", amount=amount)
+        later = N_("Once it is confirmed, you owe {amount} in this account.", amount=amount)
     elif balance.value > 0:
-        now = N_("You are now owed {amount} in all.", amount=amount)
-        later = N_("Once it is confirmed, you are owed {amount} in all.", amount=amount)
+        now = N_("You are now owed {amount} in this account.", amount=amount)
+        later = N_("Once it is confirmed, you are owed {amount} in this account.", amount=amount)
     else:
         now = N_("Your balance is now zero.")
         later = N_("Once it is confirmed, your balance is zero.")
@@ -84,6 +90,11 @@ def describe_hindrance(hindrance: Hindrance, name: str = "") -> Phrase:
             "This entry is from an identity that was replaced, so it cannot be confirmed. "
             "It can be disputed, and entered again with the new identity."
         )
+    if hindrance.kind == "keyless":
+        return N_(
+            "This entry waits for somebody who cannot read new entries any more. "
+            "Its author can withdraw it, and ask that person to write it."
+        )
     if not name:
         return N_(
             "One of the two people is not in the circle, so this entry cannot be confirmed. "
@@ -96,8 +107,14 @@ def describe_hindrance(hindrance: Hindrance, name: str = "") -> Phrase:
     )
 
 
-def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
+def describe_gap(account: Account, gap: Gap, name: str, other: str) -> Phrase:
     """Return the warning about a gap, given the names of its people."""
+    if gap.is_absence and not account.can_ask(gap.person):
+        return N_(
+            "{name} has an open balance, but cannot read new entries any more. "
+            "To settle it here, they must write the entry, and the other person confirm it.",
+            name=name,
+        )
     if gap.kind == "block":
         return N_(
             "{name} blocks {other}, so entries may not reach every member. Balances can differ.",
@@ -116,12 +133,13 @@ def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
             name=name,
         ),
         "left": N_(
-            "{name} has left with an open balance. It can still be settled here.",
+            "{name} has left with an open balance. "
+            "It can be settled here only if they still use Lichen, since both must confirm.",
             name=name,
         ),
         "outside": N_(
             "{name} is not a member of the circle, but has an open balance. "
-            "It can still be settled here.",
+            "It can be settled here only if they still use Lichen, since both must confirm.",
             name=name,
         ),
         "minutes": NO_MINUTES,

@@ -82,7 +82,7 @@ async def _read(peer: Peer, key: MsgId | None) -> tuple[cards.Card, dict[str, ob
         raise ApiError("not-found", N_("This entry is not here."))
     return card, {
         "card": card,
-        "unpaid": await asyncio.to_thread(debts.unpaid, peer, card.bill.account),
+        "repayable": await asyncio.to_thread(debts.repayable, peer, card.bill.account),
         "repaying": await asyncio.to_thread(debts.repaying, peer, card.bill.account),
     }
 

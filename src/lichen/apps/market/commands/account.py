@@ -10,10 +10,11 @@ from msgspec.structs import replace
 from lichen.appkit.commands.groups import resolve_group
 from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.market.accounts import api
-from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
+from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement, lookalikes
 from lichen.apps.market.accounts.wording import (
     ADVICE,
     ASK_AGAIN,
+    LOOKALIKE,
     describe_balance,
     describe_final_balance,
     describe_gap,
@@ -95,7 +96,9 @@ async def list_command(session: Session) -> None:
         session.out.table(("ID", _("Your balance"), _("Limit"), _("Name")), rows)
         for account in accounts:
             for gap in account.gaps:
-                session.out.warning(f"{short_id(account.id)}  {_gap(gap, names)}")
+                session.out.warning(f"{short_id(account.id)}  {_gap(account, gap, names)}")
+        if alike := " ".join(short_id(each.id) for each in lookalikes(accounts)):
+            session.out.info(f"{alike}  {WORDS.translate(LOOKALIKE)}")
 
 
 @command("show", examples=("lichen market account show %Kwa6Ey",), exits=FINDS)
@@ -297,7 +300,7 @@ async def _publish(session: Session, request: api.Change[Any]) -> None:
 
 
 def _warnings(statement: Statement, names: Names, own: FeedId) -> Iterator[str]:
-    yield from (_gap(gap, names) for gap in statement.gaps)
+    yield from (_gap(statement.account, gap, names) for gap in statement.gaps)
     for entry in dict.fromkeys([*statement.entries, *statement.waiting]):
         if entry.state == "claimed" and (hindrance := statement.account.hindrance(entry, own)):
             text = describe_hindrance(hindrance, names.name(hindrance.person))
@@ -311,9 +314,9 @@ def _warnings(statement: Statement, names: Names, own: FeedId) -> Iterator[str]:
             yield "  " + _("If so, correct it: {command}").format(command=command_line)
 
 
-def _gap(gap: Gap, names: Names) -> str:
+def _gap(account: Account, gap: Gap, names: Names) -> str:
     return WORDS.translate(
-        describe_gap(gap, names.name(gap.person), names.name(gap.other or gap.person))
+        describe_gap(account, gap, names.name(gap.person), names.name(gap.other or gap.person))
     )
 
 

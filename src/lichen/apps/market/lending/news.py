@@ -5,17 +5,19 @@ from collections.abc import Iterator
 from lichen.apps.market.app import offer_path
 from lichen.apps.market.deals import stages
 from lichen.apps.market.deals.api import Case
+from lichen.apps.market.members import left_ms
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import closed_ms, read_offers
 from lichen.apps.market.offers.scopes import Scope
 from lichen.feed.circles import hidden_by
-from lichen.sdk import ActivityItem, Circle, FeedId, MsgId, Peer
+from lichen.sdk import ActivityItem, Circle, MsgId, Peer
 from lichen.words import N_, Phrase
 
 _CHANGED = N_("{name} has changed it. Ask again if it still suits you", name="{name}")
 _WITHDRAWN = N_("{name} has withdrawn it", name="{name}")
 _UNLISTED = N_("Your request to {name} has ended, as this is no longer listed", name="{name}")
 _REPLACED = N_("{name} has a new identity, so it is up to you to mark this as done", name="{name}")
+_LEFT = N_("{name} is no longer in the circle, and this is not finished", name="{name}")
 _HIDDEN = N_("{name} hid your offer", name="{name}")
 
 
@@ -63,7 +65,9 @@ def _cause(peer: Peer, case: Case, offer: Offer, scope: Scope) -> tuple[Phrase, 
     circle = scope.circle
     other = case.deal.other(peer.id)
     if case.stage in stages.RUNNING and case.section != "past" and other in circle.replaced:
-        return _REPLACED, _left_ms(circle, other)
+        return _REPLACED, left_ms(circle, other)
+    if case.stage == "agreed" and other not in scope.members:
+        return _LEFT, left_ms(circle, other)
     was_given_away = case.warning == "taken" and not offer.comes_back
     if case.stage != "gone" or offer.author == peer.id or was_given_away:
         return None
@@ -71,22 +75,9 @@ def _cause(peer: Peer, case: Case, offer: Offer, scope: Scope) -> tuple[Phrase, 
         is_changed = offer.latest and not offer.is_deleted
         return _CHANGED if is_changed else _WITHDRAWN, closed_ms(peer, offer)
     key = scope.hidden_version(offer)
-    return _UNLISTED, _hidden_ms(circle, key) if key else _left_ms(circle, other)
+    return _UNLISTED, _hidden_ms(circle, key) if key else left_ms(circle, other)
 
 
 def _hidden_ms(circle: Circle, key: MsgId) -> float:
     entries = (each for each in reversed(circle.minutes) if hidden_by(each).get(key))
     return next(entries, circle.minutes[0]).statement.received_ms
-
-
-def _left_ms(circle: Circle, feed: FeedId) -> float:
-    """Return when a person's notice of leaving arrived, or else the entry that removed them."""
-    request = circle.requests.get(feed)
-    if request and not request.is_joined:
-        return request.statement.received_ms
-    first_without = circle.minutes[-1]
-    for entry in reversed(circle.minutes):
-        if feed in entry.state.members:
-            break
-        first_without = entry
-    return first_without.statement.received_ms

@@ -23,6 +23,8 @@ class Item(Hidden, frozen=True):
     offer: Offer
     status: str
     """``open``, ``own``, ``asked`` by the owner, ``promised``, ``hidden`` or ``gone``."""
+    has_expired: bool = False
+    """It is ``gone`` only because its time is up, which nobody has decided."""
 
     @property
     def is_withheld(self) -> bool:
@@ -37,7 +39,7 @@ class Item(Hidden, frozen=True):
 
     def line(self, words: Words) -> str:
         """Return its terms, or why it cannot be asked for."""
-        return describe_item(self.offer, self.status, words)
+        return describe_item(self.offer, "expired" if self.has_expired else self.status, words)
 
 
 def items_of(peer: Peer, found: Iterable[Offer], now: float) -> list[Item]:
@@ -48,15 +50,17 @@ def items_of(peer: Peer, found: Iterable[Offer], now: float) -> list[Item]:
     items = []
     for offer in found:
         status = offer.status(now * 1000)
+        is_listed = any(each.lists(offer) for each in scopes)
+        has_expired = is_listed and status == "expired"
         if (scope := scope_of(scopes, offer)) and scope.hidden_version(offer):
             status = "hidden"
-        elif status in {"closed", "expired"} or not any(each.lists(offer) for each in scopes):
+        elif status in {"closed", "expired"} or not is_listed:
             status = "gone"
         elif status == "open" and offer.author == peer.id:
             status = "own"
         elif status == "open" and offer.id in asked:
             status = "asked"
-        items.append(Item(offer, status))
+        items.append(Item(offer, status, has_expired))
     return items
 
 

@@ -52,8 +52,12 @@ def describe_item(offer: Offer, status: str, words: Words) -> str:
     """Return the terms of a circle's offer in a few words, or why it cannot be asked for."""
     if status == "hidden":
         return words.translate(HIDDEN)
+    if status == "expired":
+        return words.translate(_STATUS_LABELS["expired"])
     is_need = offer.side == "need"
-    if is_need and status in {"gone", "promised"}:
+    if is_need and status == "promised":
+        return words.gettext("Help was found")
+    if is_need and status == "gone":
         return words.gettext("No longer needed")
     if status == "gone":
         return words.translate(GONE)

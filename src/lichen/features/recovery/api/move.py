@@ -11,7 +11,7 @@ from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.requests import Json, Result
-from lichen.words import N_
+from lichen.words import N_, Phrase, parse_phrase
 
 
 class MoveEntry(Record, Hidden, frozen=True):
@@ -113,6 +113,8 @@ class MovePreview(Record, frozen=True):
     """Null unless the old identity is a host on this computer."""
     repositories: list[MoveRepository] = []
     """Empty without ``private``."""
+    unsettled: list[Json] = []
+    """The template and values of a sentence for each debt or open entry. Only with ``private``."""
 
     def without(self, names: Sequence[str]) -> list[MoveEntry]:
         """Return the entries that are not named. Raises ApiError for an unknown name."""
@@ -138,6 +140,11 @@ class MoveResult(Record, frozen=True):  # also the stored form, in local.db
     """Empty without ``private``."""
     repositories: list[MoveRepository] = []
     """Empty without ``private``."""
+
+
+def unsettled_in(preview: MovePreview) -> list[Phrase]:
+    """Return the sentences about what the old identity has not settled."""
+    return [*filter(None, map(parse_phrase, preview.unsettled))]
 
 
 def other_tasks(move: MovePreview | MoveResult) -> list[MoveTask]:

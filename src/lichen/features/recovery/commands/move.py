@@ -158,7 +158,11 @@ async def _format_preview(
                 if (each.kind, each.is_private) == (kind, is_private)
             ]
             lines += [f"  {WORDS.translate(title)}", *rows] if rows else []
-    lines += _format_tasks(api.other_tasks(preview))
+    await names.learn(feed for task in preview.tasks for feed in task.people)
+    lines += _format_tasks(api.other_tasks(preview), preview.old, names)
+    if unsettled := api.unsettled_in(preview):
+        lines.append(WORDS.translate(texts.UNSETTLED))
+        lines += [f"  {safe_line(WORDS.translate(each))}" for each in unsettled]
     lines += move_circles.format_circles(preview.circles, names, heirs)
     lines += _format_repositories(preview.repositories, repositories, has_claim=has_claim)
     if not preview.is_lost:
@@ -183,8 +187,11 @@ def _format_entry(entry: api.MoveEntry, names: Names) -> str:
     return " · ".join(filter(None, parts))
 
 
-def _format_tasks(tasks: list[api.MoveTask]) -> list[str]:
-    rows = [f"  {WORDS.gettext(each.label)} {safe_line(each.name)}" for each in tasks]
+def _format_tasks(tasks: list[api.MoveTask], old: FeedId, names: Names) -> list[str]:
+    rows = []
+    for task in tasks:
+        name = task.name or ", ".join(names.name(feed) for feed in task.people if feed != old)
+        rows.append(f"  {WORDS.gettext(task.label)} {safe_line(name)}".rstrip())
     heading = f"{WORDS.translate(texts.TASKS)}. {WORDS.translate(texts.TASKS_HINT)}"
     return [heading, *rows] if rows else []
 
@@ -218,7 +225,7 @@ def _show_result(out: Output, result: api.MoveResult, names: Names) -> None:
         steps[WORDS.translate(texts.CLAIM)] = "lichen identity move --claim"
     moved = _("You have moved from {id}.").format(id=result.old)
     lines = (f"  {step}: {typed}" for step, typed in steps.items())
-    left = _format_tasks(api.other_tasks(result))
+    left = _format_tasks(api.other_tasks(result), result.old, names)
     left += move_circles.format_circles(result.circles, names, {})
     left += _format_repositories(result.repositories, (), has_claim=result.is_claimed)
     out.info("\n".join([moved, *lines, WORDS.translate(texts.THIEF), *left]))

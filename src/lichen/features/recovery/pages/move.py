@@ -96,6 +96,7 @@ async def show_preview(visit: OwnVisit, fault: ApiError | None) -> Answer:
     data = {
         "preview": preview,
         "tasks": api.other_tasks(preview),
+        "unsettled": api.unsettled_in(preview),
         "texts": texts,
         "typed": typed,
         "fault": fault,

@@ -25,7 +25,7 @@ async def preview_move(service: Service, request: api.PreviewMove) -> api.MovePr
     if request.private:
         return replace(preview, entries=entries)
     public = [each for each in entries if not each.is_private]
-    return replace(preview, entries=public, tasks=[], circles=[], repositories=[])
+    return replace(preview, entries=public, tasks=[], circles=[], repositories=[], unsettled=[])
 
 
 async def move(service: Service, request: api.Move) -> api.MoveResult:
