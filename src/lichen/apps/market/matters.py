@@ -46,7 +46,7 @@ async def open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]
     found = [
         N_("This person has not settled the account “{name}”.", name=each.title or N_("Account"))
         for each in await _accounts_in(peer, group)
-        if each.balances.get(feed)
+        if bool(each.balances.get(feed))
         or await asyncio.to_thread(accounts.has_unanswered, peer, each, feed)
     ]
     return [*found, *await _loans(peer, group, feed)]

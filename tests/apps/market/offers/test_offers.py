@@ -114,7 +114,7 @@ def test_the_form_reports_errors_retains_the_picture_and_replaces(visit: Visit) 
         files = {"picture": ("a.png", file.getvalue())}
         page = await site.post("/market/add", typed, files=files)
         assert page.status_code == 400
-        assert "Do you mean 1500 EUR or 1.5 EUR?" in page.text
+        assert "Do you mean 1500 EUR or 1.50 EUR?" in page.text
         moved = await site.post("/market/add", fields_in(page) | {"price": "15 €"})
         form = await site.get(moved.headers["location"] + "/edit")
         moved = await site.post("/market/add", fields_in(form) | {"title": "Dark honey"})

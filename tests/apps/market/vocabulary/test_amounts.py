@@ -106,11 +106,11 @@ def test_what_people_type_is_read(language: str, text: str, meant: str) -> None:
     ("language", "text", "question"),
     [
         ("en", "1,0000 h", "1 h or 10000 h"),
-        ("de", "1.500 €", "1500 EUR or 1,5 EUR"),
+        ("de", "1.500 €", "1500 EUR or 1,50 EUR"),
         ("en", "1.125 kg", "1.1250 kg or 1125 kg"),
         ("en", "$5", "5 USD / 5 CAD"),
         ("es", "200 pesos", "200 MXN"),
-        ("en", "12$50", "12.5 USD"),
+        ("en", "12$50", "12.50 USD"),
         ("en", "2 lb", "about 907 g"),
         ("en", "2 pounds", "907 g or 2 GBP"),
         ("de", "1 Pfund", "500 g / 454 g or 1 GBP"),

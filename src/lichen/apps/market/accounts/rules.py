@@ -263,8 +263,9 @@ def lookalikes(accounts: Collection[Account]) -> list[Account]:
 
     They arise when two members who are out of sync each split the first bill.
     """
-    counts = Counter((each.circle, each.name, each.unit) for each in accounts if each.circle)
-    return [each for each in accounts if counts[each.circle, each.name, each.unit] > 1]
+    counts = Counter((each.circle, each.name, each.unit) for each in accounts)
+    of_circles = (each for each in accounts if each.circle)
+    return [each for each in of_circles if counts[each.circle, each.name, each.unit] > 1]
 
 
 def carriers(circle: Circle, agreed: Collection[FeedId]) -> dict[FeedId, FeedId]:
