@@ -8,6 +8,7 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.apps.git.app import APP, issue_path
+from lichen.apps.git.issues.content import encode_pull
 from lichen.apps.git.issues.queries import open_issue
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.repos.queries import open_repo
@@ -113,6 +114,7 @@ def test_activity_has_what_concerns_the_owner(visit: Any, project: Any, writer: 
             ("{name} mentioned you", "tools: Spam", True),
             ("{name} mentioned you", "tools: Question", False),
             ("{name} assigned this to you", "tools: Task", False),
+            ("{name} approved a pull request", "tools: Mine", False),
             ("{name} merged a pull request", "tools: Mine", False),
         }
         page = (await site.get("/activity")).text
@@ -138,9 +140,87 @@ def test_activity_has_the_changes_of_a_team(visit: Any, writer: Any) -> None:
         await site.receive(cleo)
         assert [each.sentence for each in await APP.activity(peer, time.time() * 1000)] == [
             "{name} made you a maintainer",
-            "{name} handed a repository over to somebody else",
+            "{name} handed a repository over to another person or to their own new identity",
             "{name} removed you as a maintainer",
         ]
+
+    visit(scene)
+
+
+async def news_of(made: Any) -> list[tuple[str, str]]:
+    await made.mirror()
+    found = await APP.activity(made.peer, time.time() * 1000)
+    return [(each.sentence, each.text) for each in found]
+
+
+def test_a_cancelled_push_is_no_proposal(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, ana, eve = await project(site), writer(1), writer(2)
+        await site.call("publish", {"type": "contact", "contact": eve.id, "following": True})
+        team = {"type": "git-maintainers", "repo": now(ana, type="git-repo", name="app")}
+        now(ana, **team, maintainers=[site.own, eve.id])
+        await site.receive(ana)
+        made.repo = await open_repo(made.peer, team["repo"])
+        await made.push_as(eve, {FIX: made.work.commit("Stolen")})
+        now(ana, **team, maintainers=[site.own], until={ana.id: 2, eve.id: 1}, cancel={eve.id: 0})
+        await site.receive(ana)
+        assert (await news_of(made))[1:] == [
+            ("{name} cancelled pushes of a former maintainer", f"app: {eve.id[:9]}")
+        ]
+
+    visit(scene)
+
+
+def test_a_reviewer_hears_of_a_revision(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, eve, ben = await project(site, {"a": "1"}), writer(1), writer(2)
+        repo = made.repo.id
+        first = made.work.commit("Fix")
+        await made.push_as(eve, {FIX: first})
+        key = now(eve, **encode_pull(repo, "main", repo, "fix", first), text="Fix")
+
+        async def revise(title: str) -> None:
+            now(eve, type="git-update", repo=repo, refs={FIX: made.work.commit(title)})
+            await site.receive(eve)
+
+        revised = ("{name} pushed a new revision", "notes: Fix")
+        await revise("Before the review")
+        await site.call("git.issues.comment", {"id": key, "verdict": "changes"})
+        assigned = await site.call("git.issues.edit", {"id": key, "assignees": {ben.id: True}})
+        assert revised not in await news_of(made)
+        await revise("After the review")
+        assert revised in await news_of(made)
+
+        assert f"lichen mirror add {eve.id}" in str(assigned["notes"])
+        assert "may not see this" in (await site.get(issue_path(key))).text
+        ben.write(type="contact", contact=eve.id, following=True)
+        await site.receive(ben)
+        await made.peer.folded("contacts")
+        assert "may not see this" not in (await site.get(issue_path(key))).text
+
+    visit(scene)
+
+
+def test_a_contributor_hears_of_a_verdict(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, ana = await project(site), writer(1)
+        repo = now(ana, type="git-repo", name="app")
+        await site.receive(ana)
+        made.repo = await open_repo(made.peer, repo)
+        await made.push_as(ana, {"refs/heads/main": made.work.commit("First")})
+
+        async def request(title: str) -> str:
+            refs = {"refs/for/main": made.work.commit(title)}
+            return " ".join((await made.push(refs, options={"title": "Fix"})).notes)
+
+        assert "may never see this" in await request("Fix")
+        (pull,) = await listed(site, "git.issues.list", repo=repo, pulls=True)
+        assert [await news_of(made), await news_of(made)] == [[], []]
+        said = {"commit": pull["pull"]["first"], "verdict": "changes"}
+        now(ana, type="post", root=pull["id"], issue=pull["id"], repo=repo, text="No", review=said)
+        await site.receive(ana)
+        assert await news_of(made) == [("{name} requested changes", "app: Fix")]
+        assert "may never see this" not in await request("Better")
 
     visit(scene)
 

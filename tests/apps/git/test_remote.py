@@ -27,7 +27,7 @@ def test_two_peers_without_a_server(start_peer: Any, tmp_path: Path) -> None:
     theirs = Work(tmp_path / "theirs", lichen_environment(two.home))
     url = lichen(ours, "create")
     assert ours.git("ls-remote", "ssb") == ""
-    assert b"its owner's messages are missing" in theirs.run("git", "ls-remote", url).stderr
+    assert b"the messages of its creator are missing" in theirs.run("git", "ls-remote", url).stderr
     ours.commit("First", {"a": "1"})
     ours.git("tag", "-am", "One", "v1")
     ours.commit("\x1b[2JSecond", {"a": "2"})
@@ -84,6 +84,51 @@ def work(start_peer: Any, tmp_path: Path) -> Work:
     lichen(made, "create")
     made.commit("First", {"a": "1"})
     return made
+
+
+def test_a_merge_is_not_warned_of_and_a_cancelled_commit_is(
+    start_peer: Any, tmp_path: Path
+) -> None:
+    one, two = start_peer(), start_peer()
+    befriend(one, two)
+    ours = Work(tmp_path / "notes", lichen_environment(one.home)).init()
+    theirs = Work(tmp_path / "theirs", lichen_environment(two.home))
+    url = lichen(ours, "create")
+    ours.commit("First")
+    ours.git("push", "ssb", "main")
+    said = ours.run("lichen", "git", "who", "--add", two.feed).stderr.decode()
+    assert f"lichen mirror add {one.feed} {two.feed} " in said
+    two.connect(one.address)
+    two.wait_for({one.feed: one.received(one.feed)})
+    lichen(theirs, "clone", url, ".")
+    one.stop()
+
+    ours.commit("Ours")
+    ours.git("push", "ssb", "main")
+    concurrent = theirs.commit("Theirs")
+    theirs.git("push")
+    one.start()
+    two.connect(one.address)
+    wait_until(lambda: one.call("git.who", {"repo": url})["conflicts"], 120)
+    assert b"Merge it and push" in ours.run("git", "push", "-q", "ssb", "main").stderr
+    ours.git("fetch", "ssb")
+    ours.git("merge", concurrent)
+    pushed = ours.run("git", "push", "-q", "ssb", "main")
+    assert (pushed.returncode, pushed.stderr) == (0, b"")
+
+    two.wait_for({one.feed: one.received(one.feed)})
+    theirs.git("pull", "--ff-only")
+    stolen = theirs.commit("Stolen")
+    theirs.git("push")
+    one.wait_for({two.feed: two.received(two.feed)})
+    ours.git("pull", "--ff-only", "ssb", "main")
+    lichen(ours, "who", "--cancel-from", json.loads(lichen(ours, "log", "-n", "1", "--json"))["id"])
+    assert (
+        f"Your branch has the commit {stolen[:8]}"
+        in ours.run("git", "fetch", "ssb").stderr.decode()
+    )
+    ours.git("reset", "--hard", "ssb/main")
+    assert b"cancelled" not in ours.run("git", "fetch", "ssb").stderr
 
 
 def test_a_push_that_git_cannot_hand_over_fails(work: Work, tmp_path: Path) -> None:

@@ -35,7 +35,7 @@ def test_half_arrived_then_conflict_then_merge(visit: Any, project: Any, writer:
     async def scene(site: Any) -> None:
         made, other = await project(site, {"a": "1"}), writer(1)
         await made.change(add=[other.id])
-        assert f"lichen follow {other.id}" in await warnings(made)
+        assert f"lichen mirror add {other.id}" in await warnings(made)
         base = (await made.mirror()).resolved.chosen[MAIN]
         theirs = made.work.commit("Theirs", {"b": "1"})
         pack = made.pack(theirs, f"^{base.sha}")
@@ -45,7 +45,12 @@ def test_half_arrived_then_conflict_then_merge(visit: Any, project: Any, writer:
 
         made.work.git("reset", "--hard", base.sha)
         ours = made.work.commit("Ours", {"c": "1"})
-        await made.push()
+        count = len(site.own_messages())
+        for value in ours, None:
+            with pytest.raises(ApiError, match="has pushed to main before you"):
+                await made.push({MAIN: value})
+        assert len(site.own_messages()) == count
+        await made.push(options={"no-wait": ""})
         await made.peer.blobs.add(pack)
         mirror = await made.mirror()
         assert mirror.refs == {MAIN: ours, mirror.resolved.conflicts[0].ref: theirs}
@@ -57,6 +62,30 @@ def test_half_arrived_then_conflict_then_merge(visit: Any, project: Any, writer:
         await made.push()
         assert (await made.mirror()).refs == made.work.refs()
         assert not await warnings(made)
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("has_their_commit", [False, True])
+def test_a_pack_that_never_arrives_stops_only_one_push(
+    visit: Any, project: Any, writer: Any, has_their_commit: bool
+) -> None:
+    async def scene(site: Any) -> None:
+        made, other = await project(site, {"a": "1"}), writer(1)
+        await made.change(add=[other.id])
+        base = (await made.mirror()).resolved.chosen[MAIN]
+        theirs = made.work.commit("Theirs", {"b": "1"})
+        await made.push_as(
+            other, {MAIN: theirs}, packs=[link_of(b"lost")], repoBranch=[base.update]
+        )
+        await made.push({"refs/heads/other": base.sha})
+        if not has_their_commit:
+            made.work.git("reset", "--hard", base.sha)
+        made.work.commit("Ours", {"c": "1"})
+        await made.push(options={} if has_their_commit else {"no-wait": ""})
+        last = made.work.commit("Next")
+        await made.push()
+        assert (await made.mirror()).refs[MAIN] == last
 
     visit(scene)
 
@@ -273,7 +302,7 @@ def test_lookup_explains_what_is_wrong(visit: Any, project: Any, writer: Any) ->
             return raised.value.words
 
         assert twin in await error_of("notes")
-        assert f"the owner is {absent.id}" in await error_of(f"ssb://{far}")
+        assert f"lichen mirror add {absent.id}" in await error_of(f"ssb://{far}")
         assert "No repository" in await error_of(far[:9])
         assert "not a repository" in await error_of(post)
         orphan = await open_mirror(made.peer, await open_repo(made.peer, fork[:8]))

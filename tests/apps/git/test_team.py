@@ -13,10 +13,13 @@ from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.repos import checks, queries
 from lichen.apps.git.repos.ancestry import Ancestry
 from lichen.apps.git.repos.queries import open_repo
-from lichen.apps.git.repos.status import warnings_of
+from lichen.apps.git.repos.status import is_complete, warnings_of
+from lichen.apps.git.team.service import team_warnings
 from lichen.apps.git.viewer.releases import releases_of
+from lichen.feed.moves import encode_move
 from lichen.feed.refs import feed_id_from_bytes
 from lichen.node.errors import ApiError
+from lichen.words import parse_phrase
 
 MAIN = "refs/heads/main"
 TAG = "refs/tags/v1"
@@ -285,6 +288,63 @@ def test_a_hand_over_is_final(visit: Any, project: Any, writer: Any) -> None:
         await site.receive(ben)
         who = await site.call("git.who", {"repo": repo, "add": [cleo.id]})
         assert who["counted"] == [site.own, ben.id, cleo.id]
+
+    visit(scene)
+
+
+def test_a_newcomer_is_told_whose_messages_are_missing(
+    visit: Any, project: Any, writer: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site)
+        founder, owner, left, silent = (writer(number) for number in (1, 2, 3, 4))
+        key = founder.write(type="git-repo")
+        team = {"type": "git-maintainers", "repo": key}
+        founder.write(**team, maintainers=[left.id])
+        until = {founder.id: 2, left.id: 2}
+        founder.write(**team, maintainers=[silent.id], owner=owner.id, until=until)
+        await site.receive(founder)
+        made.repo = await open_repo(made.peer, key)
+        said = await warnings(made)
+        assert f"lichen mirror add {owner.id} {silent.id} {left.id} " in said
+        assert "another person or their own new identity" in said
+        assert "lichen follow" not in said
+
+        owner.write(**encode_move(founder.id, owner.id))
+        await site.receive(owner)
+        await push_on(made, left, "First")
+        assert f"lichen mirror add {silent.id} {left.id} " in await warnings(made)
+        assert not is_complete(made.peer, await made.mirror())
+        block = {"type": "contact", "contact": left.id}
+        await site.call("publish", {**block, "blocking": True})
+        assert left.id[:9] not in await warnings(made)
+        await site.call("publish", {**block, "blocking": False})
+        await push_on(made, left, "Second")
+        assert f"lichen mirror add {silent.id} &&" in await warnings(made)
+        assert is_complete(made.peer, await made.mirror())
+
+        await made.peer.folded("moves")
+        (claim,) = team_warnings(made.peer, await made.mirror())
+        assert f"claims to be the new identity of {founder.id[:9]}" in claim
+
+    visit(scene)
+
+
+def test_everybody_who_is_gone_is_named(
+    visit: Any, project: Any, writer: Any, monkeypatch: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, cleo, dan = await project(site, {"a": "1"}), writer(1), writer(2), writer(3)
+        await made.change(add=[ben.id, cleo.id])
+        roles = {ben.id: "removed", cleo.id: "removed", dan.id: "former", site.own: "former"}
+        for module in "team.readers", "service":
+            monkeypatch.setattr(f"lichen.apps.git.{module}.roles_of", lambda *_: roles)
+        (advice,) = team_warnings(made.peer, await made.mirror())
+        assert advice.endswith(f"--from-now --remove {ben.id} --remove {cleo.id}")
+
+        steps = OfflineClient(site.service).source("git.open", {"repo": made.repo.id, "push": True})
+        said = [text async for step in steps for text in step.get("warnings", ())]
+        assert parse_phrase(said[-1]).endswith(f"removes them for good: {dan.id[:9]}.")
 
     visit(scene)
 

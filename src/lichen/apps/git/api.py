@@ -122,6 +122,8 @@ class People(msgspec.Struct, frozen=True):
     """The new value of each ref that the call's change moves; null if it disappears."""
     notes: list[Json] = []
     """What that change undoes and keeps."""
+    feeds: list[FeedId] = []
+    """Whose messages a clone needs: the present and former owners and maintainers."""
 
 
 class ReleaseFile(msgspec.Struct, frozen=True):
@@ -176,6 +178,10 @@ class Opening(msgspec.Struct, frozen=True, omit_defaults=True):
     path: str | None = None
     scratch: bool = False
     """``path`` was made for this fetch, and the caller removes it."""
+    unmerged: list[Json] | None = None
+    """Before a push, those of ``warnings`` that it may end."""
+    cancelled: list[str] | None = None
+    """With ``path``, commits that the owner has cancelled and that the default branch lacks."""
 
 
 class Pushed(msgspec.Struct, frozen=True):
@@ -185,6 +191,8 @@ class Pushed(msgspec.Struct, frozen=True):
     reported: dict[str, str]
     """For each ref below ``refs/for/``, the ref that git reports instead."""
     notes: list[Json]
+    unmerged: list[Json] = []
+    """Warnings about the conflicts and late pushes that are left."""
 
 
 class RepoChange(Request[Result], kw_only=True):

@@ -15,12 +15,19 @@ from lichen.apps.git.content import HEADS, Repo, is_sha, listed, parse_update
 from lichen.apps.git.issues import service as issues
 from lichen.apps.git.process import no_git_hosting
 from lichen.apps.git.remote.actions import publish_push, pushable_refs, set_default_branch
-from lichen.apps.git.repos import actions, bare, queries, replication
+from lichen.apps.git.repos import actions, bare, checks, queries, replication
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.queries import open_repo
-from lichen.apps.git.repos.status import PRIVATE_PACKS, encode_phrases, progress_of, warnings_of
+from lichen.apps.git.repos.status import (
+    PRIVATE_PACKS,
+    encode_phrases,
+    is_complete,
+    progress_of,
+    unmerged_warnings,
+    warnings_of,
+)
 from lichen.apps.git.team import service as team
-from lichen.apps.git.team.readers import readers_of
+from lichen.apps.git.team.readers import readers_of, roles_of
 from lichen.apps.git.viewer import releases
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
@@ -31,6 +38,8 @@ from lichen.words import N_
 PROGRESS_S = 1.0
 ASK_S = 0.5
 """The time between two rounds of asking peers whether they have a copy."""
+CANCELLED_MAX = 20
+"""The number of cancelled commits that each fetch looks for in the working copy."""
 
 
 class _InRepo(Protocol):
@@ -165,11 +174,6 @@ async def _fetch_packs(
             yield encode_phrases([N_("{state} Fetching…", state=progress_of(peer, mirror))])
 
 
-def _is_complete(mirror: Mirror) -> bool:
-    fetch = mirror.fetch
-    return not (fetch.missing or mirror.resolved.behind or (fetch.unknown and not mirror.refs))
-
-
 async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | api.Synced]:
     queries.check_ids(*request.authors)
     repo = await _open_indexed(peer, request)
@@ -189,7 +193,7 @@ async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | a
         notes.append(PRIVATE_PACKS)
     warnings = encode_phrases(notes)
     yield api.Synced(
-        fetch.packs, fetch.missing, repo.id, _is_complete(mirror), sorted(holders), warnings
+        fetch.packs, fetch.missing, repo.id, is_complete(peer, mirror), sorted(holders), warnings
     )
 
 
@@ -213,21 +217,37 @@ async def _open(peer: Peer, request: api.Open) -> AsyncIterator[api.Opening]:
             yield api.Opening(progress=progress)
         mirror = await open_mirror(peer, repo)
     readers = await asyncio.to_thread(_reader_warnings, peer, repo) if request.push else []
-    yield api.Opening(warnings=encode_phrases([*warnings_of(peer, mirror), *readers]))
+    unmerged = unmerged_warnings(peer, mirror) if request.push else []
+    yield api.Opening(
+        warnings=encode_phrases([*warnings_of(peer, mirror), *readers]),
+        unmerged=encode_phrases(unmerged) or None,
+    )
     path = mirror.path
     if request.push:
         await asyncio.to_thread(replication.sweep_scratch, peer)
         with bare.disk_errors():
             path = bare.make_scratch(path)
             bare.write_refs(path, pushable_refs(mirror, peer.id), mirror.head)
-    elif not mirror.refs and not _is_complete(mirror):
+    elif not mirror.refs and not is_complete(peer, mirror):
         raise ApiError("unreachable", N_("No branch of this repository is complete yet."))
     elif proposed := _tracked_proposals(mirror, peer.id, request.tracked):
         await asyncio.to_thread(replication.sweep_scratch, peer)
         with bare.disk_errors():
             path = bare.make_scratch(path)
             bare.write_refs(path, mirror.served | proposed, mirror.head)
-    yield api.Opening(path=str(path), scratch=not request.push and path != mirror.path)
+    is_scratch = not request.push and path != mirror.path
+    cancelled = [] if request.push else await _dropped_commits(mirror)
+    yield api.Opening(path=str(path), scratch=is_scratch, cancelled=cancelled or None)
+
+
+async def _dropped_commits(mirror: Mirror) -> list[str]:
+    """Return the last cancelled commits that are not on the default branch."""
+    cancelled = mirror.lineage[-1].cancelled[-CANCELLED_MAX:]
+    if not (cancelled and mirror.head in mirror.refs):
+        return []
+    stored = await checks.types_of(mirror.path, cancelled)
+    dropped = await checks.find_unmerged(mirror.path, stored, mirror.refs[mirror.head])
+    return [sha for sha in cancelled if sha in dropped]
 
 
 def _tracked_proposals(mirror: Mirror, own: FeedId, tracked: list[str]) -> dict[str, str]:
@@ -239,10 +259,20 @@ def _tracked_proposals(mirror: Mirror, own: FeedId, tracked: list[str]) -> dict[
 
 
 def _reader_warnings(peer: Peer, repo: Repo) -> list[str]:
-    """Name the old keys that would read a push. Git shows that first, also in a dry run."""
+    """Name the old keys and former members that would read a push, also in a dry run."""
     olds = old_readers(peer, repo.recps)
     names = member_names(peer, olds)
-    return [old_key_reads(names[old]) for old in olds]
+    warnings: list[str] = [old_key_reads(names[old]) for old in olds]
+    roles = roles_of(peer, repo)
+    if former := [f for f, role in roles.items() if role == "former" and f not in (peer.id, *olds)]:
+        warnings.append(
+            N_(
+                "Not in the circle, but still able to read what you push, until the steward "
+                "removes them for good: {who}.",
+                who=queries.name_people(peer, *former),
+            )
+        )
+    return warnings
 
 
 async def _push(peer: Peer, request: api.PublishPush) -> api.Pushed:
@@ -257,7 +287,8 @@ async def _push(peer: Peer, request: api.PublishPush) -> api.Pushed:
     )
     if done.published and not peer.neighbours():
         done.notes.append(N_("No peer is connected. The push is sent when one connects."))
-    return api.Pushed(done.published, done.reported, encode_phrases(done.notes))
+    unmerged = encode_phrases(unmerged_warnings(peer, await open_mirror(peer, done.mirror.repo)))
+    return api.Pushed(done.published, done.reported, encode_phrases(done.notes), unmerged)
 
 
 METHODS = (

@@ -190,6 +190,8 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
     if git.returncode:
         words = safe_line((errors or b"").decode("utf-8", "replace"))
         raise ApiError("failed", _("Git could not clone the repository."), words)
+    if session.out.is_json:  # the helper's output was captured
+        print_phrases(session, warnings, is_urgent=True)
     session.out.value(
         {"url": url, "folder": folder, "hasWarnings": bool(warnings)}, safe_line(folder)
     )
@@ -366,9 +368,10 @@ async def sync_command(
         await names.learn(state.holders)
     print_phrases(session, state.warnings)
     holders = state.holders
-    words = _("Packs here: {here} of {total}. Other peers with a copy: {count}.").format(
-        here=state.packs - state.missing, total=state.packs, count=len(holders)
-    )
+    words = _("Packs here: {here} of {total}. Other peers with a copy: {count}.")
+    if not (state.is_complete or state.missing):  # the packs of missing messages are not counted
+        words = _("The repository is incomplete. Other peers with a copy: {count}.")
+    words = words.format(here=state.packs - state.missing, total=state.packs, count=len(holders))
     session.out.value(state, "\n  ".join([words, *map(names.name, holders)]))
     is_private = (await api.Get(state.id).call(session)).is_private if replicas else False
     if timeout is not None and (state.missing or len(holders) < replicas):

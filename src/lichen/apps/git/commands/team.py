@@ -13,6 +13,7 @@ from lichen.apps.git.commands.working_copy import (
     resolve_repo,
     split_repo,
 )
+from lichen.apps.git.team.fetching import fetch_command
 from lichen.sdk.cli import PERSON, WORDS, Exit, Names, Session, _, safe_line, usage_error
 
 _dry_run = click.option(
@@ -82,6 +83,8 @@ async def who_command(
         names = Names(client)
         await _learn(names, who)
     _print_people(session, who, names)
+    words = _("A newcomer fetches the repository's messages with: {command}")
+    session.out.info(words.format(command=fetch_command(who.feeds)))
     if dry_run:
         session.out.info(_("Nothing was published."))
     elif who.moved and not from_now and not cancel_from and (remove or threshold):

@@ -21,7 +21,7 @@ from lichen.apps.git.repos.replication import wait_until_indexed
 from lichen.apps.git.repos.status import encode_phrases
 from lichen.apps.git.repos.view import PrivateIssuesView
 from lichen.apps.git.rules import Claim
-from lichen.apps.git.team.reach import unheard
+from lichen.apps.git.team.reach import unheard, unseen_by
 from lichen.apps.git.viewer.objects import checked_path, path_bytes
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id
@@ -146,7 +146,10 @@ async def edit(peer: Peer, request: api.Edit) -> api.Published:
         )
         item = rules.encode_change(issue, change)
         members: Content = {"type": "issue-edit", "root": issue.id, "issues": [item]}
-        return await _publish(peer, issue.repo, members, linked)
+        key = (await _publish(peer, issue.repo, members, linked)).id
+    assigned = [feed for feed, is_set in change.assignees.items() if is_set]
+    notes = await asyncio.to_thread(unseen_by, peer, issue, assigned)
+    return api.Published(key, notes=encode_phrases(notes))
 
 
 def _difference(issue: Issue, request: api.Edit, text: str) -> IssueChange:

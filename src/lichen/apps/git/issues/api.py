@@ -26,7 +26,7 @@ class Published(msgspec.Struct, frozen=True, omit_defaults=True):
     id: MsgId | None = None
     already: bool = False
     notes: list[Json] = []
-    """A warning and a text to send, if no maintainer is known to get a new issue."""
+    """A warning and a text to send, if the maintainers or a new assignee may not get the issue."""
 
 
 class IssueWithRevisions(Issue):

@@ -19,7 +19,7 @@ from lichen.apps.git.remote.actions import pushable_refs
 from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.queries import forks_of, trust_of
 from lichen.apps.git.repos.view import read
-from lichen.apps.git.team.reach import unheard
+from lichen.apps.git.team.reach import unheard, unseen_by
 from lichen.apps.git.viewer.diffs import read_diff
 from lichen.apps.git.viewer.objects import text_of
 from lichen.feed.canonical import JsonValue
@@ -266,11 +266,13 @@ async def comment_form(visit: Visit) -> FormPage:
 
 
 def _unheard(peer: Peer, issue: Issue) -> list[Phrase]:
-    """Return the warning for the author, until a maintainer has answered."""
-    trust = trust_of(peer, issue.repo)
-    is_answered = any(each.author in trust.ever for each in issue.events)
-    is_waiting = issue.author == peer.id and issue.state == "open" and not is_answered
-    return unheard(peer, issue.repo, issue.id) if is_waiting else []
+    """Return the warning for the author of an open issue, or for whoever has assigned it."""
+    if issue.state != "open":
+        return []
+    if issue.author == peer.id:
+        return unheard(peer, issue.repo, issue.id)
+    own = {feed for e in issue.events if e.author == peer.id for feed in e.change.assignees}
+    return unseen_by(peer, issue, [feed for feed in issue.assignees if feed in own])
 
 
 async def edit_form(visit: Visit) -> FormPage:

@@ -1,7 +1,7 @@
 """The revisions of a pull request, and their comparison with the base branch."""
 
 import asyncio
-from collections.abc import AsyncIterator, Iterable, Sequence
+from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
@@ -55,9 +55,26 @@ def head_of(peer: Peer, issue: Issue) -> Repo | None:
 
 def read_revisions(peer: Peer, issues: Iterable[Issue]) -> dict[MsgId, list[Revision]]:
     """Return the revisions of pull requests, using only messages. Blocking."""
+    return {issue.id: known for issue, known, _updates in _with_revisions(peer, issues)}
+
+
+def last_revising_pushes(peer: Peer, issues: Iterable[Issue]) -> Iterator[tuple[Issue, MsgId]]:
+    """Yield the pull requests that were revised, each with the push that did so last. Blocking."""
+    for issue, known, updates in _with_revisions(peer, issues):
+        name = HEADS + pull_of(issue).head
+        for each in reversed(updates) if known[1:] else ():
+            pushed = (each.refs.get(name), each.author, each.claimed_ms)
+            if pushed == (known[-1].commit, known[-1].author, known[-1].created_ms):
+                yield issue, each.key
+                break
+
+
+def _with_revisions(
+    peer: Peer, issues: Iterable[Issue]
+) -> Iterator[tuple[Issue, list[Revision], list[Update]]]:
+    """Yield each pull request with its revisions, and the updates of its head repository."""
     updates: dict[MsgId, list[Update]] = {}
     trusts: dict[MsgId, Trust] = {}
-    found = {}
     for issue in issues:
         if issue.pull and (head := head_of(peer, issue)):
             if head.id not in updates:
@@ -67,8 +84,7 @@ def read_revisions(peer: Peer, issues: Iterable[Issue]) -> dict[MsgId, list[Revi
                     parse_update(each.key, each.author, each.sequence, each.shown_ms, each.content)
                     for each in queries.messages_in(peer, head, keys, trusts[head.id])
                 )
-            found[issue.id] = revisions_of(issue, updates[head.id], trusts[head.id])
-    return found
+            yield issue, revisions_of(issue, updates[head.id], trusts[head.id]), updates[head.id]
 
 
 async def revisions(peer: Peer, issue: Issue) -> list[Revision]:

@@ -26,7 +26,14 @@ from lichen.apps.git.issues.pulls import no_branch
 from lichen.apps.git.issues.push_hook import before_push
 from lichen.apps.git.process import lines_of, read_git
 from lichen.apps.git.remote.packs import ids_in, refusal, write_packs
-from lichen.apps.git.remote.push import Push, basis_of, encode_chain, interrupted, is_shared
+from lichen.apps.git.remote.push import (
+    Push,
+    awaited,
+    basis_of,
+    encode_chain,
+    interrupted,
+    is_shared,
+)
 from lichen.apps.git.repos import bare, checks, queries
 from lichen.apps.git.repos.mirror import Mirror, builder_of, lock_of, open_mirror
 from lichen.apps.git.repos.replication import keep
@@ -44,6 +51,8 @@ COMMITS_MAX = 20
 TITLE_CHARACTERS_MAX = 200
 KEEP_CANCELLED = "keep-cancelled"
 """The push option with which a maintainer accepts commits that the owner has cancelled."""
+NO_WAIT = "no-wait"
+"""The push option with which a maintainer moves a ref whose last push has not fully arrived."""
 _KEEP_PROPOSED = N_(
     "Until it is accepted, pull with --no-rebase. A rebase would drop it from your branch."
 )
@@ -131,6 +140,8 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None], curr
             words = N_("{name} has changed in the meantime.", name=name)
             raise ApiError("refused", words, N_("Fetch, and try again."))
     direct = list(push.refs)
+    if decides(mirror, peer.id) and NO_WAIT not in push.options:
+        await _check_awaited(peer, push)
     if peer.id in mirror.trust.counted and KEEP_CANCELLED not in push.options:
         await _check_cancelled(push)
     await before_push(peer, push)
@@ -165,13 +176,31 @@ def _conflicts_of(mirror: Mirror) -> list[rules.Conflict]:
     return [*mirror.resolved.conflicts, *mirror.resolved.unmerged]
 
 
+async def _check_awaited(peer: Peer, push: Push) -> None:
+    """Refuse to displace a push whose packs are on their way. Git only sees the value before it."""
+    for name, claim in awaited(push.mirror, peer.id).items():
+        sha = push.refs.get(name, claim.sha)
+        if sha == claim.sha or (
+            is_sha(sha) and await checks.contains(push.path, sha, str(claim.sha))
+        ):
+            continue
+        words = N_(
+            "{who} has pushed to {name} before you, and that push has not fully arrived yet.",
+            who=queries.name_people(peer, claim.author),
+            name=name.split("/", 2)[-1],
+        )
+        hint = N_(
+            "Wait for it with lichen git sync, then pull and push again. If it never arrives, push "
+            "with -o {option}. Somebody must then merge it if it does arrive.",
+            option=NO_WAIT,
+        )
+        raise ApiError("refused", words, hint)
+
+
 async def _check_cancelled(push: Push) -> None:
     """Refuse to bring back cancelled commits. A clone that had pulled them still has them."""
     mirror = push.mirror
-    history = mirror.lineage[-1]
-    people = {feed for feed, each in mirror.trust.former.items() if each.is_cancelled}
-    cancelled = {claim.sha for claim in history.claims if claim.author in people}
-    cancelled -= {claim.sha for claim in history.claims if history.counts(claim)}
+    cancelled = set(mirror.lineage[-1].cancelled)
     tips = [sha for sha in push.refs.values() if is_sha(sha)]
     if not (cancelled and tips):
         return

@@ -55,6 +55,17 @@ def is_cloning() -> bool:
     return bool(folder) and not any(Path(str(folder), n).exists() for n in ("index", "FETCH_HEAD"))
 
 
+def cancelled_warnings(cancelled: Sequence[str]) -> Iterator[str]:
+    """Yield a warning if ``HEAD`` has one of these commits. A pull does not remove it."""
+    if found := next((sha for sha in cancelled if ask_git("merge-base", sha, "HEAD") == sha), None):
+        yield N_(
+            "Your branch has the commit {commit}, which the owner has cancelled. Do not run its "
+            "code. To drop it, run: {command}",
+            commit=found[:8],
+            command="git rebase -i @{upstream}",
+        )
+
+
 def lfs_warnings(*place: str, environment: Mapping[str, str] | None = None) -> Iterator[str]:
     """Yield a warning if ``HEAD`` uses Git LFS without a server of its own."""
 

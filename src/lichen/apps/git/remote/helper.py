@@ -104,27 +104,35 @@ async def _connect() -> AsyncIterator["Client"]:
         yield client
 
 
-async def _open(client: "Client", url: str, is_quiet: bool, **members: Any) -> tuple[Path, bool]:
-    """Return the path of a repository, and whether it was made for this fetch."""
+async def _open(client: "Client", url: str, is_quiet: bool, **members: Any) -> dict[str, Any]:
+    """Print progress and warnings, and return the members of all steps of ``git.open``."""
     wait = os.environ.get("LICHEN_GIT_WAIT", "")
-    state: Any = {}
+    opened: dict[str, Any] = {}
+    state: Any
     request = {"repo": url, "wait": int(wait) if wait.isdecimal() else None, **members}
     async for state in client.source("git.open", request):
-        _print(*(() if is_quiet else state.get("progress", ())), *state.get("warnings", ()))
-    return Path(state["path"]), state.get("scratch", False)
+        _print(*(() if is_quiet else state.get("progress", ())))
+        # The push may be the merge that these ask for, so they are printed after it.
+        _print(
+            *(each for each in state.get("warnings", ()) if each not in state.get("unmerged", ()))
+        )
+        opened |= state
+    return opened
 
 
 def _fetch(url: str, is_quiet: bool, program: str) -> None:
-    async def open_repo() -> tuple[Path, bool]:
+    async def open_repo() -> dict[str, Any]:
         async with _connect() as client:
             return await _open(client, url, is_quiet, tracked=checks.tracked_branches())
 
-    path, is_scratch = asyncio.run(open_repo())
+    opened = asyncio.run(open_repo())
+    path = Path(opened["path"])
+    _print(*checks.cancelled_warnings(opened.get("cancelled", ())))
     if checks.is_cloning():
         _print(*checks.clone_warnings(path, _environment()))
     os.write(1, b"\n")
     command = ["git", program, str(path)]
-    if not is_scratch:
+    if not opened.get("scratch"):
         os.execvpe("git", command, _environment())  # noqa: S606, S607 (the user's git)
     try:
         sys.exit(subprocess.call(command, env=_environment()))  # noqa: S603 (our path)
@@ -134,7 +142,9 @@ def _fetch(url: str, is_quiet: bool, program: str) -> None:
 
 async def _push(url: str, is_quiet: bool) -> None:
     async with _connect() as client:
-        path, _is_scratch = await _open(client, url, is_quiet, push=True)
+        opened = await _open(client, url, is_quiet, push=True)
+        path = Path(opened["path"])
+        unmerged = opened.get("unmerged", [])
         try:
             os.write(1, b"\n")
             with receive_pack(path, _environment()) as hook:
@@ -147,23 +157,31 @@ async def _push(url: str, is_quiet: bool) -> None:
                         "options": options,
                         "branch": checks.current_branch(commands),
                     }
-                    hook.write(await _publish(client, request, is_quiet))
+                    hook.write(await _publish(client, request, is_quiet, unmerged))
+                else:
+                    _print(*unmerged)
         finally:
             shutil.rmtree(path, ignore_errors=True)
 
 
-async def _publish(client: "Client", request: dict[str, Any], is_quiet: bool) -> list[str]:
-    """Have the peer publish a push, and return the report for git."""
+async def _publish(
+    client: "Client", request: dict[str, Any], is_quiet: bool, unmerged: list[object]
+) -> list[str]:
+    """Have the peer publish a push, and return the report for git.
+
+    ``unmerged`` are the warnings from before the push, which still hold if it fails.
+    """
     names = [name for _old, _new, name in request["commands"]]
     if not is_quiet:
         _print(N_("Packing and publishing…"))
     try:
         done: Any = await client.call("git.push", request)
     except ApiError as error:
-        _print(error.message, error.hint)
+        _print(*unmerged, error.message, error.hint)
         return [f"ng {name} {error.slug}" for name in names]
     if not is_quiet:
         _print(*done["notes"])
+    _print(*done.get("unmerged", ()))
     report = []
     for name in names:
         report.append(f"ok {name}")

@@ -15,6 +15,7 @@ from lichen.apps.git.content import Content, Refs, Update, listed, mark_of
 from lichen.apps.git.limits import LINKS_MAX, MAINTAINERS_MAX
 from lichen.apps.git.repos.actions import addressed
 from lichen.apps.git.repos.mirror import Mirror
+from lichen.apps.git.rules import Claim
 from lichen.apps.git.team.rules import Signed, Trust
 from lichen.feed.canonical import JsonValue, encode_compact, encode_indented
 from lichen.feed.message import FeedId, MsgId
@@ -106,11 +107,25 @@ def is_shared(trust: Trust, push: Signed) -> bool:
     return is_named or (push.author in trust.former and trust.counts(push))
 
 
+def awaited(mirror: Mirror, own: FeedId) -> dict[str, Claim]:
+    """Return the refs that somebody else has moved last, to objects that have not arrived."""
+    history = mirror.lineage[-1]
+    moves = (c for c in history.claims if history.counts(c) and not history.clocks.is_proposal(c))
+    last = {claim.name: claim for claim in moves}
+    behind = mirror.resolved.behind if _is_waiting(mirror) else []
+    return {
+        each.name: each for each in behind if each == last.get(each.name) and each.author != own
+    }
+
+
+def _is_waiting(mirror: Mirror) -> bool:
+    return bool(mirror.fetch.missing or mirror.fetch.is_over_quota or mirror.fetch.unknown)
+
+
 def _seen(mirror: Mirror, own: FeedId) -> list[Update]:
     """Return the updates except those that wait for packs: a push must not replace them unseen."""
-    is_waiting = mirror.fetch.missing or mirror.fetch.is_over_quota or mirror.fetch.unknown
     waiting = {*mirror.resolved.unapplied, *(claim.update for claim in mirror.resolved.behind)}
-    unseen = waiting if is_waiting else set()
+    unseen = waiting if _is_waiting(mirror) else set()
     seen = []
     for history in mirror.lineage:
         authors: set[FeedId] = set()

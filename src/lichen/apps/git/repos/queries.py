@@ -31,6 +31,7 @@ from lichen.apps.git.repos.view import (
     read,
     read_both,
 )
+from lichen.apps.git.team.fetching import fetch_command
 from lichen.apps.git.team.rules import Team, Trust, read_team, trust_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import clean_pasted
@@ -427,28 +428,33 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
         return ApiError(
             "refused", words, N_("It is by {who}.", who=name_people(peer, stored.author))
         )
-    words = N_("The repository {id} is not here: its owner's messages are missing.", id=key)
+    words = N_(
+        "The repository {id} is not here: the messages of its creator are missing. That need not "
+        "be its present owner.",
+        id=key,
+    )
     found = (get_message(peer, each.key) for each in peer.views.by_link(key, LogPage(20)))
-    linking = [message for message in found if message]
+    follows = network_of(peer, peer.id).follows
+    linking = sorted(filter(None, found), key=lambda message: message.author not in follows)
     for message in linking:
-        if is_feed_id(owner := message.content.get("repoOwner")):
+        if is_feed_id(creator := message.content.get("repoOwner")):
             hint = N_(
-                "According to {who}, the owner is {owner}. Run lichen follow with this id, and "
-                "connect to somebody who has their messages.",
+                "According to {who}, this fetches them, without following anybody: {command}",
                 who=name_people(peer, message.author),
-                owner=owner,
+                command=fetch_command([creator]),
             )
             return ApiError("not-found", words, hint)
     if linking:
         hint = N_(
-            "Ask {who}, whose messages link to it, for the owner's id. Run lichen follow with that "
-            "id, and connect to somebody who has their messages.",
+            "Ask {who}, whose messages link to it, to run lichen git who. It prints the command "
+            "that fetches the messages.",
             who=name_people(peer, *(message.author for message in linking)),
         )
     else:
         hint = N_(
-            "Ask whoever gave you the URL for the owner's id. Run lichen follow with that id, and "
-            "connect to somebody who has their messages. If you have a mirror's address, connect "
-            "to it, and run lichen mirror add --list with its id, and then lichen sync."
+            "Ask whoever gave you the URL to run lichen git who. It prints the command that "
+            "fetches the messages. If the repository belongs to a circle, join that instead. If "
+            "you have a mirror's address, connect to it, and run lichen mirror add --list with its "
+            "id, and then lichen sync --replicas 0."
         )
     return ApiError("not-found", words, hint)

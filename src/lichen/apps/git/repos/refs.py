@@ -46,6 +46,13 @@ class History(msgspec.Struct, frozen=True):
         last = {each.author: each.team for each in self.updates if self.trust.counts(each)}
         return any(key and key not in self.trust.lists for key in last.values())
 
+    @property
+    def cancelled(self) -> list[str]:
+        """The values that only cancelled pushes have given to refs, oldest first."""
+        kept = {claim.sha for claim in self.claims if self.counts(claim)}
+        found = (claim.sha for claim in self.claims if self.trust.is_cancelled(claim))
+        return [sha for sha in dict.fromkeys(found) if sha and sha not in kept]
+
     def counts_update(self, update: Update) -> bool:
         """Return the same for a whole update."""
         return self.trust.counts(update) and update.key not in self.ignored

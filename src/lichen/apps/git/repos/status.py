@@ -5,9 +5,11 @@ from collections.abc import Iterable, Iterator
 from lichen.apps.git.content import HEADS
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.apps.git.repos.queries import SHOWN_MAX, name_people
+from lichen.apps.git.repos.queries import SHOWN_MAX, is_blocked, name_people
+from lichen.apps.git.team.fetching import fetch_command
 from lichen.apps.git.team.readers import roles_of
 from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
 from lichen.sdk import Peer, to_json
 from lichen.words import N_, N_many, Phrase
 
@@ -45,7 +47,33 @@ def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
                 count=count,
             )
         )
-    return [*warnings, *_of_conflicts(peer, mirror), *_of_late_pushes(peer, mirror)]
+    return [*warnings, *unmerged_warnings(peer, mirror)]
+
+
+def unmerged_warnings(peer: Peer, mirror: Mirror) -> list[Phrase]:
+    """Return those of ``warnings_of`` that a push can end: about conflicts and late pushes."""
+    return [*_of_conflicts(peer, mirror), *_of_late_pushes(peer, mirror)]
+
+
+def is_complete(peer: Peer, mirror: Mirror) -> bool:
+    """Return whether nothing is known to be missing that could move a ref."""
+    fetch = mirror.fetch
+    if fetch.missing or mirror.resolved.behind or (fetch.unknown and not mirror.refs):
+        return False
+    # A present maintainer without messages may never have written any.
+    return not any(mirror.trust.feeds[feed] for feed in _lacking_feeds(peer, mirror))
+
+
+def _lacking_feeds(peer: Peer, mirror: Mirror) -> list[FeedId]:
+    """Return the feeds of which messages that count may be missing."""
+
+    def is_lacking(feed: FeedId, last: int) -> bool:
+        received = peer.log.received(feed)
+        if received and is_blocked(peer, feed) and not mirror.fetch.unknown:
+            return False  # the user has stopped it, and no push builds on the rest
+        return feed != peer.id and received < max(last, 1)
+
+    return [feed for feed, last in mirror.trust.feeds.items() if is_lacking(feed, last)]
 
 
 def _is_shut_out(peer: Peer, mirror: Mirror) -> bool:
@@ -149,11 +177,34 @@ def _has_reader_connected(peer: Peer, mirror: Mirror) -> bool:
 
 
 def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
-    absent = [feed for feed in mirror.trust.ever if feed != peer.id and not peer.log.received(feed)]
-    warnings = [
-        N_("A maintainer's messages are missing. To get them: lichen follow {id}", id=feed)
-        for feed in absent[:SHOWN_MAX]
-    ]
+    warnings = []
+    lacking = _lacking_feeds(peer, mirror)
+    if blocked := [feed for feed in lacking if is_blocked(peer, feed)]:
+        warnings.append(
+            N_(
+                "Branches may be out of date, because you block former maintainers whose messages "
+                "are missing: {who}.",
+                who=name_people(peer, *blocked),
+            )
+        )
+    if wanted := [feed for feed in lacking if feed not in blocked]:
+        warnings.append(
+            N_(
+                "Branches may be out of date, because messages of present or former maintainers "
+                "are missing. To fetch them, without following anybody: {command}",
+                command=fetch_command(wanted),
+            )
+        )
+    trust = mirror.trust
+    if trust.owners and trust.owner in lacking and not peer.log.received(trust.owner):
+        warnings.append(
+            N_(
+                "{who} has handed the repository over to {id}. Ask them whether that is another "
+                "person or their own new identity.",
+                who=name_people(peer, next(reversed(trust.owners))),
+                id=trust.owner,
+            )
+        )
     if mirror.lineage[-1].lacks_list:
         warnings.append(
             N_(
@@ -161,7 +212,7 @@ def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
                 "Branches may change when it arrives."
             )
         )
-    if mirror.fetch.unknown and (mirror.resolved.behind or not mirror.refs):
+    if mirror.fetch.unknown and not lacking and (mirror.resolved.behind or not mirror.refs):
         warnings.append(
             N_(
                 "This repository builds on the message {id}, which is not here. Ask {who} whose it "

@@ -151,6 +151,20 @@ class Trust(msgspec.Struct, frozen=True):
         """Everybody of whom some message counts."""
         return (*self.counted, *(feed for feed, each in self.former.items() if each.last))
 
+    @property
+    def feeds(self) -> dict[FeedId, int]:
+        """The feeds that make up the repository, each with the last sequence known to count."""
+        found = dict.fromkeys(self.counted, 0)
+        found |= {feed: each.last for feed, each in self.former.items() if each.last}
+        for feed, last in self.owners.items():  # their lists count, even if their pushes do not
+            found[feed] = max(last, found.get(feed, 0))
+        return found
+
+    def is_cancelled(self, message: Signed) -> bool:
+        """Return whether the owner has rejected a message of a former maintainer."""
+        left = self.former.get(message.author)
+        return left is not None and left.is_cancelled and message.sequence > left.last
+
     def counts(self, message: Signed) -> bool:
         """Return whether a message is a maintainer's, or was when it was written."""
         left = self.former.get(message.author)

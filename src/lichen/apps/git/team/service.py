@@ -13,7 +13,8 @@ from lichen.apps.git.repos.status import encode_phrases, warnings_of
 from lichen.apps.git.team import actions
 from lichen.apps.git.team.actions import Outcome
 from lichen.apps.git.team.readers import readers_of
-from lichen.apps.git.team.rules import Change
+from lichen.apps.git.team.rules import Change, Trust
+from lichen.people.moves import successions
 from lichen.sdk import Peer, method_table, network_of
 from lichen.words import N_, Phrase
 
@@ -78,6 +79,7 @@ def _people(peer: Peer, outcome: Outcome) -> api.People:
         readers=readers_of(peer, mirror.repo),
         moved=outcome.moved,
         notes=encode_phrases(outcome.notes),
+        feeds=[*trust.feeds],
     )
 
 
@@ -98,8 +100,9 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
             "These maintainers have moved to a new identity or left the circle: {who}. The owner "
             "should run: {command}",
             who=name_people(peer, *left),
-            command=f"lichen git who --from-now --remove {left[0]}",
+            command="lichen git who --from-now" + "".join(f" --remove {feed}" for feed in left),
         )
+    yield from _claims_of_owner(peer, trust)
     for feed in trust.checkers:
         if feed != peer.id and not peer.log.received(feed):
             yield N_("A checker's messages are missing. To get them: lichen follow {id}", id=feed)
@@ -110,6 +113,19 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
             "The messages of {who} do not arrive here. They may have given the key to more people.",
             who=name_people(peer, *unheard),
         )
+
+
+def _claims_of_owner(peer: Peer, trust: Trust) -> Iterator[Phrase]:
+    """Yield a warning if the owner claims to be an earlier owner, and that is not answered."""
+    earlier = [] if trust.owner == peer.id else [*trust.owners]
+    for each in successions(peer, network_of(peer, peer.id), earlier, with_new=trust.owner):
+        if any(claim.new == trust.owner and claim.state == "open" for claim in each.claims):
+            yield N_(
+                "The owner, {who}, claims to be the new identity of {old}. Check that with them in "
+                "another way, and see lichen moves list.",
+                who=name_people(peer, trust.owner),
+                old=name_people(peer, each.old),
+            )
 
 
 METHODS = method_table(_who, _hand_over)
