@@ -42,3 +42,12 @@ def test_loose_forms_are_accepted(visit: Any, writer: Any) -> None:
         assert not (await site.call("mirror.publish", {"daily": True, "dryRun": 1}))["daily"]
 
     visit(scene)
+
+
+def test_the_own_id_among_others_is_left_out(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1).id
+        await site.call("mirror.add", {"ids": [site.own, anna]})
+        assert [each.id async for each in api.List().stream(OfflineClient(site.service))] == [anna]
+
+    visit(scene)

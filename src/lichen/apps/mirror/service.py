@@ -107,9 +107,10 @@ def _feed(text: str) -> FeedId:
 
 
 def _feeds(peer: Peer, request: api.ChangeRequest) -> list[FeedId]:
-    if peer.id in request.ids:
+    """Return the feeds of a request without the owner's, which a team's list of ids can include."""
+    if {*request.ids} == {peer.id}:
         raise ApiError("usage", N_("Give the id of somebody else."))
-    return [_feed(each) for each in request.ids]
+    return [_feed(each) for each in request.ids if each != peer.id]
 
 
 async def status(peer: Peer) -> api.Status:
