@@ -99,10 +99,13 @@ def candidates(
     *,
     follows_moves: bool = False,
     with_asked: bool = False,
+    with_replaced: bool = False,
 ) -> dict[str, tuple[Acquaintance, ...]]:
     """Return the candidates for each name, among those ``found`` and the viewer's contacts.
 
     ``with_asked`` counts the names that people have in circles, which must not be public.
+    ``with_replaced`` falls back to those who had a name until the viewer gave them another. That is
+    for looking somebody up: a text must not mention a person whom the writer calls otherwise.
     """
     viewer = network.viewer
     contacts = _similar_contacts(store, network, names)
@@ -120,6 +123,10 @@ def candidates(
     exact = {
         name: _meant(name, called.get(name_skeleton(name), {}), fellows, viewer) for name in names
     }
+    if with_replaced:
+        for name in (name for name in names if not exact[name]):
+            alike = called.get(name_skeleton(name), {})
+            exact[name] = {feed for feed, its in alike.items() if answers_to(its, name)}
     if follows_moves:
         exact, contacts = (
             {name: {*map(network.preferred, feeds)} for name, feeds in each.items()}
@@ -162,15 +169,11 @@ def _meant(
     fellows: Mapping[str, set[FeedId]],
     viewer: FeedId,
 ) -> set[FeedId]:
-    """Return those whom the viewer gave this name, else all who have it, also in a circle.
-
-    Failing both, return those who had it until the viewer gave them another.
-    """
+    """Return those whom the viewer gave this name, else all who have it, also in a circle."""
     matches = {feed: answers_to(its, typed, with_replaced=False) for feed, its in names.items()}
     fitting = {feed: name for feed, name in matches.items() if name}
     named = {feed for feed, name in fitting.items() if viewer in name.by}
-    found = named or {*fitting, *fellows.get(plain_name(typed), ())}
-    return found or {feed for feed, its in names.items() if answers_to(its, typed)}
+    return named or {*fitting, *fellows.get(plain_name(typed), ())}
 
 
 def _similar_contacts(

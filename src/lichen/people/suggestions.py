@@ -93,7 +93,8 @@ def people_named(store: Records, viewer: FeedId, name: str) -> tuple[Acquaintanc
         for feed, names in given_names(store, viewer).items()
         if plain_name(name) in map(plain_name, names)
     ]
-    return candidates(store, network, [name], found, (), with_asked=True).get(name, ())
+    meant = candidates(store, network, [name], found, (), with_asked=True, with_replaced=True)
+    return meant.get(name, ())
 
 
 def people_called(
