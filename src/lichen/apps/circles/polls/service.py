@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, lists, queries
 from lichen.apps.circles.input import one_of
-from lichen.apps.circles.polls import actions, cards, changes, closes, keep, results, slots
+from lichen.apps.circles.polls import absences, actions, changes, closes, keep, results, slots
 from lichen.apps.circles.view import folded
 from lichen.sdk import Peer, check_limit, method_table
 
@@ -40,9 +40,10 @@ async def _get_poll(peer: Peer, request: api.GetPoll) -> api.PollDetails:
     details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
     if details.duty != queries.CLOSE:
         return details
-    card = await asyncio.to_thread(cards.card_of, peer, tally, now_ms)
-    card = await cards.with_unheard(peer, card, now_ms)
-    return replace(details, missing=[*card.missing], unheard=[*card.unheard])
+    absent = await asyncio.to_thread(absences.missing, peer, tally, now_ms)
+    missing = [feed for each in absent for feed in each.people]
+    unheard = closes.unheard_from(peer, tally, now_ms).people
+    return replace(details, missing=missing, unheard=[e for e in unheard if e not in missing])
 
 
 METHODS = method_table(
