@@ -34,6 +34,7 @@ from lichen.appkit.private_posts import (
     blocked,
     card_of,
     open_among,
+    readers_of_chat,
     send_together,
     shown_in_group,
     silent_in_groups,
@@ -559,7 +560,11 @@ class Chat(msgspec.Struct, frozen=True):
 
     async def _resolve(self, text: str) -> tuple[Resolved, Choices]:
         choices = choices_in(self.visit.form)
-        return await asyncio.to_thread(resolve_among, self.visit.peer, text, choices, self.readers)
+        return await asyncio.to_thread(self._resolved, text, choices)
+
+    def _resolved(self, text: str, choices: Choices) -> tuple[Resolved, Choices]:
+        peer = self.visit.peer
+        return resolve_among(peer, text, choices, readers_of_chat(peer, self.readers, self.group))
 
     def _moved(self, key: MsgId, *, is_staying: bool = False) -> Moved:
         """Lead to a message: on the page of the form, or else on the newest one."""
@@ -595,7 +600,10 @@ class Chat(msgspec.Struct, frozen=True):
             said = opened and parse_post_content(opened.content)
             if not (opened and said):
                 continue
-            if any(was_typed_as(peer, peer.id, said.text, each) for each in {draft.text, rest}):
+            typed = {draft.text, rest}
+            choices = choices_in(self.visit.form)
+            texts = typed | {self._resolved(each, choices)[0].text for each in typed}
+            if any(was_typed_as(peer, peer.id, said.text, each) for each in texts):
                 return opened.stored.key
             rest = without_part(rest, said.text) or draft.text
         return None

@@ -96,6 +96,15 @@ def test_neighbours_get_the_name_in_the_street(scene: Scene, chat: str) -> None:
         assert sent(scene, chat, typed) == f"[@Cleo Marsh]({scene.cleo.id})"
 
 
+def test_a_repeated_form_with_a_replaced_name_is_sent_once(scene: Scene) -> None:
+    log = scene.vera._service.store.log
+    since = log.received(scene.vera.id)
+    for _ in range(2):
+        form = {"text": "@Ben Okafor knows", "act": "send", "since": str(since)}
+        scene.vera.post(scene.chats["jo"], form)
+    assert log.received(scene.vera.id) == since + 1
+
+
 def test_a_plain_friend_link_has_no_name_from_the_street(
     scene: Scene, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -110,3 +119,14 @@ def test_a_fellow_member_is_shown_a_move(scene: Scene) -> None:
     assert [each.old for each in scene.cleo.call(ListMoves())] == [scene.ben.id]
     items = scene.cleo.call("activity.list", {"kind": "update"})["items"]
     assert scene.jo.id in [each["author"] for each in items]
+
+
+def test_an_invited_reader_of_a_circle_is_no_outsider(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(app, "PAUSE_S", 0.02)
+    with peers(3) as (vera, ben, tia):
+        choir = found_circle(vera, ben, is_private=True)
+        ben.call(api.SetProfile(choir, "Ben Okafor"))
+        peer = vera._service.peer_for("")
+        assert ben.id not in peer.given_names([tia.id])
+        vera.call(api.Invite(choir, [tia.id]))
+        assert peer.given_names([tia.id])[ben.id] == ["Ben Okafor"]

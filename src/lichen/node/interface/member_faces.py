@@ -19,6 +19,7 @@ from lichen.feed.circles import Circle
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import BlobId, FeedId
 from lichen.node.interface.circles import Circles
+from lichen.node.private.groups import Groups
 from lichen.people.faces import Face
 from lichen.people.names import Acquainted, asked_names, ranked_names
 from lichen.people.namesakes import imitations, tell_apart, telling_leaves
@@ -42,6 +43,10 @@ class Viewer(Records, Acquainted, Protocol):
     @property
     def circles(self) -> Circles:
         """The circles whose minutes are stored."""
+
+    @property
+    def groups(self) -> Groups:
+        """The owner's groups."""
 
     def has_public_network(self) -> bool:
         """Return whether the owner uses the public network."""
@@ -187,8 +192,15 @@ def _outside_namesakes(
 
 
 def given_names(peer: Viewer, among: Collection[FeedId]) -> dict[FeedId, list[str]]:
-    """Return each person's names in the private circles in which all of ``among`` are or were."""
-    return _names_in(peer, [e for e in current_circles(peer) if e.ever_members.issuperset(among)])
+    """Return each person's names in the private circles that all of ``among`` can read."""
+    return _names_in(peer, [e for e in current_circles(peer) if _can_read(peer, e, among)])
+
+
+def _can_read(peer: Viewer, circle: Circle, people: Collection[FeedId]) -> bool:
+    """Return whether people have a circle's key: former members keep it, and the invited get it."""
+    others = {*people} - circle.ever_members.difference(circle.removals.excluded)
+    group = peer.groups.get(circle.group) if others and circle.group else None
+    return others.issubset(group.readers if group else ())
 
 
 def _names_in(peer: Viewer, circles: Sequence[Circle]) -> dict[FeedId, list[str]]:

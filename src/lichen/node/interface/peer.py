@@ -367,7 +367,7 @@ class Peer:
     def given_names(self, among: Collection[FeedId] = ()) -> Mapping[FeedId, Sequence[str]]:
         """Return each person's names in the owner's private circles. Never publish one.
 
-        Only those circles count in which all of ``among`` are or were.
+        Only those circles count that all of ``among`` can read.
         """
         with suppress(StoreError):
             return given_names(self, among) if self._may_have_fellows() else {}

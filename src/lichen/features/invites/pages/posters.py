@@ -6,6 +6,7 @@ from textwrap import wrap
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import read_form, shown_form
 from lichen.features.invites import api
+from lichen.features.invites.join import own_name
 from lichen.features.invites.pages.network import circle_at, circle_path, ticked
 from lichen.features.invites.posters import wording
 from lichen.features.invites.posters.service import can_have_host, is_hosting
@@ -86,6 +87,7 @@ async def show_sheet(visit: OwnVisit) -> Answer:
     circle = await asyncio.to_thread(visit.peer.circles.get, poster.circle)
     data = {
         "title": poster.name,
+        "own_name": await own_name(visit.service, is_public=not (circle and circle.group)),
         "path": path,
         "host": poster.host,
         "host_link": poster.host_link,  # with its scheme, since nothing answers on port 80
