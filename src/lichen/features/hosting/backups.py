@@ -32,6 +32,7 @@ from lichen.features.hosting.saved import (
     SavedMember,
     SavedMembers,
     deleted_places,
+    remove_place,
 )
 from lichen.features.recovery import backup_folder
 from lichen.features.recovery.backups import OVERDUE, Backups
@@ -51,7 +52,7 @@ from lichen.store.maintenance.parts import PART_PATTERN
 from lichen.store.maintenance.report import Progress
 from lichen.store.maintenance.shared_backup import SharedBackup
 from lichen.store.maintenance.shared_files import SharedFiles
-from lichen.system.files import flush_folder, remove_file, remove_folder, remove_if_empty
+from lichen.system.files import remove_file, remove_if_empty
 from lichen.words import N_
 
 _writing_keys = threading.Lock()
@@ -171,9 +172,7 @@ class MembersBackup:
 
     def _remove_deleted(self) -> None:
         for place in deleted_places(self._directory, self._saved.members()):
-            remove_file(place / KEY_FILE)
-            remove_folder(place)
-            flush_folder(place.parent)
+            remove_place(place)
         if not Home(self._directory).is_host and not self._saved.members():
             remove_file(self._saved.root / HOST_FILE)
             remove_file(self._saved.root / MARK_FILE)

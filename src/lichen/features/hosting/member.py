@@ -37,7 +37,6 @@ from lichen.node.neighbours.sites import note_moved_out
 from lichen.node.recovery.checked_words import CHECKED, is_checked
 from lichen.node.runtime.apps import are_built_in, run_app_work
 from lichen.node.runtime.catch_up import LOOK_S, Progress
-from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.home import Home, Hosted, Settings, load_identity
 from lichen.node.runtime.host_link import HostLinks
 from lichen.node.runtime.loops import Loops
@@ -118,7 +117,7 @@ class Member(Source):
     def __init__(self, shared: Shared, folder: Path, record: MemberRecord) -> None:
         self.folder = folder
         self.record = record
-        self.sessions = Devices(folder / "devices")
+        self.sessions = records.sessions_in(folder)
         self.service: Service | None = None
         self.fault: ApiError | None = None
         """Why the peer has stopped although it should run. Only for the host to read."""
@@ -162,15 +161,7 @@ class Member(Source):
     @property
     def needs_address(self) -> bool:
         """Whether they need the site, but no phone of theirs is signed in at the main address."""
-        record = self.record
-        if record.is_stolen or record.has_moved_away:
-            return False
-        if record.state == "asking":
-            is_hosted = not (record.ask and record.ask.is_refused)
-        else:
-            took_words = record.has_words or (record.has_seen_words and not record.is_removed)
-            is_hosted = record.state == "active" or not took_words
-        return is_hosted and bool(record.former_host or not self.sessions.all())
+        return records.needs_address(self.record, self.sessions)
 
     def used_bytes(self) -> int:
         """Return the size of what the member has written and uploaded."""

@@ -26,6 +26,7 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import SignedRequest
 from lichen.node.errors import ApiError, cannot_write
+from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.home import MEMBER_FILE, TERMS_FILE
 from lichen.store.maintenance.files import LOCAL_FILE
 from lichen.system.files import (
@@ -155,6 +156,8 @@ class AddedBrowser(Hidden, frozen=True):
     """The ids of the sessions that need no more notice."""
     dismissed_s: float | None = None
     """When a browser first put the notice away. Sessions that begin later get none."""
+    has_words: bool = False
+    """It signed in with the recovery words, so it can do that again after any sign-out."""
 
 
 class MemberRecord(Hidden, frozen=True):
@@ -197,6 +200,26 @@ class MemberRecord(Hidden, frozen=True):
     is_stolen: bool = False
     """A circle has replaced the key and removed it for good, so only the host's link signs in."""
 
+    @property
+    def needs_site(self) -> bool:
+        """Whether they are hosted, wait for that, or have yet to take their words along."""
+        if self.is_stolen or self.has_moved_away:
+            return False
+        if self.state == "asking":
+            return not (self.ask and self.ask.is_refused)
+        took_words = self.has_words or (self.has_seen_words and not self.is_removed)
+        return self.state == "active" or not took_words
+
+
+def sessions_in(folder: Path) -> Devices:
+    """Return the signed-in browsers in a member's folder."""
+    return Devices(folder / "devices")
+
+
+def needs_address(record: MemberRecord, sessions: Devices) -> bool:
+    """Return whether somebody needs the site, but is not signed in at the main address."""
+    return record.needs_site and bool(record.former_host or not sessions.all())
+
 
 def members_folder(directory: Path) -> Path:
     """Return the folder of all members in a host's data folder."""
@@ -217,6 +240,11 @@ def complete_folder(folder: Path, record: MemberRecord) -> Path:
     """Give a prepared folder its record and its name, and return that. Raises ApiError."""
     save_record(folder, record)
     return _rename(folder, folder.name.removeprefix(_INCOMPLETE))
+
+
+def was_deleted(directory: Path, name: str) -> bool:
+    """Return whether a host has deleted the member's folder with a name."""
+    return bool(_is_id(name)) and (directory / FOLDER / "deleted" / name).exists()
 
 
 def delete_folder(folder: Path) -> None:

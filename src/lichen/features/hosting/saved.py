@@ -23,11 +23,13 @@ from nacl.exceptions import CryptoError
 from nacl.secret import SecretBox
 
 from lichen.features.hosting import FOLDER
-from lichen.features.hosting.records import MemberRecord, Terms, member_folders
+from lichen.features.hosting.records import MemberRecord, Terms, member_folders, was_deleted
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId
 from lichen.node.runtime.keyring import Keyring
+from lichen.store.maintenance.backup import SCRATCH_SUFFIX
+from lichen.store.maintenance.encrypted import has_written_backups, remove_all_backups
 from lichen.system.files import (
     drop_from_cache,
     flush_folder,
@@ -107,7 +109,8 @@ class SavedMembers:
     def members(self) -> dict[Path, SavedMember | None]:
         """Return each member's folder and key; None if that is damaged. Raises ``OSError``."""
         places = [each for root in self.roots for each in sorted(root.glob(_ID_PATTERN))]
-        return {each: _read(each / KEY_FILE, SavedMember, self._boxes) for each in places}
+        used = filter(_is_used, places)
+        return {each: _read(each / KEY_FILE, SavedMember, self._boxes) for each in used}
 
     def move(self, file: Path) -> SavedMove | None:
         """Return the content of a file of the last backup, if it can be read."""
@@ -150,7 +153,7 @@ def deleted_places(directory: Path, members: Mapping[Path, SavedMember | None]) 
     """
     present = {each.name for each in member_folders(directory)}
     absent = {place: each for place, each in members.items() if place.name not in present}
-    marked = [place for place in absent if (directory / FOLDER / "deleted" / place.name).exists()]
+    marked = [place for place in absent if was_deleted(directory, place.name)]
     ends_s = {each.record.feed: each.record.since_s for each in map(absent.get, marked) if each}
     earlier = [
         place
@@ -158,6 +161,22 @@ def deleted_places(directory: Path, members: Mapping[Path, SavedMember | None]) 
         if each and place not in marked and each.record.since_s < ends_s.get(each.record.feed, 0)
     ]
     return earlier + marked
+
+
+def remove_place(place: Path) -> None:
+    """Delete a member's key and backups, and their folder if that is empty. Raises ``OSError``."""
+    remove_file(place / KEY_FILE)
+    remove_file((place / KEY_FILE).with_suffix(SCRATCH_SUFFIX))
+    remove_all_backups(place)
+    remove_if_empty(place)
+    flush_folder(place.parent)
+
+
+def _is_used(place: Path) -> bool:
+    """Return False for the folder of a deleted member, which only the owner's files have kept."""
+    with suppress(OSError):
+        return os.path.lexists(place / KEY_FILE) or has_written_backups(place)
+    return True
 
 
 def _read(file: Path, kind: type[Value], boxes: Collection[SecretBox]) -> Value | None:

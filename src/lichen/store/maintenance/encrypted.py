@@ -138,6 +138,36 @@ def remove_backup(path: Path, identity: Identity) -> None:
     remove_if_empty(path)
 
 
+def has_written_backups(folder: Path) -> bool:
+    """Return whether ``remove_all_backups`` would delete a file. Raises ``OSError``."""
+    return any(map(_files_of, _written_folders(folder)))
+
+
+def _written_folders(folder: Path) -> list[Path]:
+    """Return the subfolders that have the generated name of a backup, finished or not."""
+    return [
+        each
+        for each in folder.iterdir()
+        if _FINISHED.fullmatch(each.name) or each.name.startswith(_UNFINISHED)
+        if each.is_dir() and not each.is_symlink()
+    ]
+
+
+def remove_all_backups(folder: Path) -> None:
+    """Delete the backups in a folder that is one identity's alone. Raises ``OSError``.
+
+    Other files stay, and so does a backup that the owner has renamed.
+    """
+    for backup in _written_folders(folder):
+        for file in _files_of(backup):
+            remove_file(file)
+        remove_if_empty(backup)
+
+
+def _files_of(backup: Path) -> list[Path]:
+    return [*parts.find_parts(backup), *_companions(backup)]
+
+
 def _companions(folder: Path) -> list[Path]:
     """Return the files that a backup with shared files has beside its parts."""
     return [
@@ -225,7 +255,7 @@ class EncryptedBackup(Backup):
         with suppress(OSError):
             remove_copies(self._to)
         with suppress(OSError):
-            for file in (*parts.find_parts(self._unfinished), *_companions(self._unfinished)):
+            for file in _files_of(self._unfinished):
                 remove_file(file)
         remove_if_empty(self._to)
         remove_if_empty(self._unfinished)
