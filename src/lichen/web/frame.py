@@ -11,6 +11,7 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
+from lichen.node.interface.home_page import is_home
 from lichen.node.interface.page import OwnVisit, Shown, Upload, Watch, everyday
 from lichen.node.runtime.apps import due_duties
 from lichen.node.runtime.loops import failing_words
@@ -91,15 +92,16 @@ class FrameBuilder:
         warning = self._service.predecessors.fork_warning() if path else None
         is_paused = self._service.gate.reason() is Reason.PAUSED
         pause = self._service.store.pause if path and is_paused else None
-        sharing = self._service.sharing_warning if path == "/" and not visit.device else None
+        is_on_home = is_home(visit, path)
+        sharing = self._service.sharing_warning if is_on_home and not visit.device else None
         notices = {
             "sharing_warning": sharing and " ".join(map(visit.words.translate, sharing)),
             "is_demo": is_demo,
             "fork_warning": warning and visit.words.translate(warning),
             "pause": visit.words.translate(pause.message) if pause else None,
             "is_forked": pause is not None and pause.reason == "fork",
-            "duties": await self._waiting_duties(visit) if path == "/" else None,
-            "failing_work": self._failing_work(visit) if path == "/" else None,
+            "duties": await self._waiting_duties(visit) if is_on_home else None,
+            "failing_work": self._failing_work(visit) if is_on_home else None,
             "is_unconfirmed": awaits_confirmation(self._service.context),
             "lacks_messages": self._service.context.catch_up.is_interrupted(),
         }

@@ -16,6 +16,8 @@ from lichen.apps.activity.push import PushOutlet
 from lichen.features.hosting import problems
 from lichen.features.recovery import backup_failure, backup_status
 from lichen.features.recovery.backups import Backups
+from lichen.node.errors import ApiError
+from lichen.node.interface.paths import segment_of
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
@@ -24,6 +26,7 @@ from lichen.sdk import Push, Subscription
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 FAILING = "Your members are not being backed up."
+POLL_PATH = "/-/poll"
 ABSENT = "The disk with your backup folder is not there."
 
 
@@ -140,6 +143,49 @@ async def test_one_failure_notifies_once(
     assert pushed.empty()
     await disk.pull()
     assert await desktop_title() == FAILING
+
+
+async def test_another_kind_of_failure_is_new_once(street: Street, tmp_path: Path) -> None:
+    host = street.service
+    backups = Backups.of(host)
+    await Disk(host, tmp_path).choose()
+
+    async def alert_for(slug: str) -> str:
+        backups.journal_problem = lambda: None
+        await street.until(lambda: not host.hub.alerts)
+        backups.journal_problem = lambda: ApiError(slug, "It fails.")
+        await street.until(lambda: host.hub.alerts)
+        return host.hub.alerts[backup_failure.ALERT].id
+
+    absent = await alert_for("not-found")
+    full = await alert_for("limit")
+    assert full != absent
+    assert await alert_for("not-found") == full
+    (tmp_path / "other").mkdir()
+    await Disk(host, tmp_path / "other").choose()
+    assert await alert_for("not-found") not in (absent, full)
+
+
+async def test_an_open_home_and_its_circles_page_follow(street: Street, tmp_path: Path) -> None:
+    disk = Disk(street.service, tmp_path)
+    await disk.choose()
+    await street.service.public_network.switch(is_on=False)
+    circle = f"/circles/{segment_of(street.circle)}"
+    topics: list[str] = []
+    street.service.hub.listen(lambda notice: topics.append(notice.topic))
+    async with street.browser() as browser:
+
+        async def version() -> str:
+            polled = await browser.post(POLL_PATH, json={"watches": ["web.backup_failure"]})
+            return str(polled.json()[0]["answer"]["version"])
+
+        assert 'data-watch="web.backup_failure"' in (await browser.get(circle)).text
+        before = await version()
+        await disk.pull()
+        await street.until(lambda: "alert" in topics)
+        assert await version() != before
+        assert FAILING in text_of(await browser.get(circle))
+        assert FAILING not in text_of(await browser.get(f"{circle}/people"))
 
 
 async def test_an_absent_disk_is_normal_for_other_peers(open_peer: Any, tmp_path: Path) -> None:

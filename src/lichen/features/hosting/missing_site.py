@@ -10,6 +10,7 @@ from lichen.api.requests.health import Problem
 from lichen.features.hosting import paths
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
+from lichen.node.interface.home_page import is_home
 from lichen.node.interface.page import OwnVisit
 from lichen.node.runtime.feature_hooks import Finding
 from lichen.node.runtime.service import Service
@@ -57,7 +58,7 @@ def findings(service: Service) -> Iterator[Finding]:
 
 def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
     """Return the notice for Home."""
-    if path != "/" or not is_missing(visit.service):
+    if not (is_missing(visit.service) and is_home(visit, path)):
         return {}
     text = visit.words.translate(_WORDS)
     label = visit.words.gettext("Hosting")

@@ -10,8 +10,9 @@ from lichen.features.hosting.moving_away import asks_to_delete
 from lichen.features.hosting.newcomers import poster_warnings, seats_warning
 from lichen.features.hosting.problems import DISK_FULL, backup_problem, untried_warning
 from lichen.features.hosting.words_requests import open_request
-from lichen.features.recovery.backup_failure import BACKUPS_PATH
+from lichen.features.recovery.backup_failure import BACKUPS_PATH, BackupFailure
 from lichen.feed.canonical import JsonValue
+from lichen.node.interface.home_page import is_home
 from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.service import Service
@@ -33,11 +34,12 @@ def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
     """Return what a host should attend to, on Home and beside a poster; a hold on every page."""
     translate = visit.words.translate
     notices = [*_hold_notices(visit.service)] if path and path != paths.QUESTION else []
-    if path == "/" and not (notices or visit.service.shell.is_guarded):  # that comes first
+    is_on_home = is_home(visit, path)
+    if is_on_home and not (notices or visit.service.shell.is_guarded):  # that comes first
         notices += _backup_notices(visit.service)
-    if path == "/" or path.endswith(("/poster", "/poster/print")):
+    if is_on_home or path.endswith(("/poster", "/poster/print")):
         notices += notices_for(visit.service)
-    if path == "/":
+    if is_on_home:
         notices += _poster_notices(visit.service)
     is_open = Host.of(visit.service).hold.question is not None
     return {
@@ -46,7 +48,19 @@ def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
             for text, label, to in notices
         ],
         "is_held": is_open and not awaits_confirmation(visit.service.context),
+        "backup_failure": failure_version(visit.service) if is_on_home else None,
     }
+
+
+def failure_version(service: Service) -> str:
+    """Return a text that changes with a failure of the backups, so that an open Home follows."""
+    failure = BackupFailure.of(service).current()
+    return failure.slug if failure else ""
+
+
+async def watch_failure(visit: OwnVisit) -> JsonValue:
+    """Return the version of Home's notices."""
+    return {"version": failure_version(visit.service)}
 
 
 def _hold_notices(service: Service) -> Iterator[Notice]:

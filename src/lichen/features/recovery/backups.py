@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, parse_error, store_errors
+from lichen.node.interface.home_page import is_home
 from lichen.node.interface.page import OwnVisit
 from lichen.node.later import later
 from lichen.node.logs import log
@@ -136,13 +137,15 @@ class Backups(Part):
             slug, text, details = schedule.fault
             problem = parse_error(slug, text, details.encode())
         age_s = abs(time.time() - schedule.since_s)
+        is_old = age_s > (DAYS[schedule.every] + GRACE_DAYS) * DAY_S
         return Status(
             problem=problem,
             progress=self.progress,
             folder=schedule.folder,
             every=schedule.every,
             last_s=schedule.since_s if schedule.saved == self._context.keyring.id else None,
-            is_overdue=age_s > (DAYS[schedule.every] + GRACE_DAYS) * DAY_S,
+            # A restored folder has the date of an earlier backup, and may not make one yet.
+            is_overdue=is_old and not self._context.gate.facts().is_guarded,
             is_same_disk=schedule.is_same_disk,
             is_host=self._context.home.is_host,
         )
@@ -434,8 +437,8 @@ class Backups(Part):
 
 def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
     """Return whether to remind the owner of an overdue backup, which only Home does."""
-    is_home = path == "/" and not visit.device
-    return {"has_backup_reminder": is_home and Backups.of(visit.service).needs_reminder()}
+    is_shown = not visit.device and is_home(visit, path)
+    return {"has_backup_reminder": is_shown and Backups.of(visit.service).needs_reminder()}
 
 
 def _local_day(at_s: float) -> float:

@@ -105,6 +105,7 @@ class Hub:
             self.alerts[name] = alert
         if alert != before:
             self.log_grew()  # whatever shows or sends Activity waits for messages
+            self.notify("alert")  # open pages follow notices
 
     def log_grew(self) -> None:
         """Wake all tasks that wait for new messages."""

@@ -90,7 +90,7 @@ class EventPrinter:
             await names.learn([summary[0]] if summary[0] else [])
             await self._line(_sum_words(*summary, names))
         # These are for pages and programs.
-        unprinted = {"room", "invite", "address-added", "address-removed", "reach"}
+        unprinted = {"room", "invite", "address-added", "address-removed", "reach", "alert"}
         if notice is None or notice.topic in unprinted:
             return
         if notice.topic == "introduced" and notice.peer:
