@@ -137,6 +137,7 @@ def test_what_is_no_folder_is_refused(kind: str, tmp_path: Path) -> None:
     with pytest.raises(ApiError, match=re.escape(str(path))) as refused:
         make_private_directory(path)
     assert "--home" in refused.value.hint
+    assert ("symbolic link" in refused.value.message) == (kind == "link")
 
 
 def test_new_secret_is_written_whole_and_closed(tmp_path: Path) -> None:

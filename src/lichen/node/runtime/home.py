@@ -185,6 +185,12 @@ def make_private_directory(path: Path) -> None:
             N_("The folder {path} cannot be used: {words}.", path=path, words=phrase_of(reason)),
             N_("Choose another one with --home."),
         ) from error
+    if not is_ours and path.is_symlink():
+        raise ApiError(
+            "refused",
+            N_("{path} is a symbolic link, which Lichen does not follow here.", path=path),
+            N_("Choose the folder itself with --home."),
+        )
     if not is_ours:
         raise ApiError(
             "refused",
