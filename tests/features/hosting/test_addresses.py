@@ -1,5 +1,6 @@
 """A change of address: posters, phones and cookies at the old one and the new one."""
 
+import html
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -198,3 +199,17 @@ async def test_an_ip_address_with_a_certificate(street: Street, tmp_path: Path) 
         origin = await street.move_to(own_address(tmp_path, HOST, port))
         async with visitor(origin) as browser:
             assert "Never type your recovery words" in text_of(await browser.get("/"))
+
+
+async def test_not_now_lasts_some_days(
+    wifi: Street, address: SiteAddress, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bea = await wifi.join("Bea")
+    await wifi.move_to(address)
+    assert "Go to the new address" in await bea.reads("/circles")
+    (link,) = re.findall(r'href="([^"]*)">Not now', bea.page.text)
+    await bea.http.get(html.unescape(link), headers={"referer": wifi.origin})
+    assert "Go to the new address" not in await bea.reads("/circles")
+    assert "Go to the new address" in await bea.reads("/new-address")
+    monkeypatch.setattr(limits, "POSTPONED_S", 0)
+    assert "Go to the new address" in await bea.reads("/circles")

@@ -66,7 +66,9 @@ def test_the_pages_restore_members_and_warn_their_host(
         await site.reopen()
         page = (await site.get("/recovery/progress")).text
         assert "Members restored: 1." in page
-        assert "nobody to wait for" in page
+        steps = ["nobody to wait for", "Allow publishing", "anybody was removed</h2>"]
+        steps += ["Sign phones in again", "<summary>If somebody", "Connect to people who know"]
+        assert sorted(steps, key=page.index) == steps
         assert "until two other computers" not in page
         assert restored(site.service.home.directory) == BOTH
         assert await warnings(site) == {True}
@@ -165,6 +167,8 @@ async def test_joining_and_leaving_are_saved_between_backups(saved: SavedHost) -
     async with opened(saved.home) as host:
         await Backups.of(host).save_keys()
     assert saved.restore() == BOTH | {"Bea": ("leaving", 1), "Dora": ("asking", None)}
+    assert saved.members is not None
+    assert "Requests to join restored: 1." in " ".join(saved.members.describe())
 
 
 @pytest.mark.anyio
@@ -186,6 +190,48 @@ async def test_only_a_deleted_member_loses_their_backups(saved: SavedHost) -> No
         (saved.home / "hosting" / "terms.json").unlink()
         await saved.back_up(host)
     assert not any(saved.stick.glob("lichen-members-*"))
+
+
+@pytest.mark.anyio
+async def test_the_owners_files_outlast_a_deleted_member(saved: SavedHost) -> None:
+    place = saved.place_of(saved.cem)
+    (backup,) = find_backups(place)
+    copy = shutil.copytree(backup.path, place / "my copy")
+    (place / "MINE.txt").touch()
+    (backup.path / "MINE.txt").touch()
+    kept = {place / "MINE.txt", backup.path / "MINE.txt", *copy.iterdir()}
+    records.delete_folder(saved.cem)
+    async with opened(saved.home) as host:
+        assert await saved.back_up(host) is None
+    assert {each for each in place.rglob("*") if each.is_file()} == kept
+    assert saved.restore() == {"Bea": ("active", 1)}
+    assert saved.members is not None
+    assert saved.members.lost == 0
+
+
+@pytest.mark.anyio
+async def test_no_backup_is_overdue_while_a_restore_is_unconfirmed(saved: SavedHost) -> None:
+    saved.restore()
+    async with opened(saved.new) as host:
+        backups = Backups.of(host)
+        backups._change(since_s=0)
+        assert not backups.status().is_overdue
+        assert not backups.needs_reminder()
+        host.shell.lift_guard()
+        assert backups.status().is_overdue
+
+
+@pytest.mark.anyio
+async def test_a_restore_keeps_only_the_notices_of_browsers_with_words(saved: SavedHost) -> None:
+    by_link = records.AddedBrowser("a", "Linux", 1)
+    by_words = records.AddedBrowser("b", "Android", 2, has_words=True)
+    record = replace(records.read_record(saved.bea), added_browsers=(by_link, by_words))
+    records.save_record(saved.bea, record)
+    async with opened(saved.home) as host:
+        await Backups.of(host).save_keys()
+    saved.restore()
+    folder = records.members_folder(saved.new) / saved.bea.name
+    assert records.read_record(folder).added_browsers == (by_words,)
 
 
 @pytest.mark.anyio

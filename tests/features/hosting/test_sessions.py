@@ -197,3 +197,18 @@ async def test_only_admitted_members_count_as_known_visitors(
     cy = await ask_to_join(street, "Cy")
     monkeypatch.setattr(web_limits, "REQUESTS_EACH_MAX", 0)
     assert [(await each.http.get("/leave")).status_code for each in (bea, cy)] == [429, 200]
+
+
+async def test_the_phone_of_a_deleted_member_says_so(street: Street) -> None:
+    bea = await street.join("Bea")
+    await street.ask(api.RemoveMember("Bea"))
+    await street.ask(api.DeleteMember("Bea"))
+    assert "has been deleted here" in await bea.reads("/")
+    assert "has been deleted here" not in await (await street.phone()).reads("/")
+
+
+async def test_a_notice_notes_whether_the_words_were_used(street: Street) -> None:
+    bea = await street.join("Bea")
+    await (await street.phone()).sends("/sign-in", words=await bea.words())
+    await (await street.phone()).sends((await street.ask(api.SignInMember("Bea"))).link)
+    assert [each.has_words for each in bea.member.record.added_browsers] == [True, False]

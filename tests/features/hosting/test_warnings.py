@@ -15,6 +15,7 @@ from public_sites import own_address
 
 from lichen.api.requests.health import GetHealth
 from lichen.features.hosting import api, newcomers, paths
+from lichen.features.hosting.networks import LocalNetwork
 from lichen.features.https import website
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.files import is_for_another_name
@@ -197,3 +198,39 @@ async def test_a_full_host_gives_the_true_reasons(street: Street) -> None:
     assert "no longer valid" in await (await street.phone()).reads(street.link)
     await street.ask(api.StartHosting(members_max=2))
     await street.until(lambda: late.member.record.state == "active")
+
+
+async def test_a_restored_host_shows_its_present_address_and_its_question_once(
+    open_peer: Any, until: Any, stick: Path, networks: list[LocalNetwork]
+) -> None:
+    async with open_street(open_peer, until, stick.parent, is_on_wifi=True) as old:
+        await old.join("Bea")
+        await back_up(old, stick)
+    await restore(old, stick)
+    with reserve_port() as port:
+        async with reopen_street(open_peer, old, "new") as street, street.browser() as browser:
+            await street.ask(api.HostOnWifi(port=port))
+            (poster,) = await until(lambda: posters_of(street))
+            link = old.link.replace(old.origin, f"https://127.0.0.1:{port}")
+            assert poster.link == link
+            page = text_of(await browser.get("/settings/hosting"))
+            assert page.count("Your circles wait until you answer") == 1
+
+
+async def posters_of(street: Street) -> Any:
+    return (await street.ask(api.GetHosting())).posters
+
+
+async def test_a_move_names_those_who_know_only_the_wifi(wifi: Street, stick: Path) -> None:
+    await wifi.join("Bea")
+    with reserve_port() as port:
+        await wifi.ask(api.StartHosting(own_address(stick.parent, "ana.room.test", port)))
+        await back_up(wifi, stick)
+        async with wifi.browser() as browser:
+            await browser.post("/settings/hosting/move", data={"folder": str(stick), "sure": "on"})
+    work = comeback.restore_of(wifi.service.keyring.identity, stick, stick.with_name("new"))
+    await asyncio.to_thread(list, work.run())
+    assert work.members is not None
+    told = " ".join(work.members.describe())
+    assert "Phones stay signed in" not in told
+    assert "will need a sign-in link: Bea" in told

@@ -27,6 +27,7 @@ OLD_HOST_S_MAX = 8.0  # for a host's site to answer, while a standby waits to ta
 SEEN_SAVE_S = HOUR_S  # between writes of when phones could connect, which would wear the disk
 DISK_S_MAX = 10.0  # for the backup disk to spin up, before it counts as missing
 MINUTES_S_MAX = 5.0  # that a member's message waits for minutes which their host has
+POSTPONED_S = 3 * DAY_S  # that "Not now" lasts, so that the offer returns while it still works
 NETWORK_CHECK_S = 5.0  # between checks that the computer is still on the Wi-Fi
 ROUTERS_MAX = 4  # that are known to be one Wi-Fi: a mesh, or a router that was replaced
 PEOPLE_PER_BROWSER_MAX = 12  # whose cookies are looked up: more than a household has

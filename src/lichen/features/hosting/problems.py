@@ -170,7 +170,7 @@ def untried_warning(host: Host) -> ApiError | None:
     if not addresses.others():
         return _only_site_untried(host) if addresses.is_usable else None
     words = N_(
-        "Nobody has reached {origin} yet, so Lichen sends no phones there.",
+        "Nobody has reached {origin} yet. Until then, only new posters and links lead there.",
         origin=addresses.public.origin,
     )
     hint = N_("Open the new address once, to check that it leads here.")

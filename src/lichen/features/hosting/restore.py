@@ -203,12 +203,13 @@ class MembersRestore:
                 self.add_receipts(member.record.feed, folder)
                 count += is_member
                 pictures_unread += data.pictures_unread
-                records.complete_folder(folder, replace(member.record, is_unconfirmed=True))
+                records.complete_folder(folder, _restored(member.record))
             finally:
                 remove_folder(folder)
         moved_out = sum(each.record.state in ("leaving", "left") for _, each in absent)
+        asking = sum(each.record.state == "asking" and each.record.needs_site for _, each in absent)
         self.result = RestoredMembers(
-            count, empty, lost, pictures_unread=pictures_unread, moved_out=moved_out
+            count, empty, lost, pictures_unread=pictures_unread, moved_out=moved_out, asking=asking
         )
 
     def _find_absent(self) -> tuple[list[tuple[Path, SavedMember]], int]:
@@ -238,6 +239,15 @@ class MembersRestore:
             records.read_terms(self._to)
         except ApiError:
             records.save_terms(self._to, host.terms if host else Terms())
+
+
+def _restored(record: MemberRecord) -> MemberRecord:
+    """Return a record for a folder without sessions.
+
+    Every browser is signed out, so only one that has the words is still worth a notice.
+    """
+    added = tuple(each for each in record.added_browsers if each.has_words)
+    return replace(record, is_unconfirmed=True, added_browsers=added)
 
 
 class _DataRestore:

@@ -13,6 +13,7 @@ from lichen.features.hosting.questions import answer_host_question, get_host_que
 from lichen.features.hosting.relocation.service import check_host_move, move_host
 from lichen.features.hosting.standby.service import check_take_over, take_over
 from lichen.features.https.api import SiteAddress, SiteStatus
+from lichen.features.invites.posters.host_link import link_to_host
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import MsgId
@@ -100,7 +101,10 @@ async def get_hosting(service: Service, _request: api.GetHosting) -> api.Hosting
     own = service.keyring.id
     posters = [
         api.HostedPoster(
-            each.id, _short(each.name), each.hosts[own].link, await host.admission.has_moved(each)
+            each.id,
+            _short(each.name),
+            link_to_host(service, each, own),
+            await host.admission.has_moved(each),
         )
         for each in await host.admission.agreed()
     ]

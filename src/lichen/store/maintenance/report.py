@@ -1,6 +1,6 @@
 """The findings, progress and results of maintenance."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from enum import IntEnum
 from typing import Literal
 
@@ -76,12 +76,16 @@ class RestoredMove(msgspec.Struct, frozen=True, rename="camel"):
     """The copies of the host's own certificates, whose files this computer lacks."""
     interfaces: tuple[str, ...] = ()
     """The IP addresses on which a site listened, and which this computer lacks."""
+    left_behind: tuple[str, ...] = ()
+    """The names of the members who are not signed in at the present address."""
 
     def describe(self) -> list[str]:
         """Return phrases for the host."""
         if self.state != "moved":
             return [_NOT_MOVED[self.state]]
         phrases: list[str] = [N_("Your street has moved here. Phones stay signed in.")]
+        if self.left_behind:
+            phrases = [N_("Your street has moved here."), describe_left_behind(self.left_behind)]
         phrases.append(
             N_("If your backup disk has another path here: lichen identity backups set FOLDER")
         )
@@ -98,6 +102,15 @@ class RestoredMove(msgspec.Struct, frozen=True, rename="camel"):
             for ip in self.interfaces
         )
         return phrases
+
+
+def describe_left_behind(names: Iterable[str]) -> str:
+    """Return the phrase that names the members whose phones a move may not bring along."""
+    return N_(
+        "These members have not come to the present address yet. Those who know only the Wi-Fi "
+        "address will need a sign-in link: {names}",
+        names=", ".join(names),
+    )
 
 
 _NOT_MOVED = {
@@ -146,7 +159,8 @@ _SITE_LACKS: dict[SiteLack, str] = {
     ),
     "address": N_(
         "Your site was not restored, since the backup has no public address. To let phones on this "
-        "Wi-Fi connect: lichen host start --wifi"
+        "Wi-Fi connect, choose “Host on this Wi-Fi” under Settings, Hosting, or run: "
+        "lichen host start --wifi"
     ),
     "certificate": N_(
         "Your site cannot open without your own certificate, which is in no backup. Copy the files "
@@ -179,6 +193,8 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     site_lacks: SiteLack | None = None
     """Why the members' site cannot open: its saved ``settings`` are unreadable, they have no public
     ``address``, or the host's own ``certificate`` is not on this computer."""
+    asking: int = 0
+    """How many people who wait to be admitted came back, beside the ``count``."""
 
     @property
     def is_incomplete(self) -> bool:
@@ -217,9 +233,13 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     def _describe_members(self) -> list[str]:
         hosted = self.count - self.moved_out
         back = N_(
-            "Members restored: {count}. Each must sign in again, with their words or a link from "
-            "you, and check their newest message.",
+            "Members restored: {count}. Each must sign in again, with a link from you or, at a "
+            "public address, with their words. Then they check their newest message.",
             count=hosted,
+        )
+        asking = N_(
+            "Requests to join restored: {count}. These people need a sign-in link too.",
+            count=self.asking,
         )
         empty = N_(
             "Members without a usable backup: {count}. They have their keys, but get back only "
@@ -235,7 +255,8 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
             "backups: lichen host restore FOLDER"
         )
         is_moved = self.move is not None and self.move.state == "moved"
-        counted = ((back, 0 if is_moved else hosted), (empty, self.empty), (lost, self.lost))
+        signed_out = () if is_moved else ((back, hosted), (asking, self.asking))
+        counted = (*signed_out, (empty, self.empty), (lost, self.lost))
         phrases = self.move.describe() if self.move else []
         phrases += [phrase for phrase, count in counted if count]
         is_silent = not (phrases or self.count) and self.reaches_s is None  # as 0.3.0 saved it

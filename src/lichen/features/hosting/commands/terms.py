@@ -235,7 +235,7 @@ def _print_terms(session: Session, status: api.HostingStatus) -> None:
         out.text(label.format(origin=each.origin))
     if status.trusted_route:
         out.text(_("Trusted network") + f": {status.trusted_route}")
-    words = _("Members: {count} of {most}, with {size} each")
+    words = _("Members and requests to join: {count} of {most}, with {size} each")
     size = WORDS.size(status.quota_bytes)
     out.text(words.format(count=status.members, most=status.members_max, size=size))
     for poster in status.posters:

@@ -63,7 +63,18 @@ def _use_move(
         unconfirmed,
         tuple(sorted(files.certificates)),
         tuple(sorted(files.interfaces)),
+        _left_behind(to),
     )
+
+
+def _left_behind(to: Path) -> tuple[str, ...]:
+    """Return the names of the members whose phones are not signed in at the main address."""
+    names = []
+    for folder in records.member_folders(to):
+        record = records.read_record(folder)
+        if records.needs_address(record, records.sessions_in(folder)):
+            names.append(record.name)
+    return tuple(sorted(names))
 
 
 def _confirm_members(saved: SavedMembers, move: SavedMove, to: Path) -> int:

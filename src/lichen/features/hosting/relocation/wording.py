@@ -2,6 +2,7 @@
 
 from lichen.features.hosting.api import HostMoved, MemberRow
 from lichen.node.runtime.home import PAIR_WITH_NEW
+from lichen.store.maintenance.report import describe_left_behind
 from lichen.words import N_
 
 FINAL = N_(
@@ -12,12 +13,8 @@ FINAL = N_(
 
 def left_behind(members: list[MemberRow]) -> str:
     """Return who has not come to the public address yet, or "" if everybody has."""
-    names = ", ".join(each.name for each in members if each.needs_address)
-    return names and N_(
-        "These members have not come to the present address yet. Those who know only the Wi-Fi "
-        "address will need a sign-in link: {names}",
-        names=names,
-    )
+    names = [each.name for each in members if each.needs_address]
+    return describe_left_behind(names) if names else ""
 
 
 def next_steps(moved: HostMoved) -> list[str]:

@@ -7,9 +7,12 @@ The tickets travel in a form, so that they are in no URL and need no script. Eac
 outbox of its own in the browser, so the page's script sends that before the form.
 """
 
+import time
+from contextlib import suppress
 from http import HTTPStatus
 from urllib.parse import urlencode
 
+from lichen.features.hosting import limits
 from lichen.features.hosting.addresses import ARRIVAL
 from lichen.features.hosting.site.sessions import Session, own_cookie
 from lichen.features.hosting.site.visit import SitePage, SiteVisit, own_path
@@ -18,6 +21,8 @@ from lichen.web.application import PAGE_OWNER, path_of
 from lichen.web.guard import HEADERS
 
 DEPARTURE = "/new-address"
+POSTPONED_COOKIE = "__Host-postponed"
+"""The Unix time at which the visitor chose "Not now"."""
 
 
 def forward(visit: SiteVisit) -> Answer | None:
@@ -29,13 +34,20 @@ def forward(visit: SiteVisit) -> Answer | None:
         return _offer(visit, path) if _carriable(visit) else Moved(visit.onward + path)
     is_poster = path.startswith("/join/")
     is_arriving = "referer" not in visit.request.headers and not path.startswith("/sign-in/")
-    if is_arriving and _carriable(visit):
+    if is_arriving and _carriable(visit) and not _has_postponed(visit):
         return _offer(visit, path)
     # Whoever has only this address would join a second time at the public one.
     is_known_here = any(not _was_carried(each) for each in _sessions(visit))
     if is_poster and ("new" in visit.query or not is_known_here):
         return Moved(visit.onward + path)
     return None
+
+
+def _has_postponed(visit: SiteVisit) -> bool:
+    with suppress(ValueError):
+        age_s = time.time() - float(visit.request.cookies.get(POSTPONED_COOKIE, ""))
+        return 0 <= age_s < limits.POSTPONED_S
+    return False
 
 
 def _asks_for_page(visit: SiteVisit) -> bool:
@@ -82,8 +94,12 @@ def _offer(visit: SiteVisit, path: str) -> Answer:
 
 
 async def show_departure(visit: SiteVisit) -> Answer:
-    """Show the way to the public address, at another one."""
-    return _offer(visit, visit.query.get("to", "/")) if visit.onward else Moved("/")
+    """Show the way to the public address, at another one, or note that it is to wait."""
+    path = visit.query.get("to", "/")
+    if "later" in visit.query:
+        visit.cookies[POSTPONED_COOKIE] = str(int(time.time()))
+        return Moved(own_path(path))
+    return _offer(visit, path) if visit.onward else Moved("/")
 
 
 async def take_tickets(visit: SiteVisit) -> Answer:

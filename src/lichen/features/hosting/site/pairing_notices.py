@@ -15,7 +15,9 @@ from lichen.features.hosting.site.sessions import sessions_of_browser
 from lichen.words import N_
 
 
-def announce(member: Member, name: str, session: str, *, is_paired: bool = True) -> None:
+def announce(
+    member: Member, name: str, session: str, *, is_paired: bool = True, has_words: bool = False
+) -> None:
     """Notify every browser but the added one, whose session has this id. Raises ApiError.
 
     One that was not paired may replace a lost phone, so it still gets the earlier notices.
@@ -23,7 +25,7 @@ def announce(member: Member, name: str, session: str, *, is_paired: bool = True)
     earlier = [each for each in _recent(member) if each.session != session]
     if is_paired:
         earlier = [_seen_by(each, session) for each in earlier]
-    added = _seen_by(AddedBrowser(session, name, time.time()), session)
+    added = _seen_by(AddedBrowser(session, name, time.time(), has_words=has_words), session)
     member.change(added_browsers=(*earlier, added)[-limits.ADDED_NOTICES_MAX :])
     if member.service is not None:
         sentence = N_("A phone or browser was added to your account.")

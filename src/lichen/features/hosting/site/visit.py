@@ -16,7 +16,7 @@ from lichen.features.hosting import limits
 from lichen.features.hosting.delivery import MARK_CHARACTERS, MARK_COOKIE, Delivery
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
-from lichen.features.hosting.records import token_digest
+from lichen.features.hosting.records import token_digest, was_deleted
 from lichen.features.hosting.site.browsers import is_in_app
 from lichen.features.hosting.site.pairing_notices import announce, carried_notices
 from lichen.features.hosting.site.sessions import (
@@ -209,12 +209,18 @@ class SiteVisit:
             return False
         return member.record.state in ("asking", "active") and self.session is None
 
+    def _was_deleted(self) -> bool:
+        """Return whether the host has deleted the member who has used this browser."""
+        name = self.request.cookies.get(COOKIE, "").partition(".")[0]
+        return self.session is None and was_deleted(self.host.service.home.directory, name)
+
     def sign_in(self, member: Member, way: Way, *, keeps_former: bool = False) -> None:
         """Begin a session, and end the browser's former one unless it is kept. Raises ApiError."""
         former = self.session
         secret = self._new_secret(member, way)
         if way != "poster" and member.sessions.all() and not self.knows(member):
-            announce(member, self.browser_name, member.sessions.id_of(secret), is_paired=False)
+            added = member.sessions.id_of(secret)
+            announce(member, self.browser_name, added, is_paired=False, has_words=way == "words")
         session = begin_session(member, secret, self.browser_name)
         if former is not None and former.member is member:
             carried = carried_notices(member, former.device.id, session.device.id)
@@ -273,6 +279,7 @@ class SiteVisit:
             "is_newly_paired": self.session is not None and self.session.is_newly_paired,
             "has_moved_away": self._has_moved_away(),
             "has_lost_session": self._has_lost_session(),
+            "was_deleted": self._was_deleted(),
             "owner": segment_of(self.member.record.feed) if self.session else "",
             "site_origin": self.origin,
             "onward": self.onward,

@@ -1,0 +1,20 @@
+"""The link by which a poster leads to a host."""
+
+from lichen.feed.circles import Circle
+from lichen.feed.message import FeedId
+from lichen.node.runtime.feature import used_features
+from lichen.node.runtime.service import Service
+
+
+def link_to_host(service: Service, circle: Circle, host: FeedId) -> str:
+    """Return the link that a host has agreed to; the owner's is at their present address.
+
+    The minutes name a new address only once the host may publish, which after a restore takes a
+    while. The link's secret works at every address.
+    """
+    offer = circle.hosts[host]
+    if host == service.keyring.id:
+        for feature in used_features(service):
+            if feature.hosted_site and (origin := feature.hosted_site(service).origin):
+                return origin + offer.link.removeprefix(offer.origin)
+    return offer.link
