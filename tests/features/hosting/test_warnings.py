@@ -213,6 +213,9 @@ async def test_a_restored_host_shows_its_present_address_and_its_question_once(
             (poster,) = await until(lambda: posters_of(street))
             link = old.link.replace(old.origin, f"https://127.0.0.1:{port}")
             assert poster.link == link
+            assert (await street.call("poster.show", street.circle))["host_link"] == link
+            street.origin = f"https://127.0.0.1:{port}"
+            assert "Ask to join" in await (await street.phone()).reads(link)
             page = text_of(await browser.get("/settings/hosting"))
             assert page.count("Your circles wait until you answer") == 1
 

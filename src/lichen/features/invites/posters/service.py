@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.posters.helper import Helper
+from lichen.features.invites.posters.host_link import link_to_host
 from lichen.features.invites.posters.rooms import keep_link, short_link
 from lichen.features.invites.posters.wording import NOWHERE
 from lichen.feed.canonical import JsonValue
@@ -172,7 +173,7 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         state=state,
         link=short.text if short else "",
         host=host,
-        host_link=circle.hosts[host].link if host else "",
+        host_link=link_to_host(service, circle, host) if host else "",
         needs_host=state == "open" and (not takers(circle) or is_dead),
         expires_s=poster.until_ms / 1000 if poster else None,
         doors=circle.helpers(),
