@@ -84,8 +84,8 @@ def test_only_ordinary_photos_are_shrunk_and_only_by_a_sound_browser(window: Win
         assert small.size == upright.size
         assert max(ImageChops.difference(small.convert("L"), upright).reduce(100).tobytes()) < 5
     for data, size in (
-        (quarters((2100, 500)), (2100, 500)),
-        (quarters((2000, 600)), (1600, 480)),
+        (quarters((2000, 600)), (2000, 600)),
+        (quarters((2000, 800)), (1600, 640)),
         (quarters((4335, 1700), orientation=6), (1600, 4080)),
     ):
         small = prepared(page, data)

@@ -150,7 +150,7 @@ def test_a_public_picture_is_small_plain_and_kept_quiet_until_it_is_shared(
 ) -> None:
     exif = Image.Exif()
     exif[0x010F] = "hidden maker"
-    photo = saved(Image.new("RGB", (3000, 1000), "red"), "JPEG", exif=exif)
+    photo = saved(Image.new("RGB", (3000, 1500), "red"), "JPEG", exif=exif)
 
     async def scene(service: Service) -> None:
         peer = service.peer_for("")
@@ -158,7 +158,7 @@ def test_a_public_picture_is_small_plain_and_kept_quiet_until_it_is_shared(
         data = await peer.blobs.read(BlobId(made.link))
         assert data is not None
         assert b"hidden" not in data
-        assert Image.open(BytesIO(data)).size == (1600, 533)
+        assert Image.open(BytesIO(data)).size == (1600, 800)
         assert service.store.local.pushes() == {}
         text = made.markdown("Our [new] oven")
         assert file_mentions(peer.blobs, text) == [

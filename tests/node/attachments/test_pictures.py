@@ -39,7 +39,7 @@ def frames(count: int, mode: str = "RGB", side: int = 60) -> list[Image.Image]:
 
 
 def test_the_whole_picture_is_kept_and_only_large_ones_are_made_smaller() -> None:
-    assert opened(shrink_whole(saved(Image.new("RGB", (4000, 1000)), "JPEG"))).size == (1600, 400)
+    assert opened(shrink_whole(saved(Image.new("RGB", (4000, 1600)), "JPEG"))).size == (1600, 640)
     assert opened(shrink_whole(saved(Image.new("RGB", (40, 10)), "JPEG"))).size == (40, 10)
     exif = Image.Exif()
     exif[0x0112] = 6  # to be turned by a quarter
@@ -54,6 +54,7 @@ def test_the_whole_picture_is_kept_and_only_large_ones_are_made_smaller() -> Non
     [
         ((1080, 11_000), "PNG", (1080, 11_000)),
         ((2000, 6000), "JPEG", (1600, 4800)),
+        ((6000, 2000), "JPEG", (4800, 1600)),
         ((5000, 700), "JPEG", (5000, 700)),
         ((2, 64_000), "PNG", (1, 32_000)),
         ((1080, 2400), "PNG", (720, 1600)),

@@ -3,7 +3,7 @@
 import re
 from importlib.resources import files
 
-from lichen.feed.media_types import HEIF_BRANDS, TALL_RATIO_MIN
+from lichen.feed.media_types import HEIF_BRANDS
 from lichen.node.attachments import scaler
 from lichen.node.attachments.refusals import file_too_large
 
@@ -20,8 +20,7 @@ def test_one_byte_too_many_shows_in_the_megabytes() -> None:
 
 
 def test_the_scripts_know_the_same_long_pictures_and_heic_brands() -> None:
-    assert float(constant("photo_scaler.js", "TALL_RATIO_MIN")) == TALL_RATIO_MIN
-    for name in ("WIDE_RATIO_MIN", "LONG_PIXELS_MAX", "LONG_AREA_MAX"):
+    for name in ("LONG_RATIO_MIN", "LONG_PIXELS_MAX", "LONG_AREA_MAX"):
         assert float(constant("photo_scaler.js", name)) == getattr(scaler, name)
     heic = constant("upload_checks.js", "HEIC").split("/")[1].encode()
     assert all(re.match(heic, b"\0\0\0\x18ftyp" + brand) for brand in HEIF_BRANDS)

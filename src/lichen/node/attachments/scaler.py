@@ -23,8 +23,8 @@ SIDE_PIXELS_MAX: Final = 512
 """The side of a profile picture: four times its displayed size."""
 PICTURE_PIXELS_MAX: Final = 1600
 """The longer side of a picture; twice the width of a page."""
-WIDE_RATIO_MIN: Final = 4
-"""The width-to-height ratio above which a picture is long: its shorter side is then limited."""
+LONG_RATIO_MIN: Final = TALL_RATIO_MIN
+"""The ratio of the sides above which the shorter one is limited. A phone's screen has up to 2.4."""
 LONG_AREA_MAX: Final = 25_000_000
 """The pixels of a long picture, which a browser has to hold in memory at once."""
 LONG_PIXELS_MAX: Final = 32_000
@@ -141,7 +141,7 @@ def scale_down(opened: Image.Image, scale: float) -> Image.Image:
 def _scale_frame(opened: Image.Image) -> Image.Image:
     """Return the current frame scaled and stripped. A long picture stays wide enough to read."""
     short, long = sorted(opened.size)
-    if long > short * WIDE_RATIO_MIN or is_tall(opened):
+    if long > short * LONG_RATIO_MIN:
         by_area = (LONG_AREA_MAX / (short * long)) ** 0.5
         scale = min(PICTURE_PIXELS_MAX / short, LONG_PIXELS_MAX / long, by_area)
     else:

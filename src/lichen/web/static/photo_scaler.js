@@ -5,8 +5,7 @@
 // animated or transparent.
 
 const SIDE_PIXELS_MAX = 1600; // as PICTURE_PIXELS_MAX in the peer's scaler
-const TALL_RATIO_MIN = 2.5; // this and the next three have the same names there
-const WIDE_RATIO_MIN = 4;
+const LONG_RATIO_MIN = 2.5; // this and the next two have the same names there
 const LONG_PIXELS_MAX = 32_000;
 const LONG_AREA_MAX = 25_000_000;
 const PIXELS_MAX = 65_000_000; // a quarter of this fills the largest canvas of iOS
@@ -100,7 +99,7 @@ async function redraw(blob) {
 function scaleOf(width, height) {
   const short = Math.min(width, height);
   const long = Math.max(width, height);
-  if (long <= short * (height > width ? TALL_RATIO_MIN : WIDE_RATIO_MIN)) return SIDE_PIXELS_MAX / long;
+  if (long <= short * LONG_RATIO_MIN) return SIDE_PIXELS_MAX / long;
   return Math.min(SIDE_PIXELS_MAX / short, LONG_PIXELS_MAX / long, Math.sqrt(LONG_AREA_MAX / (short * long)));
 }
 
