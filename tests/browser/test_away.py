@@ -6,6 +6,7 @@ import signal
 from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import Page, Route, expect
+from village import Person
 
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
@@ -111,6 +112,25 @@ def close_with_forms(page: Page, origin: str) -> None:
     wait_until(lambda: page.evaluate(NOTE_COUNT) == 0)
 
 
+def leave_preview(page: Page, origin: str) -> None:
+    """A form that only leads to a page leaves no note when its answer is lost."""
+
+    def lose_page(route: Route) -> None:
+        if route.request.is_navigation_request() and route.request.method == "POST":
+            route.fulfill(status=204)
+        else:
+            route.fallback()
+
+    page.route("**", lose_page)
+    for label in "Ask a question", "Preview":
+        page.goto(f"{origin}/private/{segment_of(Person(1).id)}")
+        page.get_by_role("button", name="More to send").click()
+        with page.expect_response(lambda response: response.request.is_navigation_request()):
+            page.get_by_role("button", name=label).click()
+        assert not page.evaluate("/unsent /.test(Object.keys(localStorage))"), label
+    page.close()
+
+
 def test_a_device_holds_a_form_back_until_the_computer_answers(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
@@ -165,6 +185,7 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     keep_waiting_form(other)
     lose_answer(other, peer)
     close_with_forms(other, origin)
+    leave_preview(other, origin)
 
     # Revoked while only the browser has a message and a draft.
     page.route("**/*?part=1", lambda route: route.abort())

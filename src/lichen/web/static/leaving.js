@@ -29,7 +29,7 @@ export function askBeforeLeaving(discard) {
 export function markWaiting(form, button, discard) {
   const stopAsking = askBeforeLeaving(discard);
   const texts = textsOf(form, button);
-  let note = texts && beginNote({ ...texts, wasPosted: false });
+  let note = texts && beginNote({ wasPosted: false }, texts);
   const lose = () => {
     note = null; // it stays
     discard(); // or the Back button would send it

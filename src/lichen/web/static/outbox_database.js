@@ -3,7 +3,8 @@
 //   items   {id, owner, revision, box} by id
 //   files   boxes by [item's id, file's id]
 //   notes   "key": {owner, key} of whoever is signed in; "drafts OWNER": marks of sent drafts;
-//           "queue": the id of this outbox; "unsent OWNER ID": a box of unsent_notes.js
+//           "stored OWNER": the ids of the last items; "queue": the id of this outbox;
+//           "unsent OWNER ID": a box of unsent_notes.js
 
 const TABLES = ["items", "files", "notes"];
 const OPEN_MS_MAX = 10_000; // Safari sometimes never answers
@@ -61,3 +62,16 @@ export async function encrypt(key, bytes) {
 }
 
 export const decrypt = (key, { iv, data }) => crypto.subtle.decrypt({ name: "AES-GCM", iv }, key, data);
+
+// The same for a text in localStorage, which holds no bytes.
+
+export async function encryptText(key, text) {
+  const { iv, data } = await encrypt(key, new TextEncoder().encode(text));
+  return btoa(Array.from([...iv, ...new Uint8Array(data)], (byte) => String.fromCharCode(byte)).join(""));
+}
+
+export async function decryptText(key, sealed) {
+  const bytes = Uint8Array.from(atob(sealed), (char) => char.charCodeAt(0));
+  const box = { iv: bytes.subarray(0, IV_BYTES), data: bytes.subarray(IV_BYTES) };
+  return new TextDecoder().decode(await decrypt(key, box));
+}

@@ -95,7 +95,7 @@ const isOnCard = (item) => item.at >= openedAt && document.querySelector(`[data-
 export const isListed = (item) => Boolean(section) && !isOnCard(item);
 
 // What a closed page has left cannot be sent from here. Without texts, nothing more is known of it.
-function itemOfNote({ key, place, title, label = "", wasPosted = true }) {
+function itemOfNote({ key, place, title, label = "", wasPosted }) {
   return {
     id: key,
     place: location.origin + place,

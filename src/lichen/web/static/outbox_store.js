@@ -11,6 +11,7 @@
 //   drafts          marks of the drafts that it was written in
 //   place, title    the path and the name of its chat or question
 //   label           its text for the user
+//   choice          what the card of its question announces once it is sent
 //   state           "waiting"; or "refused" or "doubtful", which need a tap
 //   consent         if the reason is a warning, the label of the button that accepts it
 //   reason          why it is not sent
@@ -22,11 +23,12 @@
 //   row, isAlone    for a tap: the selector of its button, and whether it replaces the taps on other rows
 //   isFinal         it was refused, and its button is disabled or its chat is closed
 
+import { deleteCopy, readCopies, writeCopy } from "./outbox_copies.js";
 import { decrypt, encrypt, importKey, read, resultOf, transact } from "./outbox_database.js";
 import { beginNote, endNote } from "./unsent_notes.js";
 
 const AWAITED_FILES_MAX = 3;
-const DRAFTS_MAX = 200;
+const MARKS_MAX = 200; // of sent drafts, and of stored items
 const CHOSEN_BYTES_MAX = 20_000_000; // a larger file is probably refused, and is not read in advance
 
 const page = document.querySelector("meta[name=outbox]")?.dataset ?? {};
@@ -41,7 +43,7 @@ export const texts = document.getElementById("outbox-parts")?.dataset ?? {};
 
 const inMemory = new Map(); // by id; these take the place of stored ones, and null hides one
 const filesInMemory = new Map();
-const noteKeys = new Map(); // by the ids of the items of which the database knows nothing
+const noteKeys = new Map(); // by the ids of the items that only this page has
 const listeners = [];
 const otherPages = new BroadcastChannel("outbox");
 const ignore = () => null;
@@ -56,6 +58,8 @@ let choosing = Promise.resolve();
 
 const storedKey = () => read("notes", "key").catch(ignore);
 let ownKey = findKey();
+// The {owner, key} of whoever is signed in.
+const findUser = async () => (owner === undefined ? storedKey() : { owner, key: await ownKey });
 
 async function deleteKey(isMeant) {
   const isDeleted = await transact("readwrite", async ({ notes }) => {
@@ -118,7 +122,7 @@ async function itemOf({ box, revision }, key) {
 
 // Returns the items of whoever is signed in, oldest first.
 export async function waiting() {
-  const user = owner === undefined ? await storedKey() : { owner, key: await ownKey };
+  const user = await findUser();
   const unstored = [...inMemory]; // one may be stored while the rows are decrypted
   const own = (await rows()).filter((row) => row.owner === user?.owner);
   const stored = await Promise.all(own.map(async (row) => [row.id, await itemOf(row, user.key).catch(ignore)]));
@@ -129,7 +133,10 @@ export async function waiting() {
 
 export const ownersWithItems = async () => new Set((await rows()).map((row) => row.owner));
 
-export const sentDrafts = async () => (await read("notes", `drafts ${owner}`).catch(ignore)) ?? [];
+export async function sentDrafts() {
+  await storing;
+  return (await read("notes", `drafts ${owner}`).catch(ignore)) ?? [];
+}
 
 // By this id the peer knows that one tap follows another of the same browser.
 export function queueId() {
@@ -207,16 +214,15 @@ export function dropChosen({ id }) {
 
 async function dropFilesWithoutItem({ items, files }) {
   const ids = await resultOf(items.getAllKeys());
-  for (const key of await resultOf(files.getAllKeys())) if (!ids.includes(key[0])) files.delete(key);
+  for (const key of await resultOf(files.getAllKeys())) if (![...ids, nextId].includes(key[0])) files.delete(key);
 }
-
-transact("readwrite", dropFilesWithoutItem).catch(ignore);
 
 // Writing
 
 async function rowOf(item) {
-  const box = await encrypt(await ownKey, new TextEncoder().encode(JSON.stringify(item)));
-  return { id: item.id, owner, revision: item.revision + 1, box };
+  const user = await findUser();
+  const box = await encrypt(user.key, new TextEncoder().encode(JSON.stringify(item)));
+  return { id: item.id, owner: user.owner, revision: item.revision + 1, box };
 }
 
 function endNoteOf(id) {
@@ -224,14 +230,24 @@ function endNoteOf(id) {
   noteKeys.delete(id);
 }
 
-async function insert(item, boxes = []) {
+// Returns the marks that were there before.
+async function addMarks(notes, name, added) {
+  const marks = (await resultOf(notes.get(name))) ?? [];
+  notes.put([...marks, ...added].slice(-MARKS_MAX), name);
+  return marks;
+}
+
+// A copy may outlast its item, and must not bring back what was sent or discarded.
+async function insert(item, { boxes = [], isCopy = false } = {}) {
   const row = await rowOf(item);
   await transact("readwrite", async ({ items, files, notes }) => {
+    const storedIds = await addMarks(notes, `stored ${row.owner}`, [item.id]);
+    if (isCopy && storedIds.includes(item.id)) return;
     for (const [id, box] of boxes) files.put(box, [item.id, id]);
     items.put(row, item.id);
-    const marks = (await resultOf(notes.get(`drafts ${owner}`))) ?? [];
-    notes.put([...marks, ...item.drafts].slice(-DRAFTS_MAX), `drafts ${owner}`);
+    await addMarks(notes, `drafts ${row.owner}`, item.drafts);
   });
+  deleteCopy(row.owner, item.id);
   endNoteOf(item.id);
 }
 
@@ -240,20 +256,50 @@ export function lossOf(item, files) {
   return { files, lostCount: item.files.length - files.length, state: "refused", reason: texts.lost };
 }
 
-const storedKeysOf = (item) => transact("readonly", ({ files }) => resultOf(files.getAllKeys(fileKeysOf(item.id))));
+// Returns the files of a new item that were stored when they were chosen.
+async function chosenFilesOf(item) {
+  if (item.files.length === 0) return [];
+  const keys = await transact("readonly", ({ files }) => resultOf(files.getAllKeys(fileKeysOf(item.id))));
+  const isStored = ({ id }) => keys.some((key) => key[1] === id);
+  return item.files.filter(isStored).map((each) => ({ ...each, isPrepared: false }));
+}
 
 async function store(item, uploads) {
-  const keys = uploads.length ? await storedKeysOf(item) : [];
-  const isStored = ({ id }) => keys.some((key) => key[1] === id);
-  const files = item.files.map((each) => (isStored(each) ? { ...each, isPrepared: false } : each));
-  const missing = uploads.filter((each) => !isStored(each));
+  await writeCopy(await findUser(), item).then(() => endNoteOf(item.id), ignore);
+  const chosen = await chosenFilesOf(item);
+  const asChosen = ({ id }) => chosen.find((each) => each.id === id);
+  const files = item.files.map((each) => asChosen(each) ?? each);
+  const missing = uploads.filter((each) => !asChosen(each));
   // Files take longer, and may not fit. If the page closes first, the rest remains and says so.
-  if (missing.length) await insert({ ...item, ...lossOf(item, files.filter(isStored)) });
+  if (missing.length) await insert({ ...item, ...lossOf(item, chosen) });
   const boxes = [];
   for (const { id, file } of missing) boxes.push([id, await boxOf(file)]);
-  await insert({ ...item, files, revision: 1 }, boxes);
+  await insert({ ...item, files, revision: 1 }, { boxes });
   inMemory.delete(item.id);
 }
+
+// The user is told that such an item is lost with its page, so no later page may send it.
+async function keepInMemory(item) {
+  deleteCopy(owner, item.id);
+  endNoteOf(item.id);
+  const isListed = await read("items", item.id).catch(ignore); // without the files that did not fit
+  if (!isListed) noteKeys.set(item.id, beginNote({ wasPosted: true }, { title: item.title, label: item.label }));
+  inMemory.set(item.id, { ...item, isVolatile: true });
+}
+
+// Stores the items whose page was closed first.
+async function recover() {
+  const copies = await readCopies(await findUser());
+  for (const item of copies) {
+    const files = await chosenFilesOf(item);
+    const changes = files.length < item.files.length ? lossOf(item, files) : { files };
+    await insert({ ...item, ...changes }, { isCopy: true });
+  }
+  if (copies.length) announce();
+}
+
+storing = recover().catch(ignore);
+storing.then(() => transact("readwrite", dropFilesWithoutItem)).catch(ignore);
 
 // Adds an item, and returns it. `uploads` are the unfinished files of a composer.
 export function add(content, uploads = []) {
@@ -271,9 +317,9 @@ export function add(content, uploads = []) {
   };
   if (uploads.length) nextId = null;
   inMemory.set(item.id, item);
-  noteKeys.set(item.id, beginNote());
+  noteKeys.set(item.id, beginNote({ wasPosted: false }));
   filesInMemory.set(item.id, new Map(uploads.map(({ id, ready }) => [id, ready])));
-  const written = store(item, uploads).catch(() => inMemory.set(item.id, { ...item, isVolatile: true }));
+  const written = store(item, uploads).catch(() => keepInMemory(item));
   storing = Promise.all([storing, written]).then(announce);
   show();
   return item;

@@ -33,24 +33,28 @@ function write(note) {
 const lineOf = (element) => element?.innerText.replace(/\s+/g, " ").trim();
 const valueOf = ({ type, value }) => (type === "datetime-local" ? value.replace("T", " ") : value.trim());
 
+// A preview, and a form with data-only-shows, lead to a page and send nothing to anybody.
+const onlyShows = (form, button) => button?.value === "preview" || "onlyShows" in form.dataset;
+
 // Returns the {title, label} by which the user knows a form, or null if its answer is not watched.
 // With data-leaves, that may be at another address. data-subject, or else the button's description,
-// tells apart the forms of a page that have the same button.
+// tells apart the forms of a page that have the same button. data-label replaces the whole label.
 export function textsOf(form, button) {
   const { pathname } = new URL(button?.getAttribute("formaction") ?? actionOf(form), location.href);
   const method = button?.getAttribute("formmethod") ?? form.getAttribute("method");
   if (method !== "post" || "leaves" in form.dataset || UNWATCHED_PATH.test(pathname)) return null;
+  if (onlyShows(form, button)) return null;
   const typed = [...form.querySelectorAll(WORDS)].map(valueOf).filter(Boolean);
   const subject = form.dataset.subject ?? lineOf(document.getElementById(button?.getAttribute("aria-describedby")));
   const act = [lineOf(button), subject].filter(Boolean).join("\n");
-  return { title: lineOf(document.querySelector("h1")), label: typed.join("\n") || act };
+  return { title: lineOf(document.querySelector("h1")), label: form.dataset.label ?? (typed.join("\n") || act) };
 }
 
 export function noteSent(form, owner, texts) {
   const last = read();
   if (last?.action === actionOf(form) && !last.isUnanswered) endNote(last.key); // a second tap
   endRepeated(texts);
-  const key = beginNote({ ...texts, wasPosted: true });
+  const key = beginNote({ wasPosted: true }, texts);
   form.addEventListener("formdata", ({ formData }) => formData.set("form-note", idOf(key)), { once: true });
   write({ key, owner, page: location.pathname, action: actionOf(form), once: form.elements.once?.value });
 }

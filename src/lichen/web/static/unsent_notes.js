@@ -1,5 +1,5 @@
 // Notes of what only an open page holds: a form until its answer has come, and an item until it is
-// stored. iOS never asks before Back or closing, so a later page lists the notes that are left.
+// copied. iOS never asks before Back or closing, so a later page lists the notes that are left.
 //
 // The page holds a lock with the note's key; a note whose lock is free has lost its page. Each note
 // is written twice. localStorage has its path at once, but a killed browser loses its last seconds.
@@ -8,6 +8,7 @@
 import { decrypt, encrypt, read, resultOf, transact } from "./outbox_database.js";
 
 const ENDED = "ended"; // in localStorage, until the database has deleted the note
+const UNPOSTED = "-unposted"; // ends the key of what cannot have arrived
 
 const pageOwner = document.querySelector("meta[name=outbox]")?.dataset.owner;
 const prefixOf = (owner) => `unsent ${owner} `;
@@ -26,9 +27,10 @@ async function write(key, place, texts) {
   await transact("readwrite", ({ notes }) => localStorage.getItem(key) === place && notes.put(box, key));
 }
 
-// Returns the key of a new note. `texts` are {title, label, wasPosted}.
-export function beginNote(texts) {
-  const key = `${prefixOf(pageOwner)}${Date.now()}-${crypto.getRandomValues(new Uint32Array(1))}`; // sorts by age
+// Returns the key of a new note. `texts` are {title, label}.
+export function beginNote({ wasPosted }, texts) {
+  const id = `${Date.now()}-${crypto.getRandomValues(new Uint32Array(1))}`; // sorts by age
+  const key = prefixOf(pageOwner) + id + (wasPosted ? "" : UNPOSTED);
   write(key, location.pathname + location.search, texts).catch(ignore);
   return key;
 }
@@ -59,7 +61,7 @@ async function noteOf(key, user) {
   const note = box && JSON.parse(new TextDecoder().decode(await decrypt(user.key, box)));
   const place = localStorage.getItem(key);
   if (place === ENDED) return erase(key);
-  return (note || place) && { key, place, ...note };
+  return (note || place) && { key, place, wasPosted: !key.endsWith(UNPOSTED), ...note };
 }
 
 // Calls `visit` with each of the present notes of other pages, once it has lost its page.
