@@ -148,6 +148,7 @@ function noticeId() {
 
 function stateText() {
   if (state === "here" && !isJustBack) return "";
+  if (isAway && document.querySelector("[data-drafts-of]")) return `${strip.dataset[state]} ${strip.dataset.later}`;
   const fields = isAway ? [...document.querySelectorAll(TEXT_FIELDS)] : [];
   const canType = fields.some((field) => field.offsetParent && !field.closest("details:not([open])"));
   return canType ? `${strip.dataset[state]} ${strip.dataset.typed}` : strip.dataset[state];
