@@ -14,6 +14,13 @@ from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
 MESSAGES = "**/*?part=1"
 SIGN_OF_LIFE = "**/-/poll"
+KEEP_DATABASE_BUSY = """() => new Promise((begun) => {
+  indexedDB.open("outbox").onsuccess = ({ target }) => {
+    const items = target.result.transaction("items", "readwrite").objectStore("items");
+    const count = () => begun(void (items.count().onsuccess = count));
+    items.count().onsuccess = count;
+  };
+})"""
 BROKEN_STORAGE = {
     "full": """IDBObjectStore.prototype.put = () => {
       throw new DOMException("", "QuotaExceededError");
@@ -115,8 +122,56 @@ def test_early_text_is_saved_and_an_early_close_is_reported(
     page.close()
     later = window.context.new_page()
     later.goto(url.rpartition("/")[0])
+    expect(later.get_by_role("region", name="Outbox")).to_contain_text("Not sent. Open its page")
     later.get_by_role("link", name="From a page that was closed").click()
     expect(later.get_by_label("Your text")).to_have_value("Before the script")
+
+
+def close_while_storing(page: Page, text: str) -> list[list[str]]:
+    """Send a text and close the page before the database has it. Return what localStorage had."""
+    page.evaluate(KEEP_DATABASE_BUSY)
+    send(page, text)
+    page.wait_for_function("() => Object.keys(localStorage).some((key) => /^storing /.test(key))")
+    left: list[list[str]] = page.evaluate("Object.entries(localStorage)")
+    page.close()
+    return left
+
+
+def test_a_message_outlives_a_page_that_closes_while_it_is_stored(
+    peer: WebPeer, open_window: OpenWindow
+) -> None:
+    window = open_window(peer)
+    window.go(chat_with(10))
+    url = window.page.url
+    send(window.page, "First")
+    expect(window.page.get_by_role("article")).to_have_count(1)
+    left = close_while_storing(window.page, "Gone at once")
+    assert "Gone at once" not in str(left)
+    page = window.context.new_page()
+    page.goto(url)
+    expect(page.get_by_role("article")).to_contain_text(["First", "Gone at once"])
+    expect(page.get_by_label("Your text")).to_have_value("")
+
+    cut(page, "**/files")
+    with page.expect_request("**/files"):
+        attach_photo(page)
+    page.evaluate("() => { File.prototype.arrayBuffer = () => new Promise(() => {}); }")
+    attach_photo(page)
+    left = close_while_storing(page, "Two hedges")
+    page = window.context.new_page()
+    page.goto(url.rpartition("/")[0])
+    waiting = page.get_by_role("region", name="Outbox")
+    expect(waiting.get_by_role("listitem")).to_contain_text(["Two hedges"])
+    expect(waiting).to_contain_text("Files missing: 1 of 2")
+    waiting.get_by_role("button", name="Discard").click()
+    expect(waiting).to_be_hidden()
+
+    # A killed browser may not have deleted the copy.
+    page.evaluate("left => left.forEach((entry) => localStorage.setItem(...entry))", left)
+    page.goto(url)
+    send(page, "Last")
+    expect(page.get_by_role("article")).to_contain_text(["First", "Gone at once", "Last"])
+    expect(page.locator("[data-outbox] > *")).to_have_count(0)
 
 
 def test_chosen_photos_are_kept_and_none_is_left_out_unasked(
@@ -133,7 +188,7 @@ def test_chosen_photos_are_kept_and_none_is_left_out_unasked(
     later = window.context.new_page()
     send(page, "Two hedges")
     expect(page.get_by_role("log")).to_contain_text("Files added: 0 of 2")
-    page.wait_for_function("() => !Object.keys(localStorage).some((key) => /^unsent /.test(key))")
+    page.wait_for_function("() => !/(unsent|storing) /.test(Object.keys(localStorage))")
     url = page.url
     page.close()
     later.goto(url)
@@ -243,6 +298,62 @@ def test_taps_wait_on_their_cards(peer: WebPeer, open_window: OpenWindow) -> Non
     window.go(f"/circles/{segment_of(circle)}")
     waiting.get_by_role("button", name="Discard").click()
     expect(waiting).to_be_hidden()
+
+
+def test_the_grid_shows_waiting_taps_and_its_answer_waits_too(
+    peer: WebPeer, open_window: OpenWindow
+) -> None:
+    dates = ["2099-05-17", "2099-05-18", "2099-05-19"]
+    asked = {"kind": "date", "title": "Picnic", "options": dates, "to": [peer.feed]}
+    key = peer.call("polls.ask", asked)["id"]
+    window = open_window(peer)
+    page = window.page
+    window.go(f"/private/{segment_of(peer.feed)}")
+    cut(page, SIGN_OF_LIFE)
+    card = page.locator(".poll-card", has_text="Picnic")
+    card.locator(".poll-row").first.press("Enter")
+    expect(card).to_contain_text("Not sent yet")
+    expect(page.locator("[data-peer]")).to_contain_text("Your messages are sent later.")
+    card.get_by_role("link", name="Picnic").click()
+    waiting = page.locator("#grid").get_by_role("listitem")
+    yes, maybe = (page.get_by_role("radio", name=each) for each in ("Yes", "If need be"))
+    expect(waiting).to_contain_text(["Not sent yet"])
+    expect(yes.first).to_be_checked()
+    waiting.get_by_role("button", name="Discard").click()
+    expect(yes.first).not_to_be_checked()
+
+    yes.nth(1).check()
+    maybe.nth(2).check()
+    page.get_by_role("button", name="Save").click()
+    expect(waiting).to_contain_text([re.compile(r"18.* · .*19.*\(If need be\).*Not sent yet")])
+    audit_page(page)
+    page.on("dialog", lambda dialog: dialog.accept())
+    window.reload()
+    expect(maybe.nth(2)).to_be_checked()
+    yes.first.check()
+    page.locator(".brand").click()
+    expect(page.get_by_role("region", name="Outbox")).to_contain_text("Picnic")
+    (question,) = window.faults
+    assert question.endswith("Leave anyway?")
+    window.faults.clear()
+
+    window.go(f"/questions/{segment_of(key)}")
+    page.unroute_all()
+    expect(page.locator("#grid thead td b")).to_have_text(["0", "1", "1"])
+    expect(waiting).to_have_count(0)
+    expect(maybe.nth(2)).to_be_checked()
+
+    # An answer that has waited does not replace one that its sender never saw.
+    window.reload()
+    cut(page, SIGN_OF_LIFE)
+    page.evaluate("dispatchEvent(new Event('offline'))")
+    expect(page.locator("[data-peer]")).to_contain_text("not responding")
+    yes.first.check()
+    page.get_by_role("button", name="Save").click()
+    expect(waiting).to_contain_text(["Not sent yet"])
+    peer.call("polls.answer", {"id": key, "choices": [2]})
+    page.unroute_all()
+    expect(waiting).to_contain_text(["Another answer of yours arrived first."])
 
 
 @pytest.mark.parametrize(("number", "storage"), [(4, "full"), (5, "forbidden")])

@@ -1,7 +1,7 @@
 // Puts a form with data-tap into the outbox if it cannot be sent at once.
 //
-// Such a form has only buttons and hidden fields, and publishes its messages together. While the
-// peer answers, it is sent like any other, so that a question or a refusal has its own page.
+// Such a form has no files and no draft, and publishes its messages together. While the peer
+// answers, it is sent like any other, so that a question or a refusal has its own page.
 
 import { formData } from "./compat.js";
 import { add, canSend, discard, stored, watch } from "./outbox_store.js";
@@ -11,7 +11,9 @@ const list = document.querySelector("[data-outbox-list], [data-outbox]");
 let items = [];
 
 const isWaiting = (item) => item.state === "waiting";
-const itemsOf = (form) => items.filter((item) => item.path === form.getAttribute("action"));
+// The taps on a question's card have the path of its form as their place.
+const actionOf = (item) => (item.row ? item.place : item.path);
+const itemsOf = (form) => items.filter((item) => actionOf(item) === form.getAttribute("action"));
 
 export const canKeep = (form) => canSend && Boolean(list) && "tap" in form.dataset;
 export const hasWaiting = (form) => itemsOf(form).some(isWaiting);
@@ -25,7 +27,8 @@ export async function keepTap(form, button) {
   const last = itemsOf(form).filter(isWaiting).at(-1);
   if (JSON.stringify(last?.fields) !== JSON.stringify(fields)) {
     const path = form.getAttribute("action");
-    items = [...items, add({ path, fields, place: location.pathname, isForm: true, ...textsOf(form, button) })];
+    const texts = textsOf(form, button);
+    items = [...items, add({ path, fields, place: location.pathname, isForm: true, choice: texts?.label, ...texts })];
   }
   await stored();
   // The list may be out of sight, and the part around the button is not renewed while it has the focus.
