@@ -336,6 +336,8 @@ def test_the_grid_shows_waiting_taps_and_its_answer_waits_too(
     (question,) = window.faults
     assert question.endswith("Leave anyway?")
     window.faults.clear()
+    window.go(f"/private/{segment_of(peer.feed)}")
+    expect(card.locator(".poll-row[data-wanted=true]")).to_contain_text(["18", "19"])
 
     window.go(f"/questions/{segment_of(key)}")
     page.unroute_all()

@@ -83,12 +83,20 @@ function show(card, renewed) {
 
 // Marks the rows as they will be once the peer has a tap.
 function anticipate(card, item) {
+  if (!("tap" in item.fields)) return anticipateGrid(card, item);
   const button = rowOf(card, item);
   button?.setAttribute("aria-busy", "true");
   if (!button || button.matches("[aria-disabled=true]")) return;
   const isAlone = !button.matches(".several, [name=keep]");
   for (const row of card.querySelectorAll(isAlone ? ".poll-row" : ".poll-row.none")) row.dataset.wanted = false;
   button.dataset.wanted = !("drop" in item.fields);
+}
+
+// An answer from the grid says no to the dates that it lacks.
+function anticipateGrid(card, { fields }) {
+  const isChosen = (index) => (fields[`date-${index}`] ?? "no") !== "no";
+  const hasNone = !Object.entries(fields).some(([name, mark]) => name.startsWith("date-") && mark !== "no");
+  for (const row of rowsOf(card)) row.dataset.wanted = row.matches(".none") ? hasNone : isChosen(row.value);
 }
 
 // Lists the taps that need the user, beneath the card's foot.
