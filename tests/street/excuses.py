@@ -90,6 +90,13 @@ def may_be_listed(model: Model, name: str) -> bool:
     return has_left and lacks_messages_of(model, model.steward(), name)
 
 
+def cannot_read_own_leave(street: Street, person: Person) -> bool:
+    """A restored peer may lack the circle's newest key, which the steward's block withholds."""
+    leave = [each for each in street.model.of_kind("leave") if each.about == person.name][-1]
+    is_unread = person.peer.peer_for("").private.get(leave.key) is None
+    return is_unread and is_cut_off(street.model, person.name)
+
+
 def may_be_miscounted(model: Model, voter: str, reader: str) -> bool:
     """A vote does not reach the closer, or a reader, whom its author blocks in public.
 
@@ -112,6 +119,11 @@ def may_lack_answers(model: Model, reader: str) -> bool:
 
 
 # Removals
+
+
+def may_delay_leaves(model: Model) -> bool:
+    """The minutes record a leave only after an overdue proposal is closed, or after two days."""
+    return model.is_overdue() and not model.is_closed()
 
 
 def removals_known_to(street: Street, computer: Computer) -> frozenset[str]:

@@ -134,7 +134,9 @@ async def _circle(street: Street, person: Person) -> AsyncIterator[str]:
     model = street.model
     circle = await call(person.peer, "circles.get", circle=street.circle)
     unsure = _unsure_members(street)
-    shown = sorted(name for name in map(street.name_of, circle["members"]) if name not in unsure)
+    unrecorded = circle["leavers"] if excuses.may_delay_leaves(model) else []
+    members = (feed for feed in circle["members"] if feed not in unrecorded)
+    shown = sorted(name for name in map(street.name_of, members) if name not in unsure)
     if shown != sorted(model.members() - unsure):
         yield f"sees the members {shown}, not {sorted(model.members() - unsure)}"
     elif old := [e for e in shown if street.people[e].feed not in circle["members"]]:
@@ -147,7 +149,8 @@ async def _leavers(street: Street) -> AsyncIterator[str]:
     changes = street.model.of_kind("admit", "ask_again", *DEPARTURES)
     latest = {each.about: each.kind for each in changes}
     for person in street.people.values():
-        if latest.get(person.name) == "leave" and person.peer:
+        has_left = latest.get(person.name) == "leave"
+        if has_left and person.peer and not excuses.cannot_read_own_leave(street, person):
             async for each in OfflineClient(person.peer).source("circles.list", {}):
                 if each["id"] in street.model.circles():
                     yield f"5: {person.name} has left, and is still {each['role']} of a circle"

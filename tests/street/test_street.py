@@ -41,6 +41,12 @@ REGRESSIONS = {
     "a block of the only computer": "one_computer: block bea ana, take_words cy",
     "a block of one's own host": "usual: block_host bea, vote bea",
     "leaving after a deadline": "dan_leads: leave_late eve",
+    "leaving while an overdue vote waits": (
+        "one_computer: away ana, deadline_passes, back ana, leave bea"
+    ),
+    "a restored leaver whom the steward blocks": (
+        "dan_leads: remove_for_good cy, leave bea, block dan bea, restore ana"
+    ),
     "a vote that a returning host holds back": (
         "usual: continue dan, away dan, vote ana without eve, host_returns 2 without eve, "
         "restore ana without eve, host_returns 14 without eve"
