@@ -40,6 +40,17 @@ def test_a_late_objection_is_shown_and_changes_nothing(trio: Trio) -> None:
         answer(ben, key, "agree")
 
 
+def test_somebody_who_joins_a_met_pledge_simply_takes_part(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    key = ask(ana, found_circle(*trio), "pledge", "2", title="Bench")
+    answer(ana, key, 0)
+    answer(ben, key, 0)
+    until(lambda: all(poll(peer, key).verdict for peer in trio))
+    late = trio[2].run("poll", "answer", key, "2")
+    assert "takes part" in late.stdout + late.stderr
+    assert "not counted" not in late.stdout + late.stderr
+
+
 def test_the_closer_waits_a_day_and_for_news_from_everybody(trio: Trio, skip_days: Skip) -> None:
     ana, ben, cy = trio
     circle = found_circle(ana, ben, cy)

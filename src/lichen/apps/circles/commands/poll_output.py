@@ -96,10 +96,12 @@ def answer_line(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
     who = say.people([row.author])
     if row.guest:
         who = _("{guest}, guest of {person}").format(guest=row.guest, person=who)
+    # Somebody who joins a pledge that is met takes part, although the close does not list them.
+    takes_part = row.is_acting and poll.verdict is not None
     marks = {
-        _("takes part"): row.is_acting and poll.verdict is not None,
+        _("takes part"): takes_part,
         _("done"): row.is_done,
-        _("not counted"): not (row.is_counted or row.is_withdrawn),
+        _("not counted"): not (row.is_counted or row.is_withdrawn or takes_part),
         _("changed since"): not row.is_latest,
         _("before the correction"): row.earlier_text is not None,
     }

@@ -69,7 +69,7 @@ def lost_slots(peer: Peer, circle: Circle, now_ms: float) -> Iterator[tuple[Tall
     for tally, given in _earlier_answers(peer, circle, now_ms) if circle.continues else ():
         if not tally.poll.kind.traits.has_slots:
             continue
-        mine = (rota.slots_of(each) for each in tally.messages.answers if each.author == peer.id)
+        mine = (_slots_had(each) for each in tally.messages.answers if each.author == peer.id)
         held = {slot for each in given for slot in rota.slots_of(each)}
         free = queries.free_places(tally)
         for slot in sorted(held.difference(*mine)):
@@ -215,10 +215,15 @@ def _slot_repeats(
     mine = [each for each in tally.messages.answers if each.author == own]
     for each in given:
         since = [e for e in mine if e.guest.casefold() == each.guest.casefold()]
-        wanted = rota.slots_of(each).difference(begun, *map(rota.slots_of, since))
+        wanted = rota.slots_of(each).difference(begun, *map(_slots_had, since))
         if added := {slot for slot in wanted if free[slot]}:
             for slot in added:
                 free[slot] -= 1
             last = since[-1] if since else None
             vote = Vote(tuple(sorted(added | rota.slots_of(last))))
             yield Repeat(tally, replace(last or each, vote=vote), last)
+
+
+def _slots_had(answer: SignedAnswer) -> set[int]:
+    """Return the slots that an answer took, including those that its author gave up by leaving."""
+    return rota.slots_of(answer).union(answer.lapsed)
