@@ -127,6 +127,27 @@ def test_a_continuation_keeps_answers_but_not_balances(trio: Trio) -> None:
     assert (totals(ana, rota), poll(ana, other).answer_count) == ([0, 1], 0)
     assert "Balances stay" in text_of(new.get(circle_path(circle)))
     assert "Balances stay" in text_of(ana.get(f"/market/accounts/{segment_of(account['id'])}"))
+    debt = "Your old identity owes 2 h in this account"
+    assert debt in text_of(new.get(f"/market/accounts/{segment_of(account['id'])}"))
+    refusal = new.run("market", "account", "repay", account["id"]).stderr
+    assert debt in refusal
+    assert "Balances stay" in refusal
+
+
+def test_a_kept_shift_that_was_given_up_by_leaving_is_not_offered_again(trio: Trio) -> None:
+    ana, old, new = trio
+    circle = found_circle(ana, old)
+    rota = ask(ana, circle, "sign-up", *SHIFTS, title="Bins")
+    answer(old, rota, 0)
+    replace(ana, circle, new, old)
+    assert len(new.call(api.KeepAnswers(circle)).messages) == 1
+    new.call(api.Leave(circle))
+    until(lambda: new.id not in circle_of(ana, circle).members)
+    new.call(api.Join(circle))
+    ana.call(api.Admit(circle, [new.id]))
+    until(lambda: new.id in circle_of(new, circle).members)
+    assert "Keep my answers" not in text_of(new.get("/"))
+    assert new.call(api.KeepAnswers(circle)).messages == []
 
 
 def test_an_answer_that_another_copy_counts_is_not_repeated(trio: Trio) -> None:
@@ -168,6 +189,8 @@ def test_balances_are_added_up_once_the_new_key_agrees(trio: Trio) -> None:
     new.call("market.accounts.leave", account)
     assert balances() == [120, -120, 0]
     assert "your balance includes that of your old identity" in text_of(new.get(path))
+    with refused("Agree to the account first"):
+        new.call("market.accounts.repay", account)
 
     new.call("market.accounts.agree", account | {"limit": "3"})
     assert balances() == [120, 0, -120]

@@ -44,7 +44,7 @@ def test_the_bill_of_somebody_who_has_left_says_so(street: Street) -> None:
     split = dan.call(SplitBill("9 EUR", "Bread", lane, people=[ana.id, cleo.id]))
     share: Any = split.shares[0].entry
     dan.call(circles.Leave(lane))
-    until(lambda: ana.call(circles.GetCircle(lane)).member_count == 2)
+    until(lambda: all(dan.id not in e.call(circles.GetCircle(lane)).members for e in (ana, cleo)))
     for peer in (ana, cleo):
         for path in ("/", "/activity", bill_path(share), account_path(account)):
             page = peer.get(path)
@@ -127,6 +127,34 @@ def test_only_those_who_could_settle_with_a_leaver_are_told(street: Street) -> N
     assert 'value="12.50 EUR"' in form
     assert cleo.call(accounts.ConfirmEntry(dan.call(accounts.Repay(account)).id))
     assert not [each for each in news(dan) if "balance" in each]
+
+
+def test_a_share_that_counts_although_it_was_withdrawn_says_so(street: Street) -> None:
+    ana, dan, _cleo = street
+    lane = found_circle(ana, dan, is_private=True)
+    split = ana.call(SplitBill("10 EUR", "Soup", lane, people=[dan.id], without_owner=True))
+    account: Any = split.account
+    share: Any = split.shares[0].entry
+    dan.call(accounts.AgreeToAccount(account, "1000"))
+    with dan.offline():
+        dan.call(accounts.ConfirmEntry(share))
+        ana.call(accounts.DisputeEntry(share))
+    item = "{name} had already confirmed an entry that you withdrew, so it counts"
+    until(lambda: item in news(ana))
+    assert item not in news(dan)
+    assert "This entry was withdrawn, but" in text_of(ana.get(account_path(account)))
+    assert "This entry was withdrawn, but" in ana.run("market", "account", "show", account).stderr
+    ana.call(accounts.CorrectEntry(share, "8"))
+    assert item not in news(ana)
+
+
+def test_the_warnings_before_leaving_link_to_the_account(street: Street) -> None:
+    ana, dan, _cleo = street
+    lane = found_circle(ana, dan, is_private=True)
+    link = f'<a href="{account_path(lend(ana, dan, lane, "5 EUR"))}">You owe'
+    circle = segment_of(lane)
+    for path in (f"/circles/{circle}/settings", f"/circles/moving-away?circle={circle}"):
+        assert link in dan.get(path).text, path
 
 
 def test_a_block_is_no_warning_for_somebody_who_does_not_take_part(street: Street) -> None:

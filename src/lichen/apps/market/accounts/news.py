@@ -17,6 +17,7 @@ PROPOSES = N_("{name} proposes an account to you", name="{name}")
 _LEFT = N_("{name} is no longer in the circle, and has an open balance", name="{name}")
 _CLAIMS = N_("{name} asks you to confirm a payment", name="{name}")
 _DISPUTES = N_("{name} disputes a payment", name="{name}")
+_COUNTS = N_("{name} had already confirmed an entry that you withdrew, so it counts", name="{name}")
 
 
 def waiting_items(peer: Peer) -> list[ActivityItem]:
@@ -75,7 +76,7 @@ def _leavers(peer: Peer, account: Account) -> Iterator[ActivityItem]:
 
 
 def _causes(peer: Peer, account: Account) -> Iterator[tuple[Stored | None, Phrase, str]]:
-    """Yield the message, the sentence and the text of each thing that needs an answer."""
+    """Yield the message, the sentence and the text of each thing that needs an answer or a look."""
     if peer.id not in account.traders:
         # Agreeing to a share answers the proposal too.
         is_proposed = account.author in account.people and queries.waiting_in(peer, account)
@@ -92,6 +93,10 @@ def _causes(peer: Peer, account: Account) -> Iterator[tuple[Stored | None, Phras
         other = entry.payee if entry.payer == peer.id else entry.payer
         text = ": ".join(filter(None, (entry.note, "" if other in blocks else entry.reason)))
         yield peer.log.at(other, int(each.disputed)), _DISPUTES, text
+    for each in queries.signed(peer, queries.own_withdrawn_late(peer, account)):
+        entry = each.entry
+        other = entry.payee if entry.payer == peer.id else entry.payer
+        yield peer.log.at(other, int(each.confirmed)), _COUNTS, entry.note
 
 
 def _request(account: Account, entry: Entry) -> Phrase:

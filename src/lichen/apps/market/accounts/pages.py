@@ -148,6 +148,7 @@ async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
     after = visit.query.get("after", "")
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
     data["stays_behind"] = await asyncio.to_thread(_has_stranded_balance, visit.peer, account)
+    data["old_debt"] = await asyncio.to_thread(debts.old_debt, visit.peer, account)
     data["repayable"] = await asyncio.to_thread(debts.repayable, visit.peer, account)
     data["repaying"] = await asyncio.to_thread(debts.repaying, visit.peer, account)
     data["pending"] = await asyncio.to_thread(queries.expected_change, visit.peer, account)

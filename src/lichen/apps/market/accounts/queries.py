@@ -29,6 +29,8 @@ NEAR_ENTRIES_MAX = 200
 """How many entries of its amount on each side of a payment are searched for a duplicate."""
 EQUAL_ENTRIES_MAX = 7
 """How many of the nearest equal entries are examined: a week of daily payments."""
+RECENT_ENTRIES_MAX = 1000
+"""How many of an account's newest entries are searched for a late withdrawal: five large bills."""
 
 _ENTRIES = """
 SELECT e.key, a.key, a.unit, e.author, e.payer, payee, amount, note, at_ms, state, corrects, deal,
@@ -37,7 +39,9 @@ SELECT e.key, a.key, a.unit, e.author, e.payer, payee, amount, note, at_ms, stat
     iif(e.total IS NULL, NULL, (SELECT e.total - iif(f.payee = e.payee, e.amount, -e.amount)
         FROM market_entries f WHERE f.key = e.corrects AND f.book = e.book AND f.corrects IS NULL
         AND f.payer IN (e.payer, e.payee) AND f.payee IN (e.payer, e.payee))), e.total,
-    s.bill, s.total, s.shares, e.is_repayment
+    s.bill, s.total, s.shares, e.is_repayment,
+    state = 3 AND EXISTS (SELECT 1 FROM market_answers
+        WHERE entry = e.key AND book = e.book AND author = e.author AND confirms = 0)
 FROM json_each(?) j CROSS JOIN market_entries e ON e.rowid = j.value
 CROSS JOIN market_accounts a ON a.book = e.book LEFT JOIN market_shares s ON s.entry = e.key
 ORDER BY at_ms DESC, e.key DESC
@@ -50,6 +54,14 @@ ORDER BY state = 0 AND EXISTS (SELECT 1 FROM market_shares WHERE entry = key) LI
 _OWN_WITH_ABSENT = """
 SELECT rowid FROM market_entries WHERE book = ?1 AND author = ?2 AND state < 2
 AND NOT (payer IN (SELECT value FROM json_each(?3)) AND payee IN (SELECT value FROM json_each(?3)))
+"""
+_OWN_WITHDRAWN_LATE = """
+SELECT rowid FROM market_entries e WHERE rowid IN (
+    SELECT rowid FROM market_entries WHERE book = ?1 ORDER BY at_ms DESC LIMIT ?3)
+AND author = ?2 AND state = 3
+AND EXISTS (SELECT 1 FROM market_answers
+    WHERE entry = e.key AND book = ?1 AND author = ?2 AND confirms = 0)
+AND NOT EXISTS (SELECT 1 FROM market_entries WHERE corrects = e.key AND book = ?1 AND state != 2)
 """
 _OPEN_BILLS = """
 SELECT key, e.author, note, s.total, count(*), sum(state), max(at_ms) AS newest_ms
@@ -357,6 +369,11 @@ def own_disputed(peer: Peer, account: Account) -> list[Entry]:
     return select_entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
 
 
+def own_withdrawn_late(peer: Peer, account: Account) -> list[Entry]:
+    """Return the owner's recent entries that count although withdrawn, and have no correction."""
+    return select_entries(peer, _OWN_WITHDRAWN_LATE, account.book, peer.id, RECENT_ENTRIES_MAX)
+
+
 def own_hindered(peer: Peer, account: Account) -> list[Entry]:
     """Return the owner's open entries that a change in the circle keeps from being confirmed."""
     own = select_entries(peer, _OWN_WITH_ABSENT, account.book, peer.id, as_list(account.present))
@@ -467,8 +484,8 @@ def select_entries(peer: Peer, sql: str, *bindings: str | int) -> list[Entry]:
     for row in rows:
         row[6], row[9] = _number(row[6]), rules.STATES[row[9]]
         row[13:15] = (None, None) if row[13] is None else map(_number, row[13:15])
-        bill, total, shares, is_repayment = row[15:]
-        row[15:] = [BillTerms(bill, _number(total), shares) if bill else None, bool(is_repayment)]
+        bill, total, shares, *flags = row[15:]
+        row[15:] = [BillTerms(bill, _number(total), shares) if bill else None, *map(bool, flags)]
     return [Entry(*row) for row in rows]
 
 

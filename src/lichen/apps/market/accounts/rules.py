@@ -164,6 +164,8 @@ class Entry(Struct, frozen=True, rename="camel"):
     bill: BillTerms | None = None
     is_repayment: bool = False
     """Its author and payee says that they have paid a debt back to its payer."""
+    is_withdrawn_late: bool = False
+    """Its author has withdrawn it, but it counts, since the other person has confirmed it."""
 
     def change_for(self, feed: FeedId) -> Decimal:
         """Return what it adds to a person's balance once it is confirmed."""

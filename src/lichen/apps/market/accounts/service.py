@@ -8,6 +8,7 @@ from msgspec.structs import asdict
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts import actions, api, debts, gaps, queries
 from lichen.apps.market.accounts.rules import Account, Statement
+from lichen.apps.market.accounts.wording import JOIN_FIRST, STAYS_BEHIND, describe_old_debt
 from lichen.apps.market.checks import language_or_english
 from lichen.apps.market.members import names_in
 from lichen.feed.message import FeedId, MsgId
@@ -105,7 +106,13 @@ async def _ask_for_person(peer: Peer, account: Account, choices: list[FeedId]) -
 
 
 def _nothing_to_repay(peer: Peer, account: Account) -> ApiError:
-    """Return the refusal of a repayment, with the way out if an earlier one is stuck."""
+    """Return the refusal of a repayment, with the way out if something is still owed."""
+    if debt := debts.old_debt(peer, account):
+        reason = describe_old_debt(account.amount(debt))
+        if peer.id in account.to_carry.values():
+            return ApiError("refused", reason, JOIN_FIRST)
+        is_continued = bool(debts.replaced_keys(peer, account))
+        return ApiError("refused", reason, STAYS_BEHIND if is_continued else "")
     reason = N_("You owe nothing here that you have not entered as paid.")
     stuck = (each for each in queries.own_hindered(peer, account) if each.payee == peer.id)
     if entry := next((each for each in stuck if not each.bill), None):

@@ -2,7 +2,7 @@
 
 from lichen.apps.market.accounts.conflicts import DONE, DOUBLE, RIVAL, VOID
 from lichen.apps.market.accounts.rules import Account, Gap, Hindrance
-from lichen.apps.market.amounts import Amount, format_amount
+from lichen.apps.market.amounts import Amount, format_amount, phrase_of
 from lichen.words import N_, N_many, Phrase, Words
 
 PAID = N_("A payment for this deal is already in an account.")
@@ -29,6 +29,10 @@ JOIN_FIRST = N_("Agree to the account first. Your balance then includes that of 
 ASK_AGAIN = N_(
     "To ask for another amount, withdraw the disputed share. "
     "Then split a new bill with that person alone, and without a share of your own."
+)
+WITHDRAWN_LATE = N_(
+    "This entry was withdrawn, but the other person had already confirmed it, so it counts. "
+    "Only a correction can change it."
 )
 ADVICE = {
     RIVAL: N_(
@@ -67,6 +71,11 @@ def describe_final_balance(balance: Amount, words: Words) -> str:
     else:
         text = N_("Once all your entries are confirmed, your balance is zero.")
     return words.translate(text)
+
+
+def describe_old_debt(debt: Amount) -> Phrase:
+    """Return what an earlier key of the owner still owes."""
+    return N_("Your old identity owes {amount} in this account.", amount=phrase_of(debt))
 
 
 def describe_open_shares(unconfirmed: int, disputed: int, words: Words) -> str:

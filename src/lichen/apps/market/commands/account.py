@@ -15,6 +15,7 @@ from lichen.apps.market.accounts.wording import (
     ADVICE,
     ASK_AGAIN,
     LOOKALIKE,
+    WITHDRAWN_LATE,
     describe_balance,
     describe_final_balance,
     describe_gap,
@@ -305,6 +306,8 @@ def _warnings(statement: Statement, names: Names, own: FeedId) -> Iterator[str]:
         if entry.state == "claimed" and (hindrance := statement.account.hindrance(entry, own)):
             text = describe_hindrance(hindrance, names.name(hindrance.person))
             yield f"{short_id(entry.id)}  {WORDS.translate(text)}"
+        if entry.is_withdrawn_late:
+            yield f"{short_id(entry.id)}  {WORDS.translate(WITHDRAWN_LATE)}"
     for key, advice in statement.advice.items():
         other = _("The other entry: {id}").format(id=short_id(advice.other))
         yield f"{short_id(key)}  {WORDS.translate(ADVICE[advice.kind])} {other}"
