@@ -329,7 +329,9 @@ class Chat(msgspec.Struct, frozen=True):
         senders = [*dict.fromkeys(post.feed for post in window.posts if post.feed in unknown)]
         moved = await asyncio.to_thread(self._old_readers)
         refs = [self.group] if self.group else self.readers
-        stolen = {} if "part" in query else await asyncio.to_thread(stolen_readers, peer, refs)
+        # A part renews the header, and only that of a conversation depends on stolen keys.
+        is_unused = self.group and "part" in query
+        stolen = {} if is_unused else await asyncio.to_thread(stolen_readers, peer, refs)
         faces = await peer.faces(
             {*people, *moved, *stolen, *islice(self.readers, PAGE_SIZE)},
             unpictured=unknown if senders else (),

@@ -99,6 +99,8 @@ class GroupSummary(Hidden, frozen=True, rename="camel"):
     """The others who have left, but have the newest key and can read what reaches them."""
     may_have_more: bool = False
     """Somebody's invitations do not arrive here, as after a block, so members may be missing."""
+    earlier_name: str = ""
+    """For the chat of a renamed circle: the name that it had, which still finds it."""
 
 
 class ListGroups(Request[list[GroupSummary]]):

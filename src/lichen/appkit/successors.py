@@ -1,13 +1,31 @@
-"""Claims to be the new identity of a circle's member. Thread-safe.
+"""Old identities, and claims to be the new identity of a circle's member. Thread-safe.
 
-Somebody who makes one is not admitted automatically, since they would count twice.
+Somebody who makes a claim is not admitted automatically, since they would count twice.
 """
+
+from collections.abc import Collection, Iterable
 
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 from lichen.node.interface.peer import Peer
+from lichen.node.interface.readers import moved_among
 from lichen.people.moves import successions_around
 from lichen.people.network import network_of
+
+
+def old_identities(
+    peer: Peer, feeds: Collection[FeedId], circles: Iterable[Circle] | None = None
+) -> set[FeedId]:
+    """Return the feeds whose move the owner has accepted, or that a circle has replaced.
+
+    By default the circles are the owner's. Use it only for what is shown, since a replacement is
+    no more than a steward's word.
+    """
+    if not feeds:
+        return set()
+    within = peer.circles.joined() if circles is None else circles
+    replaced = {old for each in within if each.replaced for old in peer.replacements(each)}
+    return replaced.intersection(feeds).union(moved_among(peer, feeds))
 
 
 def claimed_predecessor(peer: Peer, circle: Circle, feed: FeedId) -> FeedId | None:

@@ -52,6 +52,7 @@ class _Named(msgspec.Struct, frozen=True, rename="camel"):
     is_similar: bool = False
     is_contact: bool = False
     moved_to: str = ""
+    is_old: bool = False
 
 
 class _Identity(msgspec.Struct, frozen=True):
@@ -192,8 +193,8 @@ def _with_new_keys(named: Iterable[_Named]) -> dict[str, _Named]:
     for each in named:
         ref = each.moved_to or each.id
         if ref not in found or found[ref].is_similar:
-            is_followed = each.is_followed or bool(each.moved_to)
-            found[ref] = _Named(ref, each.name, is_followed, each.is_similar, each.is_contact)
+            new = _Named(ref, each.name, True, each.is_similar, each.is_contact)
+            found[ref] = new if each.moved_to else each
     return found
 
 
@@ -256,7 +257,7 @@ def _not_found(typed: str, kind: str, offered: Sequence[_Named]) -> ApiError:
 
 def _describe(named: _Named) -> str:
     name = safe_line(named.name, 40)
-    if named.moved_to:
+    if named.moved_to or named.is_old:
         return f"{name}  {_('their old identity')}"
     return f"{name}  {_('you follow them')}" if named.is_followed else name
 

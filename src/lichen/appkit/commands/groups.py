@@ -30,7 +30,9 @@ async def resolve_group(client: "Client", text: str, *, takes_prefix: bool = Fal
 
     With ``takes_prefix``, the start of a name is enough. That is too little to choose readers.
     """
-    named = [(each, each.name) for each in await ListGroups().call(client)]
+    groups = await ListGroups().call(client)
+    named = [(each, each.earlier_name) for each in groups if each.earlier_name]
+    named += [(each, each.name) for each in groups]
     return match_group(named, text, _("Your groups: lichen group list"), takes_prefix=takes_prefix)
 
 

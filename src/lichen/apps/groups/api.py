@@ -50,6 +50,10 @@ class GroupMember(Struct, frozen=True, rename="camel"):
     """Null for the creator, or if it is unknown."""
     host: FeedId | None = None
     """Who keeps their key and so can read the group, as far as a common circle tells."""
+    is_keyless: bool = False
+    """They are not given the newest key, and so cannot read new messages."""
+    is_former: bool = False
+    """They are no longer in the group's circle, but can still read."""
 
 
 class Unsettled(Hidden, frozen=True):

@@ -53,6 +53,12 @@ def count_readers(peer: Peer, info: GroupInfo) -> int:
     return len(readers - replaced.difference(moved_among(peer, replaced)))
 
 
+def former_members(info: GroupInfo, circle: Circle | None) -> list[FeedId]:
+    """Return who can still read a group, although they are no longer in it or in its circle."""
+    gone = circle.ever_members.difference(circle.remaining()) if circle else frozenset()
+    return [feed for feed in info.readers if feed in gone or feed in info.former]
+
+
 def is_founding(peer: Peer, info: GroupInfo, key: MsgId) -> bool:
     """Return whether a message founded the circle that its group was made for."""
     circles = peer.circles.in_group(info.id)

@@ -16,6 +16,7 @@ from lichen.appkit.private_requests import (
     WriteToGroup,
 )
 from lichen.apps.groups import actions, api, consents, queries
+from lichen.apps.groups.circles import circle_of, former_members, name_of
 from lichen.apps.groups.invitations import InvitedCircle, invited_circles
 from lichen.apps.groups.queries import Group, Summary
 from lichen.feed.message import FeedId
@@ -39,7 +40,7 @@ from lichen.words import N_
 
 async def _list(peer: Peer, _request: ListGroups) -> list[GroupSummary]:
     await actions.folded(peer)
-    return [_summary(each) for each in await asyncio.to_thread(queries.summaries, peer)]
+    return await asyncio.to_thread(lambda: [_summary(peer, e) for e in queries.summaries(peer)])
 
 
 async def _invitations(peer: Peer, request: api.ListInvitations) -> list[api.GroupInvitation]:
@@ -56,8 +57,17 @@ async def _members(peer: Peer, request: api.ListMembers) -> list[api.GroupMember
     group = await _group(peer, request.group)
     invited_by = await asyncio.to_thread(queries.inviters, peer, group)
     hosts = await asyncio.to_thread(peer.hosts)
+    info = group.info
+    former = former_members(info, await asyncio.to_thread(circle_of, peer, info))
     return [
-        api.GroupMember(feed, invited_by.get(feed), hosts.get(feed)) for feed in group.info.members
+        api.GroupMember(
+            feed,
+            invited_by.get(feed),
+            hosts.get(feed),
+            is_keyless=feed in info.keyless,
+            is_former=feed in former,
+        )
+        for feed in info.members
     ]
 
 
@@ -94,7 +104,7 @@ async def _create(peer: Peer, request: api.CreateGroup) -> GroupSummary:
     if error is not None:
         hint = N_("The group {name} was started, but nobody was invited.", name=group.name)
         raise ApiError(error.slug, error.message, hint)
-    return _summary(Summary(await _group(peer, group.info.id)))
+    return await _summary_of(peer, group.info.id)
 
 
 async def _invite(peer: Peer, request: api.InviteToGroup) -> list[api.GroupMember]:
@@ -105,7 +115,7 @@ async def _invite(peer: Peer, request: api.InviteToGroup) -> list[api.GroupMembe
 
 async def _accept(peer: Peer, request: api.AcceptInvitation) -> GroupSummary:
     info = await peer.groups.accept((await _find_invitation(peer, request.group)).id)
-    return _summary(Summary(await _group(peer, info.id)))
+    return await _summary_of(peer, info.id)
 
 
 async def _accept_circle(peer: Peer, request: AcceptCircle) -> AcceptedCircle:
@@ -167,7 +177,7 @@ async def _is_host(peer: Peer, request: api.IsGroupHost) -> bool:
 async def _leave(peer: Peer, request: api.LeaveGroup) -> GroupSummary:
     group = await _group(peer, request.group)
     await actions.leave(peer, group, is_forced=request.anyway)
-    return _summary(Summary(await _group(peer, group.info.id)))
+    return await _summary_of(peer, group.info.id)
 
 
 async def _write_anyway(peer: Peer, request: api.WriteAnyway) -> list[FeedId]:
@@ -190,7 +200,7 @@ async def _group(peer: Peer, text: str) -> Group:
     groups = await asyncio.to_thread(queries.groups_of, peer, infos)
     found = [each for each in groups if text in (each.info.id, each.info.root)]
     if not found and text:
-        found = named_as(text, [(each.name, each) for each in groups])
+        found = await asyncio.to_thread(_called, peer, groups, text)
     if len(found) > 1:
         raise ApiError(
             "usage",
@@ -221,12 +231,29 @@ def _check_people(people: Sequence[FeedId]) -> Sequence[FeedId]:
     return people
 
 
-def _summary(found: Summary) -> GroupSummary:
+def _present_name(peer: Peer, group: Group) -> str:
+    """Return a group's name as pages show it: a circle's chat follows the circle's renaming."""
+    circle = circle_of(peer, group.info)
+    return name_of(circle) if circle else group.name
+
+
+def _called(peer: Peer, groups: Sequence[Group], text: str) -> list[Group]:
+    """Return the groups with a name. The chat of a renamed circle answers to both."""
+    named = [(name, each) for each in groups for name in (each.name, _present_name(peer, each))]
+    return [*{each.info.id: each for each in named_as(text, named)}.values()]
+
+
+async def _summary_of(peer: Peer, group: str) -> GroupSummary:
+    return await asyncio.to_thread(_summary, peer, Summary(await _group(peer, group)))
+
+
+def _summary(peer: Peer, found: Summary) -> GroupSummary:
     info = found.group.info
+    name = _present_name(peer, found.group)
     return GroupSummary(
         id=info.id,
         root=info.root,
-        name=found.group.name,
+        name=name,
         creator=info.creator,
         members=[*info.members],
         invited_by=info.invited_by,
@@ -237,6 +264,7 @@ def _summary(found: Summary) -> GroupSummary:
         is_exposed=info.is_exposed,
         former=[feed for feed in info.former if feed not in info.keyless],
         may_have_more=info.may_have_more,
+        earlier_name=found.group.name if found.group.name != name else "",
     )
 
 

@@ -260,6 +260,8 @@ class Named(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
     """The owner follows them or gave them the name."""
     moved_to: str = ""
     """Their new id, if the owner has accepted their move and follows it."""
+    is_old: bool = False
+    """The owner has accepted their move, or one of the owner's circles has replaced this id."""
 
 
 class FeedsByName(Request[list[Named]]):

@@ -6,6 +6,7 @@ import unicodedata
 from msgspec import UNSET
 
 from lichen.appkit.member_names import names_within, private_circle_of
+from lichen.appkit.successors import old_identities
 from lichen.apps.social import api
 from lichen.apps.social.publish import check_id, folded, publish
 from lichen.feed.canonical import JsonValue
@@ -93,6 +94,8 @@ async def feeds_by_name(peer: Peer, request: api.FeedsByName) -> list[api.Named]
 def _closest(peer: Peer, name: str) -> list[api.Named]:
     named = known_names.feeds_named(peer, peer.id, name)
     network = network_of(peer, peer.id)
+    found = people_named(peer, peer.id, name)
+    old = old_identities(peer, [*named, *(each.feed for each in found)])
     first = [
         api.Named(
             each.feed,
@@ -101,10 +104,11 @@ def _closest(peer: Peer, name: str) -> list[api.Named]:
             is_similar=not each.is_exact,
             is_contact=each.is_contact,
             moved_to=new if (new := network.preferred(each.feed)) != each.feed else "",
+            is_old=each.feed in old,
         )
-        for each in people_named(peer, peer.id, name)
+        for each in found
     ]
-    return first + [api.Named(*each) for each in named.items()]
+    return first + [api.Named(feed, text, is_old=feed in old) for feed, text in named.items()]
 
 
 async def follows_by_name(peer: Peer, request: api.FollowsByName) -> list[api.Named]:

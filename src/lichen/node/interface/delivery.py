@@ -7,6 +7,7 @@ that would reveal who it is.
 from collections.abc import Iterable
 from contextlib import suppress
 
+from lichen.feed.boxes.groups import GroupId
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.interface.delivery_state import Delivery, Obstacle
@@ -35,7 +36,7 @@ class Deliveries:
         if opened.stored.author != own:
             return None
         sequence = opened.stored.sequence
-        members = groups.memberships.members(opened.group) if opened.group else ()
+        members = _reading_members(groups, opened.group) if opened.group else ()
         readers = [each for each in dict.fromkeys([*opened.recps, *members]) if each != own]
         if not readers:
             return None
@@ -101,3 +102,9 @@ class Deliveries:
                 for group in memberships.joined()
             )
         return False
+
+
+def _reading_members(groups: Groups, group: GroupId) -> list[FeedId]:
+    """Leave out who is not given the newest key: their peer confirms what they cannot read."""
+    keyless = groups.memberships.access.restrictions(group).keyless()
+    return [feed for feed in groups.memberships.members(group) if feed not in keyless]

@@ -182,8 +182,7 @@ class ReaderCheck:
             if moves := await self._moved(people):
                 self._decide(moves, self._purpose_of(content))
             if people:
-                stolen = await asyncio.to_thread(stolen_readers, self._peer, people)
-                self.warned = {old: new for old, new in stolen.items() if new != old} | self.warned
+                await self._warn_of_stolen(people)
             if group := group_of(content):
                 await self._check_group(group, content)
 
@@ -200,6 +199,11 @@ class ReaderCheck:
             if "until" in content:  # removal for good is the remedy, so it needs no warning
                 return
         self.warned |= reading
+        await self._warn_of_stolen([group])
+
+    async def _warn_of_stolen(self, refs: Sequence[str]) -> None:
+        stolen = await asyncio.to_thread(stolen_readers, self._peer, refs)
+        self.warned = {old: new for old, new in stolen.items() if new != old} | self.warned
 
     async def _moved(self, people: Collection[FeedId]) -> Moves:
         private = self._peer.private

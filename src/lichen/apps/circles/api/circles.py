@@ -50,6 +50,17 @@ class Notice(Result, frozen=True):
     content_warning: str
 
 
+class KeyChange(Result, frozen=True):
+    """What a removal for good means for others than those who are removed."""
+
+    obstacle: Note | None = None
+    """Why nobody can be removed for good."""
+    shut_out: list[FeedId] = []
+    """Who can read without being a member, and would not get the new key."""
+    returning: dict[FeedId, list[FeedId]] = {}
+    """For a deputy who has continued the circle: the replaced keys that their removal restores."""
+
+
 class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """A circle with its members."""
 
@@ -88,6 +99,8 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """Those whose removal would drop an answer to an overdue poll. Null in the JSON of pages."""
     leavers: list[FeedId] = []
     """Those of ``members`` who have left, which the minutes do not record yet."""
+    key_change: KeyChange | None = None
+    """Only for the steward. Null in the JSON of pages."""
 
 
 class Person(Result, frozen=True):

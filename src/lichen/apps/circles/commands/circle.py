@@ -29,9 +29,11 @@ from lichen.apps.circles.commands.dialogue import (
     rule_option,
     section,
     suggest,
+    warn_of_side_effects,
     wording_for,
 )
 from lichen.apps.circles.commands.people import people_command, profile_command
+from lichen.apps.circles.membership.key_change import refusal_of
 from lichen.apps.circles.membership.wording import CONTINUING, HIDING, ROLES, UNDONE
 from lichen.apps.circles.wording import Wording
 from lichen.sdk import ApiError, FeedId, Json
@@ -55,7 +57,7 @@ from lichen.sdk.cli import (
     warn_if_incomplete,
 )
 from lichen.text.lines import clean_line
-from lichen.words import parse_phrase
+from lichen.words import N_, parse_phrase
 
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
@@ -363,11 +365,7 @@ async def remove_command(
         await _warn_of_slots(session.out, client, circle, feeds, is_sure=yes or for_good)
         await _warn_of_answers(session.out, client, circle, feeds, is_sure=yes or for_good)
         if for_good:
-            session.out.alert(_FOR_GOOD)
-            await _warn_of_hosts(session.out, client, circle, feeds, is_sure=yes)
-            await _warn_of_undoing(session.out, client, circle, feeds)
-            who = (await wording_for(client, feeds)).people([*feeds_of(feeds)])
-            confirm(session.out, _("Remove {people} for good?").format(people=who), is_sure=yes)
+            await _confirm_for_good(session.out, client, circle, feeds, is_sure=yes)
             await _publish(session, client, api.RemoveForGood(circle, feeds, anyway))
         else:
             await _publish(session, client, api.Remove(circle, feeds))
@@ -447,6 +445,8 @@ async def continue_command(session: Session, circle: str, yes: bool) -> None:
     out = session.out
     async with session.client() as client:
         out.alert(" ".join(map(WORDS.translate, CONTINUING)))
+        if (await api.GetCircle(circle).call(client)).group:
+            out.alert((await wording_for(client, [])).note(api.Note("continued")))
         confirm(out, _("Go ahead?"), is_sure=yes)
         done = await _publish(session, client, api.Continue(circle))
         async for poll in api.ListPolls(circle=done.id).stream(client):
@@ -611,6 +611,23 @@ async def _warn_of_moves(
         say = await wording_for(client, losses)
         out.alert(" ".join(map(say.note, losses)))
         confirm(out, _("Go ahead?"), is_sure=is_sure)
+
+
+async def _confirm_for_good(
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
+) -> None:
+    """Say what a removal for good does, and ask. Raises ApiError first if it is impossible."""
+    one = await api.GetCircle(circle).call(client)
+    if one.role == "member":
+        raise ApiError(Exit.REFUSED.slug, N_("Only the steward of the circle can do this."))
+    if one.key_change and one.key_change.obstacle:
+        raise refusal_of(one.key_change.obstacle, one.id)
+    out.alert(_FOR_GOOD)
+    await _warn_of_hosts(out, client, circle, people, is_sure=is_sure)
+    await _warn_of_undoing(out, client, circle, people)
+    await warn_of_side_effects(out, client, one, people)
+    who = (await wording_for(client, people)).people([*feeds_of(people)])
+    confirm(out, _("Remove {people} for good?").format(people=who), is_sure=is_sure)
 
 
 async def _warn_of_hosts(

@@ -2,7 +2,7 @@
 
 import re
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import click
@@ -10,6 +10,7 @@ import msgspec
 
 from lichen.appkit.commands.groups import resolve_group
 from lichen.apps.circles import api
+from lichen.apps.circles.membership.key_change import side_effects
 from lichen.apps.circles.wording import Wording
 from lichen.feed.circles import RULES
 from lichen.feed.message import FeedId
@@ -82,6 +83,20 @@ async def wording_for(client: "Client", shown: object, circle: str | None = None
     names = Names(client, circle)
     await names.learn(feeds_of(shown))
     return Wording(WORDS, names.name)
+
+
+async def warn_of_side_effects(
+    out: Output,
+    client: "Client",
+    one: api.CircleDetails,
+    removed: Sequence[str],
+    admitted: str | None = None,
+) -> None:
+    """Say who else loses or gets a circle's key if some people are removed for good."""
+    if one.key_change is not None:
+        say = await wording_for(client, one.key_change, one.id)
+        for each in side_effects(one.key_change, removed, say.people, admitted=admitted):
+            out.alert(WORDS.translate(each))
 
 
 def feeds_of(shown: object) -> Iterator[FeedId]:

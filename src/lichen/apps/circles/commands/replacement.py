@@ -11,6 +11,7 @@ from lichen.apps.circles.commands.dialogue import (
     now_ms,
     report,
     resolve_people,
+    warn_of_side_effects,
     wording_for,
 )
 from lichen.apps.circles.membership import wording
@@ -72,7 +73,7 @@ async def admit_in_place(
     yes: bool,
 ) -> api.Done:
     """Admit one person, by id or by the number of their request, in the place of another."""
-    plan, for_good = await _confirm(out, client, circle, old, for_good=for_good, yes=yes)
+    plan, for_good = await _confirm(out, client, circle, old, person, for_good=for_good, yes=yes)
     done = await api.Replace(plan.circle, person, plan.old, for_good, anyway).call(client)
     minutes = api.Minutes(done.id).stream(client)
     rows = [row async for row in minutes if row.message in done.messages]
@@ -86,14 +87,21 @@ async def prepare_link(
     out: Output, client: "Client", circle: str, *, old: str, for_good: bool, anyway: bool, yes: bool
 ) -> str:
     """Return the id of the member whom a link replaces. A stolen key is removed at once."""
-    plan, for_good = await _confirm(out, client, circle, old, for_good=for_good, yes=yes)
+    plan, for_good = await _confirm(out, client, circle, old, None, for_good=for_good, yes=yes)
     if for_good:
         await api.RemoveForGood(plan.circle, [plan.old], anyway, is_replaced=True).call(client)
     return plan.old
 
 
 async def _confirm(
-    out: Output, client: "Client", circle: str, old: str, *, for_good: bool, yes: bool
+    out: Output,
+    client: "Client",
+    circle: str,
+    old: str,
+    new: str | None,
+    *,
+    for_good: bool,
+    yes: bool,
 ) -> tuple[api.Replacement, bool]:
     """Say what happens, and return it with whether the old key is to be removed for good."""
     (feed,) = await resolve_people(client, [old], FEED)
@@ -114,6 +122,9 @@ async def _confirm(
     if plan.obstacle is None:
         is_asked = not (for_good or yes or plan.is_excluded)
         for_good = for_good or (is_asked and out.confirm(WORDS.translate(wording.MAY_BE_STOLEN)))
+        if for_good and not plan.is_excluded:
+            one = await api.GetCircle(plan.circle).call(client)
+            await warn_of_side_effects(out, client, one, [plan.old], new)
     elif plan.obstacle.code != "public" and not for_good:
         out.alert(f"{WORDS.translate(wording.STILL_READS)} {safe_line(say.note(plan.obstacle))}")
     confirm(out, _("Go ahead?"), is_sure=yes)

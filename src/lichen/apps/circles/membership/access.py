@@ -2,6 +2,7 @@
 
 from collections.abc import Collection
 
+from lichen.appkit.successors import old_identities
 from lichen.apps.circles.api import Note
 from lichen.feed.message import FeedId
 from lichen.sdk import Circle, KeyStatus, Peer
@@ -116,7 +117,9 @@ def key_notes(peer: Peer, circle: Circle) -> list[Note]:
         else:
             notes.append(Note("key-due", [own_circle.steward]))
     elif status.has_changed and circle.steward == peer.id:
-        notes.append(Note("not-switched", [*status.unreached]))
+        # Nobody is expected to fetch the key for an identity that its owner has given up.
+        old = old_identities(peer, status.unreached, peer.circles.in_group(circle.group))
+        notes.append(Note("not-switched", [feed for feed in status.unreached if feed not in old]))
     else:
         notes.append(Note("others-ahead", peer.groups.keys.ahead(circle.group)))
     return [each for each in notes if each.people]

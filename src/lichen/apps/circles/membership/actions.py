@@ -17,6 +17,7 @@ from lichen.apps.circles.membership.stewardship import (
     street_of,
     undone_circles,
 )
+from lichen.apps.circles.membership.wording import EXCLUDED
 from lichen.apps.circles.view import folded
 from lichen.feed.circles import (
     CIRCLE,
@@ -115,6 +116,8 @@ async def _check_open_proposals(peer: Peer, circle: Circle, request: api.Change)
 async def join(peer: Peer, request: api.Join) -> api.Done:
     """Ask to join a circle, perhaps as the delegate of another."""
     circle = await peer.circles.find(request.circle)
+    if await asyncio.to_thread(access.is_excluded, peer, circle):
+        raise ApiError("refused", EXCLUDED)
     if not await asyncio.to_thread(peer.circles.is_open, circle):
         raise ApiError("refused", invitations.CLOSED)
     await asyncio.to_thread(finality.check_not_undone, peer, circle)

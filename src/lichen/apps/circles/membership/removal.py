@@ -16,7 +16,9 @@ from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import access, actions
-from lichen.apps.circles.membership.wording import circle_notes, joined
+from lichen.apps.circles.membership.key_change import refusal_of
+from lichen.apps.circles.membership.stewardship import later_circles
+from lichen.apps.circles.membership.wording import joined
 from lichen.feed.circles import MEMBER, READS
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Circle, Peer
@@ -47,6 +49,20 @@ async def remove_for_good(peer: Peer, request: api.RemoveForGood) -> api.Done:
     with suppress(ApiError):  # the person is removed, and the duties try the rest again
         made += (await finish(peer, circle.id)).messages
     return api.Done(circle.id, made)
+
+
+def key_change(peer: Peer, circle: Circle) -> api.KeyChange:
+    """Return what a removal for good would mean for others. Thread-safe."""
+    if obstacle := access.removal_obstacle(peer, circle):
+        return api.KeyChange(obstacle)
+    later = later_circles(peer, circle)
+    returning = {
+        new.founder: [
+            old for old in circle.remaining() if any(old in e.replaced for e in later[at:])
+        ]
+        for at, new in enumerate(later)
+    }
+    return api.KeyChange(None, access.other_readers(peer, circle), returning)
 
 
 async def finish(peer: Peer, key: MsgId) -> api.Done:
@@ -103,10 +119,7 @@ def check_settled(matters: Sequence[Phrase]) -> None:
 def check_obstacle(peer: Peer, circle: Circle) -> None:
     """Raise ApiError if nobody can be removed for good from a circle."""
     if obstacle := access.removal_obstacle(peer, circle):
-        who = ", ".join(f"{feed[:9]}…" for feed in obstacle.people)
-        command = f"lichen circle create NAME --continues {circle.id[:9]}"
-        hint = N_("To shut somebody out, start a circle without them: {command}", command=command)
-        raise ApiError("refused", circle_notes(who)[obstacle.code], hint)
+        raise refusal_of(obstacle, circle.id)
 
 
 def _check(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> None:

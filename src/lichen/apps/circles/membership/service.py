@@ -37,6 +37,9 @@ async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
     if circle.pin:
         await notices.folded(peer, circle)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
+    if circle.steward == peer.id:
+        change = await asyncio.to_thread(removal.key_change, peer, circle)
+        details = replace(details, key_change=change)
     return replace(
         details,
         signed_up=await asyncio.to_thread(results.signed_up, peer, circle),

@@ -172,6 +172,7 @@ async def show_minutes(visit: Visit) -> Answer:
         "has_sites": bool(circle.sites()),
         "has_invited": "invited" in visit.query,
         "other_readers": [feed for feed in readers if feed not in listed],
+        "keyless": [feed for feed in details.invited if circle.group and feed not in readers],
         "removable": await asyncio.to_thread(_removable, peer, circle) if is_steward else [],
     }
     people = [*_named(details), *members, *listed, *readers, *_authors(rows)]

@@ -107,7 +107,10 @@ async def name_deputy(visit: Visit) -> Answer:
 async def show_continue(visit: Visit) -> Answer:
     """Say what continuing a circle does, and ask its deputy to confirm."""
     circle = await deputies.deputised(visit.peer, (await circle_at(visit)).id)
-    data = {"details": results.circle_summary(visit.peer, circle)}
+    data = {
+        "details": results.circle_summary(visit.peer, circle),
+        "warnings": [api.Note("continued")] if circle.group else [],
+    }
     return await shown(visit, "continue", data)
 
 

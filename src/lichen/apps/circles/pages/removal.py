@@ -1,10 +1,12 @@
 """The confirmation of a removal for good."""
 
 import asyncio
+from functools import partial
 
 from lichen.appkit.forms import read_form
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import access, actions, removal, results
+from lichen.apps.circles.membership.key_change import side_effects
 from lichen.apps.circles.pages.frame import circle_at, report_warnings, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.sdk import ApiError
@@ -16,7 +18,8 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     peer = visit.peer
     feed = feed_at(visit)
     circle = await actions.stewarded(peer, (await circle_at(visit)).id)
-    obstacle = await asyncio.to_thread(access.removal_obstacle, peer, circle)
+    change = await asyncio.to_thread(removal.key_change, peer, circle)
+    obstacle = change.obstacle
     status = await asyncio.to_thread(access.key_status, peer, circle)
     readers = await asyncio.to_thread(access.other_readers, peer, circle)
     others = [each for each in readers if each != feed]
@@ -29,10 +32,12 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
         "waiting": [api.Note("awaited", awaited)] if awaited else [],
         "warnings": as_host + await report_warnings(peer, circle, feed),
         "others": others,
+        "side_effects": partial(side_effects, change, [feed]),
         "unsettled": [] if obstacle else await removal.unsettled(peer, circle, [feed]),
         "fault": error,
     }
-    return await shown(visit, "removal", data, [feed, *others, *awaited], 400 if error else 200)
+    people = [feed, *others, *awaited, *change.returning.get(feed, ())]
+    return await shown(visit, "removal", data, people, 400 if error else 200)
 
 
 async def submit(visit: Visit) -> Answer:

@@ -5,10 +5,12 @@ The query names the new key as ``person``. Without one, the page leads on to a l
 """
 
 import asyncio
+from functools import partial
 from urllib.parse import urlencode
 
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, removal, replacement, results, wording
+from lichen.apps.circles.membership.key_change import side_effects
 from lichen.apps.circles.pages.frame import circle_at, shown
 from lichen.apps.circles.pages.members import by_name
 from lichen.apps.circles.paths import circle_path
@@ -45,7 +47,10 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
         return await shown(visit, "replacement_choice", data, people, status)
     plan = await replacement.preview(peer, api.PreviewReplacement(circle.id, old))
     can_exclude = not (plan.obstacle or plan.is_excluded)
+    change = await asyncio.to_thread(removal.key_change, peer, circle)
+    people += change.shut_out
     data |= {
+        "side_effects": partial(side_effects, change, [old], admitted=person),
         "plan": plan,
         "can_exclude": can_exclude,
         "hesitations": await replacement.hesitations(peer, circle, old) if person else [],

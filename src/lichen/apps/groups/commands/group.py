@@ -315,6 +315,10 @@ def _member_label(member: api.GroupMember, names: Names) -> str:
     label = names.name(member.id)
     if member.host:
         label += "  " + _("hosted by {name}").format(name=names.name(member.host))
+    if member.is_keyless:
+        label += "  " + _("cannot read new messages")
+    elif member.is_former:
+        label += "  " + _("no longer a member, but can still read")
     return label
 
 

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping
 from http import HTTPStatus
 
 from lichen.appkit.chat_list import within_reach
+from lichen.appkit.successors import old_identities
 from lichen.apps.groups import actions, queries
 from lichen.apps.groups.circles import circle_of, circle_path
 from lichen.apps.groups.pages.paths import group_at, path_of
@@ -138,6 +139,7 @@ async def _show_picker(
         "wanted": wanted,
         "chosen": chosen,
         "offered": offered,
+        "old_identities": sorted(await asyncio.to_thread(old_identities, peer, people)),
         "refused": reasons,
         "invited": group.info.members if group else (),
         "field": CHOSEN_PREFIX,

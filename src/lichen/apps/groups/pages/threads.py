@@ -17,7 +17,7 @@ from lichen.appkit.chat_list import muted_among, people_in
 from lichen.appkit.private_posts import Prepared
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.groups import actions, queries
-from lichen.apps.groups.circles import circle_of, circles_in, count_readers
+from lichen.apps.groups.circles import circle_of, circles_in, count_readers, former_members
 from lichen.apps.groups.pages import chats
 from lichen.apps.groups.pages.invitations import rows_of
 from lichen.apps.groups.pages.paths import (
@@ -167,6 +167,7 @@ def _group_data(visit: Visit, group: Group) -> dict[str, object]:
     return {
         "group": group,
         "circle": circle,
+        "former_members": former_members(group.info, circle),
         "reader_count": count_readers(visit.peer, group.info),
         "group_path": path_of(group.info.root),
         "path_of": path_of,

@@ -17,6 +17,7 @@ from lichen.appkit.chat_list import (
     with_line,
     within_reach,
 )
+from lichen.appkit.successors import old_identities
 from lichen.apps.private import queries
 from lichen.apps.private.pages.conversation import Draft, drafts_of
 from lichen.apps.private.pages.paths import path_of
@@ -146,12 +147,14 @@ async def choose(visit: Visit) -> Answer:
         besides=[*chosen, *peer.private.own_ids[1:]],
     )
     offered = await asyncio.to_thread(within_reach, visit, offered, name)
+    old = await asyncio.to_thread(old_identities, peer, [*chosen, *offered])
     return Shown(
         "private/choose.html",
         {
             "called": name,
             "chosen": chosen,
             "offered": offered,
+            "old_identities": sorted(old),
             "field": CHOSEN_PREFIX,
             "is_asked": query.get("act") == "write",
             "others_max": OTHERS_MAX,

@@ -108,8 +108,7 @@ def _answer_command(answer: Literal["accept", "dismiss", "undo"], summary: str) 
                 out.info(
                     _(
                         "The old key still reads any groups, accounts and repositories that you "
-                        "share, so start new ones. Others are warned only once they accept the "
-                        "move too."
+                        "share, so start new ones. Ask the others to accept the move too."
                     )
                 )
         if done.readable_circles:
