@@ -52,6 +52,7 @@ def test_an_heir_who_has_left_learns_of_it_and_hands_back(trio: Trio) -> None:
     assert "Ben is the steward of a circle, but has left it" in news(ana)
     assert "Any member can continue" in text_of(cy.get(circle_path(key)))
     assert "Ask the steward first" in text_of(ana.get(circle_path(key)))
+    assert "Ask the steward first" in ana.run("circle", "show", key).stderr
     assert "Hand it back" in text_of(ben.get(circle_path(key)))
     ben.post(circle_path(key), {"act": "hand-over", f"to-{segment_of(ana.id)}": "on"})
     until(lambda: circle(cy, key).members == [ana.id, cy.id])

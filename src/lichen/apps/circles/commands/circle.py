@@ -705,6 +705,8 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
     codes = {each.code for each in one.notes}
     if "excluded" in codes:
         return
+    if "steward-left" in codes and one.role == "member":
+        out.info(_("Ask the steward first, who may still be able to hand the circle to a member."))
     if one.reverted_to:
         suggest(out, one.reverted_to, "circle join ID" if "rejoin" in codes else "circle show ID")
     elif "awaited" in codes and one.role == "steward":
