@@ -38,7 +38,7 @@ def test_counts_lists_chat_and_activity_agree_at_once(trio: Trio) -> None:
     circle = found_circle(ana, ben, cy, is_private=True)
     cy.call(api.Leave(circle))
     details = ben.call(api.GetCircle(circle))
-    assert (details.member_count, details.leavers) == (2, [cy.id])
+    assert (details.member_count, details.remaining_count, details.leavers) == (3, 2, [cy.id])
     assert "2 members" in text_of(ben.get(f"{circle_path(circle)}/people"))
     minutes = text_of(ben.get(f"{circle_path(circle)}/minutes"))
     members, _, readers = minutes.partition("2 members")[2].partition("Others who can read")

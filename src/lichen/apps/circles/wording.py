@@ -440,7 +440,7 @@ class Wording:
     def move(self, move: api.Move) -> str:
         """Return how many members have moved to a new circle."""
         return self._say(
-            N_("{some} of {all} have moved.", some=move.moved, all=move.old.member_count)
+            N_("{some} of {all} have moved.", some=move.moved, all=move.old.remaining_count)
         )
 
     def minutes(self, row: api.MinutesRow, now_ms: float) -> str:

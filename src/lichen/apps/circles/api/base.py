@@ -49,7 +49,7 @@ class CircleSummary(Result, frozen=True):
     """The private group that it lives in, or null if it is public."""
     steward: FeedId
     member_count: int
-    """Without those who have left, even if the minutes do not record that yet."""
+    """As the minutes list them."""
     role: str
     """The owner's: steward, member, applicant, listed (without having asked), or outsider."""
     parent: MsgId | None
@@ -57,3 +57,5 @@ class CircleSummary(Result, frozen=True):
     """Its deputy continues it as a new circle."""
     reverted_to: MsgId | None = None
     """If it is a continuation that was undone: the circle that holds again."""
+    remaining_count: int = 0
+    """The members without those who have left, even if the minutes do not record that yet."""

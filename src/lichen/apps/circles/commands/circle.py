@@ -103,7 +103,7 @@ async def list_command(session: Session, others: bool) -> None:
             (
                 short_id(each.id),
                 readers(is_private=bool(each.group)),
-                WORDS.number(each.member_count),
+                WORDS.number(each.remaining_count),
                 safe_line(each.name, 40) + _age(each),
                 WORDS.translate(ROLES[each.role]),
             )
@@ -726,7 +726,7 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
         suggest(out, one.id, "circle admit ID " + ("WHO" if codes & _SEAT_MOVES else "--all"))
     elif one.poster_requests:
         suggest(out, one.id, "poster requests ID")
-    elif one.role == "steward" and one.member_count == 1:
+    elif one.role == "steward" and one.remaining_count == 1:
         suggest(out, one.id, "circle invite ID", "poster create ID")
     elif one.role != "applicant":
         suggest(out, one.id, "poll list --circle ID")

@@ -98,7 +98,7 @@ async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
     mark_read(peer, circle.minutes[0].statement)
     parts = await circle_parts(visit, circle)
     places = ["circle", "private circle"] if circle.group else ["circle"]
-    is_new = details.member_count == 1 or not (agenda or any(astuple(polls)))
+    is_new = details.remaining_count == 1 or not (agenda or any(astuple(polls)))
     data = {
         "version": version,
         "circle": circle,
