@@ -49,7 +49,8 @@ Arguments are JSON values. `{a, b}` is an object with these members, and `(a, b)
 arguments. A method with a table of members takes one object:
 
 - Members marked as positional can also be given as bare arguments, in the order of their numbers.
-- A missing required member or a wrong type is a `usage` error.
+- A missing required member or a wrong type is a `usage` error. If the method publishes, so is a
+  surplus bare argument, or one of its members in the query of a URL.
 - Unknown members are ignored, unless the method is marked as **strict**, they ask for
   [privacy or a dry run](#privacy-and-dry-runs), or they are [flags](#flags-of-commands).
 
@@ -58,21 +59,23 @@ null counts as a missing member, unless the type includes null.
 
 ## Privacy and dry runs
 
-If a method lacks one of these members, a call with it is a `usage` error whose hint names the right
-call:
+If a method lacks one of these members, a call with it, also in the query of a URL, is a `usage`
+error whose hint names the right call, even in a dry run:
 
 | member | refused if the call would |
 |---|---|
 | `private`, `encrypt`, `encrypted`, or `public: false` | publish or store something unencrypted |
 | `visibility`, if it is `private` or `direct` | do the same |
 | `to`, `recps`, `recipient`, `recipients`, `readers`, `invite`, `group`, `groupId` | do the same |
-| `people`, if it is a list or a string | do the same |
+| `people` or `person`, if it is a list or a string | do the same |
+| any that holds the id of a private message or group | do the same |
 | `circle` or `circleId`, unless it names a public circle | do the same |
 | `dryRun` | publish anything, even encrypted |
 
 Other spellings count too, such as `dry_run`, `dry-run` and `isPrivate`. Apart from `public: false`,
-a false, null or empty value asks for nothing. A call that encrypts anyway keeps its usual readers,
-but an app's method that can also publish in plain text may refuse `recps` even then.
+a false, null or empty value asks for nothing. A member that names people or a private circle is
+also refused if the call would encrypt for other readers. An app's method that can also publish in
+plain text may refuse any `recps`.
 
 The content that you give to `publish` is signed as it is, and only its `recps` encrypts it. The
 rule applies to members beside the content. An installed app's untyped methods check their own.

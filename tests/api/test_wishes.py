@@ -165,6 +165,104 @@ def test_calls_with_a_right_result_still_work(visit: Any, writer: Any) -> None:
     visit(scene)
 
 
+def test_an_ignored_private_id_or_bare_argument_is_refused(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        other = writer(1).id
+        public = (await site.call("publish", POST))["key"]
+        private = (await site.call("publish", POST | {"recps": [site.own]}))["key"]
+        group = (await site.call("groups.create", {"name": "Lane"}))["id"]
+        for member in ("id", "quote", "replyTo", "message", "anything"):
+            for value in (private, group, [{"link": private}]):
+                error = await refusal(site, "social.post", {"text": "x", member: value})
+                assert "private.write" in error.hint
+        for key in (public, private):
+            error = await refusal(site, "social.post", key, {"text": "x"})
+            assert error.message == "social.post would ignore argument 1 and publish."
+        await refusal(site, "social.follow", other, False)
+        await refusal(site, "social.follow", writer(2).id, {"id": other})
+        await refusal(site, "publish", POST, [other])
+        count = len(site.own_messages())
+        await site.call("social.post", {"text": "x", "seen": public}, None)
+        await site.call("social.follow", other, {"person": other})
+        await site.call("publish", POST, "surplus")
+        await site.call("publish", {"content": POST | {"root": public}})
+        await site.call("private.publish", POST, [other])
+        assert len(site.own_messages()) == count + 5
+
+    visit(scene)
+
+
+def test_named_people_must_be_the_readers(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        one = writer(1).id
+        two = writer(2).id
+        await site.call("groups.create", {"name": "Street", "people": [one, two]})
+        await site.call("circles.create", {"name": "Lane", "private": True})
+        chat = {"group": "Street", "text": "x"}
+        letter = {"people": [one], "text": "x"}
+        for member in ("to", "recps", "people", "person"):
+            for more in ({}, {"dryRun": True}):
+                error = await refusal(site, "groups.write", chat | more | {member: [one]})
+                assert error.message == f"groups.write would ignore {member} and publish."
+                await site.call("groups.write", chat | more | {member: [two, one]})
+        assert (
+            "ignore group"
+            in (await refusal(site, "private.write", letter | {"group": "Lane"})).message
+        )
+        error = await refusal(site, "groups.create", {"name": "x", "to": [one]})
+        assert error.hint.endswith("groups.create {people}")
+        await site.call("groups.create", {"name": "x", "people": [one], "to": one})
+        await site.call("private.write", letter | {"recps": [site.own, {"link": one}]})
+
+    visit(scene)
+
+
+def test_a_dry_run_is_refused_like_the_real_call(visit: Any, writer: Any) -> None:
+    async def outcome(site: Any, name: str, members: Any) -> str:
+        try:
+            await site.call(name, members)
+        except ApiError as error:
+            return error.message
+        return ""
+
+    async def scene(site: Any) -> None:
+        other = writer(1).id
+        await site.call("circles.create", {"name": "Lane", "private": True})
+        await site.call("git.create", {"name": "notes"})
+        event = {"title": "x", "start": "2099-01-01 10:00", "zone": "UTC"}
+        for name, members, is_refused in [
+            ("social.post", {"text": "x", "to": [other]}, True),
+            ("social.block", {"id": other, "private": True}, True),
+            ("social.unfollow", {"id": other, "colour": "red"}, False),
+            ("gatherings.create", event | {"private": True}, True),
+            ("gatherings.create", event | {"private": True, "circle": "Lane"}, False),
+            ("gatherings.create", event | {"to": [other], "circle": "Lane"}, True),
+            ("git.who", {"repo": "notes", "add": [other], "private": True}, True),
+            ("moderation.block", {"id": other, "private": True, "encrypt": True}, False),
+        ]:
+            tried = await outcome(site, name, members | {"dryRun": True})
+            assert (tried, bool(tried)) == (await outcome(site, name, members), is_refused), name
+
+    visit(scene)
+
+
+def test_the_query_of_a_url_is_not_dropped(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        made = await site.call("lichen.createToken", {"name": "x", "scopes": ["call:social.post"]})
+        headers = {"authorization": f"Bearer {made['token']}"}
+        site.browser.cookies.clear()
+
+        async def status(query: str) -> Any:
+            url = f"/api/v1/social.post?{query}"
+            return (await site.browser.post(url, json={"text": "x"}, headers=headers)).status_code
+
+        for query in ("private=true", "private", "dryRun=true", "dry_run=1", "to=Al", "channel=y"):
+            assert (await status(query), site.own_messages()) == (400, []), query
+        assert await status("private=0&dryRun=false&text=x&trace=7") == 200
+
+    visit(scene)
+
+
 class Sow(Request[None]):
     METHOD = "seeds.sow"
 

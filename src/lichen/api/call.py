@@ -13,7 +13,7 @@ from lichen.node.runtime.service import Service
 class OwnCall(Call):
     """A call with access to the whole ``Service``, which the methods of apps do not get."""
 
-    __slots__ = ("service",)
+    __slots__ = ("query", "service")
 
     def __init__(
         self,
@@ -22,6 +22,8 @@ class OwnCall(Call):
         items: AsyncIterator[Item] | None = None,
     ) -> None:
         self.service = service
+        self.query: Sequence[tuple[str, JsonValue]] = ()
+        """The query of an HTTP call. No method reads it, but it may hold a wish."""
         super().__init__(self.peer_for(""), args, items)
 
     @property

@@ -13,10 +13,10 @@ import msgspec
 
 from lichen.api import health, stop
 from lichen.api.call import OwnCall, own_methods
+from lichen.api.ignored import is_wrapper
 from lichen.api.requests import Number
 from lichen.api.requests.messages import GetHops, NewMessage, PublishMany, ResolvePrefix
 from lichen.api.table import MethodTable
-from lichen.api.wishes import is_wrapper
 from lichen.features import load_features
 from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue

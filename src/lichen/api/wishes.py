@@ -1,14 +1,20 @@
 """Refuses a call if its method would ignore a wish and publish.
 
-A wish is a member that asks for privacy or a dry run, or is named like a flag in ``flags.py``.
+``ignored.py`` finds what a method does not read. Such a part is a wish
 
-The table of methods applies ``heeded`` to each, so the rule holds on every way in, and for the
-typed methods of installed apps. ``node/wishes.py`` enforces it where messages are signed.
+- for privacy, if its name says so, or if it holds the id of a private message or group;
+- for certain readers, if it names people or a private group;
+- for another call, if it asks for a dry run, is named like a flag in ``flags.py``, is a bare
+  argument, or is a member of the method in the query of a URL.
+
+Anything else is harmless. The table of methods applies ``heeded`` to each, so the rule holds on
+every way in, and for the typed methods of installed apps. ``node/wishes.py`` enforces it where
+messages are signed. A dry run signs nothing, so the contents that it returns are judged instead.
 """
 
 import json
-from collections.abc import AsyncGenerator, Collection, Mapping, Sequence
-from contextlib import aclosing
+from collections.abc import AsyncGenerator, Mapping, Sequence
+from contextlib import aclosing, suppress
 from functools import partial
 from typing import NamedTuple, cast
 
@@ -16,25 +22,28 @@ from msgspec.structs import astuple, replace
 
 from lichen.api import publishers
 from lichen.api.flags import FLAGS
+from lichen.api.ignored import Ignored, Members, declared_by, ignored_in, texts_in
 from lichen.feed.canonical import JsonValue
+from lichen.feed.refs import is_cloaked_id, is_feed_id, is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import Call, Item, Method
-from lichen.node.interface.requests import BaseRequest, with_lists
-from lichen.node.wishes import Wishes, heeding
+from lichen.node.interface.peer import Peer
+from lichen.node.interface.requests import BaseRequest, members_in, with_lists
+from lichen.node.wishes import Readers, Wishes, heeding
+from lichen.store.views.rows import decode_row
 from lichen.words import N_
 
-PRIVACY = frozenset(
-    {"private", "encrypt", "encrypted", "recps", "recipients", "to", "invite", "group", "circle"}
-    | {"recipient", "readers", "groupid", "circleid"}
+PEOPLE = frozenset(
+    {"to", "recps", "recipient", "recipients", "readers", "invite", "people", "person"}
 )
+GROUP = frozenset({"group", "groupid"})
+CIRCLE = frozenset({"circle", "circleid"})
+PRIVACY = frozenset({"private", "encrypt", "encrypted"}) | PEOPLE | GROUP | CIRCLE
 """The flags with which commands restrict the readers, and their usual synonyms."""
-CIRCLE = ("circle", "circleid")
 PUBLIC = "public"
 """The one flag that asks for privacy by being false."""
 DRY_RUN = "dryrun"
 _FALSE = (False, "false")  # the command line of ssb-server sends text
-
-Members = list[tuple[str, JsonValue]]
 
 
 class Flag(NamedTuple):
@@ -57,24 +66,11 @@ def heeded(name: str, method: Method) -> Method:
 
 
 def _run(name: str, method: Method, call: Call) -> AsyncGenerator[Item, None]:
+    ignored = ignored_in(name, method, call)
     # Some methods refuse even an empty ``recps``, and that refusal needs its hint too.
-    members = _members(name, call.args)
-    given = [each for each in members if _is_wish(*each) or each[0] == "recps"]
-    flags = _flags(name, method, members)
-    return _run_heeding(name, method, call, given, flags) if given or flags else method.run(call)
-
-
-def _members(name: str, args: Sequence[JsonValue]) -> Members:
-    """Return the members of a call, without those of a content, which is signed as given."""
-    objects = [each for each in args if isinstance(each, dict)]
-    if name in publishers.RAW and objects and not is_wrapper(objects[0]):
-        objects = objects[1:]
-    return [member for each in objects for member in each.items()]
-
-
-def is_wrapper(given: dict[str, JsonValue]) -> bool:
-    """Return whether the argument of ``publish`` is ``{content, ...}`` instead of a content."""
-    return "type" not in given and "content" in given
+    if any(ignored) or "recps" in members_in(call.args, ()):
+        return _run_heeding(name, method, call, ignored)
+    return method.run(call)
 
 
 def _word(member: str) -> str:
@@ -88,7 +84,7 @@ def _is_wish(member: str, value: JsonValue) -> bool:
         return value in ("private", "direct")
     if word == PUBLIC:
         return value in _FALSE
-    if word == "people":  # a number is a count, and an object says whom names mention
+    if word in {"people", "person"}:  # a number is a count, and an object says whom names mention
         return isinstance(value, list | str) and _asks(value)
     return (word == DRY_RUN or word in PRIVACY) and _asks(value)
 
@@ -97,14 +93,13 @@ def _asks(value: JsonValue) -> bool:
     return bool(value) and value not in _FALSE
 
 
-def _flags(name: str, method: Method, members: Members) -> list[Flag]:
+def _flags(name: str, method: Method, unknown: Members) -> list[Flag]:
     """Return the members that a method lacks although its command has such a flag.
 
     A flag whose member differs only in spelling, such as ``--count-people``, needs no entry in
     ``FLAGS``.
     """
-    declared = _declared(name, method)
-    unknown = [each for each in members if each[0] not in declared]
+    declared = declared_by(name, method)
     is_typed_publisher = method.request and (name in FLAGS or name in publishers.PUBLISHING)
     if not (unknown and is_typed_publisher):
         return []
@@ -129,11 +124,11 @@ def _refuse_flags(name: str, method: Method, call: Call, flags: Sequence[Flag]) 
         values = astuple(kind.parse(call.args))
     except ApiError:  # often for lack of the very member that the hint names
         values = ()
-    request = dict(zip(_declared(name, method), values, strict=False))
+    request = dict(zip(declared_by(name, method), values, strict=False))
     for flag in flags:
         if not _is_met(flag, request):
-            right = flag.right if "{" in flag.right else f"{name} {{{flag.right}}}"
-            hint = N_("Instead, call: {call}", call=right)
+            is_private = _holds_private_id(call.peer, flag.value)
+            hint = publishers.private_call(name) if is_private else _instead(name, flag.right)
             raise ApiError("usage", _would_ignore(name, flag.member), hint)
 
 
@@ -150,19 +145,26 @@ def _is_met(flag: Flag, request: Mapping[str, object]) -> bool:
 
 
 async def _run_heeding(
-    name: str, method: Method, call: Call, given: Members, flags: Sequence[Flag]
+    name: str, method: Method, call: Call, ignored: Ignored
 ) -> AsyncGenerator[Item, None]:
-    _refuse_flags(name, method, call, flags)
-    wishes = await _ignored_wishes(name, method, call, given)
+    _refuse_flags(name, method, call, _flags(name, method, ignored.members + ignored.query))
+    sent = members_in(call.args, getattr(method.request, "POSITIONAL", ()))
+    read = {member: sent[member] for member in declared_by(name, method) if member in sent}
+    is_dry_run = _asks(read.get("dryRun"))
+    wishes = await _wishes(name, method, call.peer, ignored, read)
+    if wishes.other_call and name in publishers.PUBLISHING:
+        raise wishes.other_call
     try:
         async with aclosing(method.run(call)) as items:
             while found := await _step(items, wishes):
+                if is_dry_run:
+                    wishes.judge(_contents_of(method, found[0]))
                 if method.kind == "async":  # its caller may ask for no second item
                     wishes.end()
                 yield found[0]
     except ApiError as error:
         wishes.end()
-        if "recps" in dict(given) and _is_bare_refusal(name, error):
+        if "recps" in sent and _is_bare_refusal(name, error):
             error.hint = publishers.private_call(name)
         raise
     # Not after a cancellation, because shielded work then goes on to sign.
@@ -191,32 +193,110 @@ async def _step(items: AsyncGenerator[Item, None], wishes: Wishes) -> list[Item]
     return found
 
 
-async def _ignored_wishes(name: str, method: Method, call: Call, given: Members) -> Wishes:
-    """Return the wishes for which a method has no member. Raises ApiError for some dry runs."""
-    declared = _declared(name, method)
-    wishes = Wishes(None, None, allows_marks=name in publishers.WITH_MARKS)
-    for member, value in given:
-        if member in declared or not _is_wish(member, value):
-            continue
-        if _word(member) == DRY_RUN:
-            wishes.dry_run = _no_dry_run(name, member, declared)
-        elif not (_word(member) in CIRCLE and await _is_public_circle(call, value)):
+def _contents_of(method: Method, result: Item) -> Sequence[JsonValue]:
+    """Return what a dry run would sign. If its result does not tell, return a stand-in."""
+    members = result if isinstance(result, dict) else {}
+    if members.get("already"):
+        return []
+    if isinstance(contents := members.get("contents"), list):
+        return contents
+    recps = members.get("readers") or getattr(method.request, "IS_PRIVATE", False)
+    return [members.get("content") or {"recps": recps}]
+
+
+async def _wishes(
+    name: str, method: Method, peer: Peer, ignored: Ignored, read: Mapping[str, JsonValue]
+) -> Wishes:
+    """Return the wishes among the ignored parts of a call. ``read`` are its other members."""
+    wishes = Wishes(allows_marks=name in publishers.WITH_MARKS)
+    wishes.other_call = _other_call(name, method, ignored, read)
+    for member, value in ignored.members + ignored.query:
+        word = _word(member)
+        if _holds_private_id(peer, value):
             wishes.privacy = _not_private(name, member)
-    is_tried = "dryRun" in declared and dict(given).get("dryRun")
-    if wishes.dry_run and name in publishers.PUBLISHING and not is_tried:
-        raise wishes.dry_run
+        if word == DRY_RUN or not _is_wish(member, value):
+            continue
+        is_repeated = any({*texts_in(value)} == {*texts_in(each)} for each in read.values())
+        # ``person`` may only say whom the call is about, as in a follow.
+        if (word == "person" and is_repeated) or await _is_public_circle(peer, word, value):
+            continue
+        wishes.privacy = _not_private(name, member)
+        if not is_repeated and (named := await _named(peer, word, value)):
+            refusal = _other_readers(name, method, member)
+            wishes.readers.append(Readers(partial(_are_same_readers, peer, named), refusal))
+    for member, value in ignored.bare:
+        if _holds_private_id(peer, value) or any(map(is_feed_id, texts_in(value))):
+            wishes.privacy = _not_private(name, member)
     return wishes
 
 
-def _declared(name: str, method: Method) -> Collection[str]:
-    return getattr(method.request, "__struct_encode_fields__", publishers.UNTYPED.get(name, ()))
+def _other_call(
+    name: str, method: Method, ignored: Ignored, read: Mapping[str, JsonValue]
+) -> ApiError | None:
+    """Return the refusal of a call that must sign nothing at all."""
+    declared = declared_by(name, method)
+    for member, value in ignored.query:
+        if member in declared and (_asks(value) or member != "dryRun"):
+            hint = N_("Put it into the JSON body of the request, not into the URL.")
+            return ApiError("usage", _would_ignore(name, member), hint)
+    for member, value in ignored.members + ignored.query:
+        if _word(member) == DRY_RUN and _asks(value) and not _asks(read.get("dryRun")):
+            hint = publishers.dry_call(name, member, declared)
+            return ApiError("usage", _would_ignore(name, member), hint)
+    # ssb-server ignores surplus arguments, and the callers of its methods may rely on that.
+    if ignored.bare and method.request:
+        hint = _instead(name, ", ".join(each for each in declared if each != "recps"))
+        return ApiError("usage", _would_ignore(name, ignored.bare[0][0]), hint)
+    return None
 
 
-async def _is_public_circle(call: Call, value: JsonValue) -> bool:
-    try:
-        return isinstance(value, str) and (await call.peer.circles.find(value)).group is None
-    except ApiError:
-        return False
+def _holds_private_id(peer: Peer, value: JsonValue) -> bool:
+    """Return whether a value has the id of a group or an encrypted message. It decrypts nothing."""
+    for text in texts_in(value):
+        stored = peer.log.get(text) if is_msg_id(text) else None
+        if is_cloaked_id(text) or (stored and isinstance(decode_row(stored).content, str)):
+            return True
+    return False
+
+
+async def _is_public_circle(peer: Peer, word: str, value: JsonValue) -> bool:
+    with suppress(ApiError):
+        if word in CIRCLE and isinstance(value, str):
+            return (await peer.circles.find(value)).group is None
+    return False
+
+
+async def _named(peer: Peer, word: str, value: JsonValue) -> JsonValue:
+    """Return the people or the private group that a member names, if any."""
+    if word in PEOPLE:
+        return value if any(texts_in(value)) else None
+    if is_cloaked_id(value):
+        return value
+    with suppress(ApiError):
+        if word in GROUP | CIRCLE and isinstance(value, str):
+            return (await peer.circles.find(value)).group
+    return None
+
+
+def _are_same_readers(peer: Peer, named: JsonValue, recps: JsonValue) -> bool:
+    return _readers(peer, named) == _readers(peer, recps)
+
+
+def _readers(peer: Peer, recps: JsonValue) -> set[str]:
+    """Return the owner and these people, with each group replaced by its readers."""
+    found: set[str] = {peer.id}
+    for each in recps if isinstance(recps, list) else [recps]:
+        text = str(each.get("link") if isinstance(each, dict) else each)
+        group = peer.groups.get(text) if is_cloaked_id(text) else None
+        found.update(group.readers if group else [text])
+    return found
+
+
+def _other_readers(name: str, method: Method, member: str) -> ApiError:
+    is_private = getattr(method.request, "IS_PRIVATE", False)
+    takes_people = is_private and "people" in declared_by(name, method)
+    hint = _instead(name, "people") if takes_people else publishers.private_call(name)
+    return ApiError("usage", _would_ignore(name, member), hint)
 
 
 def _not_private(name: str, member: str) -> ApiError:
@@ -226,9 +306,9 @@ def _not_private(name: str, member: str) -> ApiError:
     return ApiError("usage", words, publishers.private_call(name))
 
 
-def _no_dry_run(name: str, member: str, declared: Collection[str]) -> ApiError:
-    hint = publishers.dry_call(name, member, declared)
-    return ApiError("usage", _would_ignore(name, member), hint)
+def _instead(name: str, right: str) -> str:
+    """Return the hint for a whole call, or for members of this method."""
+    return N_("Instead, call: {call}", call=right if "{" in right else f"{name} {{{right}}}")
 
 
 def _would_ignore(name: str, member: str) -> str:

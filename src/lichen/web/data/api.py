@@ -126,7 +126,9 @@ async def _answer_call(visit_of: VisitOf, request: Request) -> Response:
     try:
         args = _parse_arguments(await read_body(request))
         method = _method(visit, name)
-        items = method.run(_allowed_call(visit.service, token, name, args))
+        call = _allowed_call(visit.service, token, name, args)
+        call.query = [(key, _parse_value(text)) for key, text in request.query_params.multi_items()]
+        items = method.run(call)
     except ApiError as error:
         return error_response(error, visit)
     is_valid = watch_token(visit.service.store.local, token)
@@ -149,6 +151,14 @@ def _parse_arguments(body: bytes) -> list[JsonValue]:
         words = N_("The request is not JSON in UTF-8: {reason}", reason=str(error))
         raise ApiError("usage", words) from error
     return value if isinstance(value, list) else [value]
+
+
+def _parse_value(text: str) -> JsonValue:
+    """Parse a value of a query as JSON if it is that. A name alone, as in ``?private``, is true."""
+    try:
+        return parse_json(text.encode()) if text else True
+    except ValueError:
+        return text
 
 
 class _MethodResponse(Response):

@@ -190,3 +190,14 @@ def test_a_debtor_is_told_whom_to_name_and_what_to_settle_before_a_move(street: 
     assert debt in dan.run("identity", "move", "--dry-run").stdout
     assert debt in text_of(dan.get("/recovery/move"))
     assert dan.call(PreviewMove()).unsettled == []
+
+
+def test_a_bill_for_one_person_is_not_charged_to_everybody(street: Street) -> None:
+    ana, dan, _cleo = street
+    lane = found_circle(*street, is_private=True)
+    bill = {"amount": "30 EUR", "note": "Pizza", "circle": lane}
+    for member in ("person", "to"):
+        for is_dry_run in (True, False):
+            with refused(f"would ignore {member}"):
+                ana.call(SplitBill.METHOD, bill | {member: [dan.id], "dryRun": is_dry_run})
+    assert ana.call("market.accounts.list") == []
