@@ -116,14 +116,15 @@ def open_a_neighbours_app(browser: httpx.Client) -> None:
         tab.get(link)
         assert [*tab.cookies] == ["lichen-demo-2"]
         assert tab.get("/demo").headers["location"] == map_url
-        assert tab.get(map_url).status_code == 401
+        closed = tab.get(map_url)
+        assert (closed.status_code, "<code>lichen demo open</code>" in closed.text) == (401, True)
         assert press(tab, "off Snail").status_code == 404
         assert browser.post(map_url, headers={"origin": origin}).status_code == 403
         press(browser, "off Usnea")
         with pytest.raises(httpx.TransportError):
             tab.get("/guide")
         press(browser, "on Usnea")
-        assert "This app belongs to Usnea (demo)." in tab.get("/guide").text
+        assert "This app belongs to Usnea." in tab.get("/guide").text
 
 
 def test_a_folder_in_use_is_refused(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
         "lichen demo --open",
         "lichen demo --folder ./demo       # keep its data",
         "lichen demo post Hello            # in another terminal, while it runs",
+        "lichen demo open                  # sign in again",
     ),
     exits=(Exit.LIMIT, Exit.REFUSED, Exit.UNREACHABLE),
     sets=(),
