@@ -34,6 +34,9 @@ async def test_every_way_leads_to_the_peer(tmp_path: Path) -> None:
             assert [each.sequence async for each in stranger.feed(peer.id, after=2)] == [3, 4]
             with pytest.raises(library.MissingMethodError):
                 await stranger.publish(POST)
+            with pytest.raises(library.MissingMethodError, match=r"needs source\(\)") as caught:
+                await stranger.call("createHistoryStream", {"id": peer.id})
+            assert "source()" not in str(caught.value)
         with pytest.raises(library.ConnectError, match="network key"):
             await connect(peer.address).__aenter__()
         with pytest.raises(library.ConnectError, match="secret file"):

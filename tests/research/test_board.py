@@ -81,6 +81,7 @@ def test_a_small_board_skips_only_the_bounds_that_cannot_hold(
     assert f"fewest with one introduction >= 15 5 {verdict}" in " ".join(ended.out.split())
     assert ("known to miss it too: few" if flags else "note: few") in ended.out
     assert ("missed at full size: handover" in ended.out) == bool(flags)
+    assert ("pass at this size" in ended.out) == bool(flags)
     assert "<= 2 s" in ended.out
     assert "rows under Requests" in (tmp_path / "abuse.svg").read_text()
     (row,) = json.loads((tmp_path / "board.json").read_text())

@@ -195,7 +195,7 @@ def test_a_run_is_replayed_from_its_seed(lichen: Lichen) -> None:
     assert first.code == 0
     assert first.out == again.out != other.out
     assert "all checks passed" in first.out
-    assert re.search(r"swizzle .* Clog links one after the other", first.out)
+    assert re.search(r"swizzle +\d+ s +Clog links one after the other", first.out)
     assert re.search(r"each rule was checked:\n +\d+  \w", first.err)
     assert "nothing to shrink" not in first.err
     assert "nothing to shrink" in lichen("lab", "replay", "7", "--shrink").err

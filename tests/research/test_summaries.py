@@ -6,6 +6,7 @@ import msgspec
 
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import ResultRow, Run, Values, perform
+from lichen.research.report.labels import run_label
 from lichen.research.report.page import report
 from lichen.research.report.summaries import summary
 from lichen.words import words_for
@@ -68,6 +69,21 @@ def test_only_errors_that_occur_under_loss_are_mentioned() -> None:
     assert re.search(r"names, coordinated: 0 pairs of adjacent leaders, [1-9]\d* peers", noisy)
     tree = summary([perform(EXPERIMENTS["broadcast"], 1, {"peers": 200})], ENGLISH)
     assert re.search(r"acknowledged tree reaches \d\d\.\d %, flooding reaches 100\.0 %", tree)
+
+
+def test_labels_say_what_differs_between_experiments() -> None:
+    broadcast = perform(EXPERIMENTS["broadcast"], 1, {"peers": 100})
+    degree = perform(EXPERIMENTS["degree"], 1, {"peers": 100})
+    assert "of those reached" in run_label("rounds_p99", [broadcast], ENGLISH)
+    assert "of those reached" not in run_label("rounds_p99", [degree], ENGLISH)
+    assert "after 50" in run_label("reach_accident", [degree], ENGLISH)
+
+
+def test_runs_of_the_real_core_say_what_was_found() -> None:
+    gossip = perform(EXPERIMENTS["gossip"], 1, {"peers": 20})
+    joining = perform(EXPERIMENTS["joining"], 1, {"feeds": 10, "near": 2, "messages": 100})
+    assert "of the messages were delivered" in summary([gossip], ENGLISH)
+    assert summary([joining], ENGLISH).startswith("The newcomer had the feeds")
 
 
 def test_the_page_has_a_summary_only_if_the_experiment_has_one() -> None:

@@ -14,6 +14,7 @@ from lichen.library.errors import (
     CallTimeoutError,
     DisconnectedError,
     LichenError,
+    MissingMethodError,
     OverrunError,
     error_of,
 )
@@ -44,6 +45,10 @@ ITEM_BYTES = 100
 """The memory overhead of an item, so that many small items count too."""
 HEARTBEAT_S = 2.0
 """secret-stack without configured timers drops other keys after five silent seconds."""
+_OTHER_KIND = (
+    "Servers also say this of a method of another kind: a stream needs source(), sink() or "
+    "duplex(), and any other method call(). manifest() gives the kind of each method."
+)
 
 
 class Channel(LinkOwner):
@@ -92,7 +97,10 @@ class Channel(LinkOwner):
         elif call is None:
             return
         elif isinstance(event, CallEnded):
-            call._finish(error_of(event))
+            error = error_of(event)
+            if isinstance(error, MissingMethodError):
+                error.add_note(_OTHER_KIND)
+            call._finish(error)
         elif isinstance(event, AnswerReceived):
             call._put([event.body], event.body_type)
             call._finish(None)

@@ -202,3 +202,9 @@ def test_no_option_is_guessed(name: str, text: str, cause: str, listed: str) -> 
     with pytest.raises(ApiError, match=cause) as raised:
         parse_choices(ask(*QUESTIONS[name]), [text], NOW_MS)
     assert listed in raised.value.hint
+
+
+def test_a_number_is_said_to_be_a_position() -> None:
+    with pytest.raises(ApiError) as caught:
+        parse_choices(ask("choice", "3", "5"), [3], NOW_MS)
+    assert caught.value.hint.startswith("A number is a position")

@@ -27,7 +27,9 @@ def test_two_peers_without_a_server(start_peer: Any, tmp_path: Path) -> None:
     theirs = Work(tmp_path / "theirs", lichen_environment(two.home))
     url = lichen(ours, "create")
     assert ours.git("ls-remote", "ssb") == ""
-    assert b"the messages of its creator are missing" in theirs.run("git", "ls-remote", url).stderr
+    missing = theirs.run("git", "ls-remote", url).stderr
+    assert b"the messages of its creator are missing" in missing
+    assert b"because LICHEN_HOME is set" in missing
     ours.commit("First", {"a": "1"})
     ours.git("tag", "-am", "One", "v1")
     ours.commit("\x1b[2JSecond", {"a": "2"})

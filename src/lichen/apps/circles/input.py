@@ -506,6 +506,15 @@ def check_coming(text: str, span: Span, zone: Zone, now_ms: float) -> None:
 
 
 def _parse_choice(poll: Poll, given: int | str, now_ms: float) -> int:
+    if isinstance(given, int) and not 0 <= given < len(poll.options):
+        raise ApiError(
+            "usage",
+            N_("“{text}” is not one of the options.", text=clean_line(str(given), 30)),
+            N_(
+                "A number is a position, counted from 0. Or give one of these as a text: {choices}",
+                choices=", ".join(_typable(poll)),
+            ),
+        )
     found = [given] if isinstance(given, int) else _matches(poll, given, now_ms)
     if len(found) != 1 or not 0 <= found[0] < len(poll.options):
         shown = clean_line(str(given), 30)

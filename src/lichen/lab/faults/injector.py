@@ -14,6 +14,24 @@ from lichen.lab.world.rng import Rng
 from lichen.lab.world.world import World
 
 SLOW_BYTES_PER_S = 1_000.0
+FOR_ALL = frozenset({"heal", "swizzle", "empty"})
+"""The kinds that use neither peer."""
+FOR_ONE = frozenset(
+    {"publish", "burst", "start", "stop", "crash", "tear", "restore", "slow_peer", "lag", "jump"}
+    | {"fill", "spoil", "change_hops", "push_blob", "want_blob", "remove_blob"}
+)
+"""The kinds that use only the first peer."""
+UNITS = {
+    **dict.fromkeys(("burst", "detour"), "messages"),
+    **dict.fromkeys(("clog", "swizzle", "jump"), "s"),
+    **dict.fromkeys(("slow", "slow_peer"), "kB/s"),
+    **dict.fromkeys(("push_blob", "keep_blob"), "bytes"),
+    "restore": "quarters kept",
+    "lag": "times",
+    "spoil": "writes",
+    "change_hops": "hops",
+}
+"""The unit of the count, for the kinds in which it is an amount."""
 
 
 class Injector:
@@ -284,6 +302,18 @@ def _links(peer: LabPeer, other: LabPeer) -> list[End]:
 def _clog(end: End, until: float) -> None:
     if end.is_alive:
         end.pipe.clogged_until = until
+
+
+def describe_peers(fault: Fault) -> str:
+    """Return the numbers of the peers that a fault uses."""
+    if fault.kind in FOR_ALL:
+        return ""
+    return str(fault.first) if fault.kind in FOR_ONE else f"{fault.first}, {fault.second}"
+
+
+def describe_amount(fault: Fault) -> str:
+    """Return the count of a fault with its unit, if it is an amount."""
+    return f"{fault.count} {UNITS[fault.kind]}" if fault.kind in UNITS else ""
 
 
 def describe(kind: str) -> str:

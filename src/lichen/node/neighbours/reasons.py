@@ -38,7 +38,7 @@ REASONS: Mapping[Why, str] = {
     "blocked": N_("You block them."),
 }
 STRANGER = N_(
-    "It is a stranger's computer, so it does not count as a source, and you may not see a name."
+    "It is a stranger's computer, so Lichen does not rely on it, and might not know its name."
 )
 _SOURCES = {
     "lan": N_("on this Wi-Fi"),
@@ -71,19 +71,19 @@ def _describe_counts(choice: Choice) -> list[str]:
     if choice.is_estimate:
         return [
             N_many(
-                "It probably has messages that you want from {n} person.",
-                "It probably has messages that you want from {n} people.",
+                "It probably has messages by {n} person in your network.",
+                "It probably has messages by {n} people in your network.",
                 count,
             )
         ]
     carried = N_many(
-        "It has messages that you want from {n} person.",
-        "It has messages that you want from {n} people.",
+        "It has messages by {n} person in your network.",
+        "It has messages by {n} people in your network.",
         count,
     )
     scarce = N_many(
-        "For {n} of them, you have at most one other source.",
-        "For {n} of them, you have at most one other source.",
+        "At most one other computer brings you the messages of {n} of them.",
+        "At most one other computer brings you the messages of {n} of them.",
         choice.scarce,
     )
     return [carried, scarce] if choice.scarce else [carried]

@@ -530,20 +530,21 @@ def _show_outcome(out: Output, plan: "Plan", outcome: "Outcome", *, is_long: boo
 
 def _show_faults(out: Output, plan: "Plan") -> None:
     """Print the faults under the names that a plan has for them, each with what it does."""
-    from lichen.lab.faults.injector import describe  # noqa: PLC0415 (slow)
+    from lichen.lab.faults import injector  # noqa: PLC0415 (slow)
 
     header = [_("seconds"), _("event"), _("peers"), _("amount"), _("meaning")]
     rows = [
         [
             f"{each.at_s:.3f}",
             each.kind,
-            f"{each.first} {each.second}",
-            str(each.count),
-            describe(each.kind),
+            injector.describe_peers(each),
+            injector.describe_amount(each),
+            injector.describe(each.kind),
         ]
         for each in plan.faults
     ]
     out.table(header, rows)
+    out.text(_("Then the peers get time to catch up. The total also counts their own events."))
 
 
 def _plain(value: msgspec.Struct) -> dict[str, JsonValue]:

@@ -119,6 +119,8 @@ def _show(out: Output, row: "Row") -> None:
 def _verdict(figure: "BoardFigure") -> str:
     if not figure.is_applicable:
         return _("not applicable")
+    if figure.passes and figure.known_miss:
+        return _("pass at this size")
     return {True: _("pass"), False: _("FAIL"), None: "-"}[figure.passes]
 
 

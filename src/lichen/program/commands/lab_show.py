@@ -23,7 +23,7 @@ from lichen.node.errors import cannot_write
 from lichen.program.commands.lab_runs import require_libraries
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import Run
-from lichen.research.report.labels import KEYS, cell, field_label, table_fields
+from lichen.research.report.labels import KEYS, cell, run_label, table_fields
 from lichen.system import shell
 
 PICTURE_BYTES_MAX = 10_000_000
@@ -88,13 +88,13 @@ def show_run(out: Output, run: Run) -> None:
     _show_figures(out, run, width)
     if text:
         out.text(text)
-    out.text(_("hash {hash}").format(hash=run.hash))
+    out.text(_("hash {hash} (of this result)").format(hash=run.hash))
 
 
 def _show_figures(out: Output, run: Run, width: int) -> None:
     """Print a line for each field, since its label is too long to head a column."""
     fields = table_fields(run.results[0])
-    labels = [field_label(field, WORDS) for field in fields]
+    labels = [run_label(field, [run], WORDS) for field in fields]
     columns = [[cell(field, row[field], WORDS) for field in fields] for row in run.results]
     for block in _blocks(columns, width - max(map(text_width, labels))):
         lines = list(zip(labels, *block, strict=True))

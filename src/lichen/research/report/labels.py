@@ -1,6 +1,8 @@
 """The words that people read for the fields of results. JSON keeps the fields' names."""
 
-from lichen.research.experiments.experiment import Measured, ResultRow
+from collections.abc import Sequence
+
+from lichen.research.experiments.experiment import Measured, ResultRow, Run
 from lichen.words import N_, Words
 
 KEYS = {
@@ -43,6 +45,11 @@ TIMES = {
     "virtual_s": N_("simulated seconds"),
 }
 """Fields in which None means never."""
+AMONG_REACHED = {
+    "rounds_p50": N_("rounds until half of those reached know"),
+    "rounds_p99": N_("rounds until 99 % of those reached know"),
+}
+"""The experiment ``broadcast`` counts only the peers that a method reaches."""
 FIELDS = {
     **KEYS,
     **SHARES,
@@ -103,6 +110,16 @@ NAMES = {
 def field_label(field: str, words: Words) -> str:
     """Return what a field measures."""
     return words.gettext(FIELDS[field])
+
+
+def run_label(field: str, runs: Sequence[Run], words: Words) -> str:
+    """Return what a field measures in these runs; it differs between experiments."""
+    if runs[0].experiment == "broadcast" and field in AMONG_REACHED:
+        return words.gettext(AMONG_REACHED[field])
+    if field == "reach_accident" and len({run.parameters["gone"] for run in runs}) == 1:
+        share = percent(float(runs[0].parameters["gone"]), words)
+        return words.gettext("reached after {share} of peers fail").format(share=share)
+    return field_label(field, words)
 
 
 def name_label(name: str, words: Words) -> str:

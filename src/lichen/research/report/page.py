@@ -8,7 +8,7 @@ from pathlib import Path
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import Run
 from lichen.research.report.comparison import comparisons
-from lichen.research.report.labels import cell, field_label, figure, table_fields
+from lichen.research.report.labels import cell, figure, run_label, table_fields
 from lichen.research.report.plots import draw
 from lichen.research.report.summaries import summary
 from lichen.research.sweeps import grouped, varying
@@ -114,7 +114,7 @@ def _parameters(runs: Sequence[Run], words: Words) -> str:
 def _figures(runs: Sequence[Run], names: Sequence[str], words: Words) -> str:
     fields = table_fields(runs[0].results[0])
     labels = [words.gettext("seed"), *(name.replace("_", " ") for name in names)]
-    labels += [field_label(field, words) for field in fields]
+    labels += [run_label(field, runs, words) for field in fields]
     head = "".join(f"<th>{escape(label)}</th>" for label in labels)
     rows = [(run, row) for run in runs for row in run.results]
     body = ""

@@ -5,7 +5,7 @@ from math import isnan
 
 from lichen.research.experiments.experiment import ResultRow, Run
 from lichen.research.experiments.topology import NETS, best_of_both
-from lichen.research.report.labels import name_label, percent
+from lichen.research.report.labels import figure, name_label, percent
 from lichen.words import Words
 
 Read = Callable[[Sequence[Run], Words], str]
@@ -191,6 +191,25 @@ def _broadcast(runs: Sequence[Run], words: Words) -> str:
     return f"{_costs(found, found, words)} {text}"
 
 
+def _gossip(runs: Sequence[Run], words: Words) -> str:
+    return words.gettext(
+        "{share} of the messages were delivered, half of them within {seconds} seconds."
+    ).format(
+        share=percent(_mean(runs, "delivery"), words, 1),
+        seconds=figure(_mean(runs, "latency_p50_s"), words),
+    )
+
+
+def _joining(runs: Sequence[Run], words: Words) -> str:
+    return words.gettext(
+        "The newcomer had the feeds that it follows after {near} seconds, and all after {whole}."
+    ).format(near=figure(_mean(runs, "near_s"), words), whole=figure(_mean(runs, "all_s"), words))
+
+
+def _mean(runs: Sequence[Run], column: str) -> float:
+    return sum(number(run.results[0][column]) for run in runs) / len(runs)
+
+
 def _costs(found: dict[str, list[float]], ways: Iterable[str], words: Words) -> str:
     each = words.gettext("{way}: {messages} messages, {bits} bits a peer, {rounds} rounds")
     costs = (
@@ -224,6 +243,8 @@ SUMMARIES: dict[str, Read] = {
     "degree": _degree,
     "election": _election,
     "broadcast": _broadcast,
+    "gossip": _gossip,
+    "joining": _joining,
     "slime": _slime,
     "ants": _ants,
 }

@@ -52,6 +52,8 @@ def main() -> None:
         _serve(sys.argv[2])
     except ApiError as error:
         _print(error.message, error.hint)
+        if error.slug == "not-found":
+            _print(_where())
         sys.exit(error.exit_code)
     except KeyboardInterrupt:
         sys.exit(130)
@@ -83,9 +85,21 @@ def _serve(url: str) -> None:
                     os.write(1, b"unsupported\n")
 
 
+def _chosen_home() -> str | None:
+    return os.environ.get("LICHEN_HOME") or checks.ask_git("config", "lichen.home")
+
+
+def _where() -> str:
+    """Name the data folder, since git shows nowhere which one is used."""
+    path = find_home(_chosen_home()).directory
+    if os.environ.get("LICHEN_HOME"):
+        return N_("Lichen looked in {path}, because LICHEN_HOME is set.", path=path)
+    return N_("Lichen looked in {path}.", path=path)
+
+
 @asynccontextmanager
 async def _connect() -> AsyncIterator["Client"]:
-    home = find_home(os.environ.get("LICHEN_HOME") or checks.ask_git("config", "lichen.home"))
+    home = find_home(_chosen_home())
     log.to_stderr("warning")
     async with running_peer(home) as running:
         if running is not None:
