@@ -25,7 +25,7 @@ def ignored_in(name: str, method: Method, call: Call) -> Ignored:
     """Return what a method would ignore. For an untyped one, every bare argument counts."""
     declared = declared_by(name, method)
     members = [each for each in _members(name, call.args) if each[0] not in declared]
-    bare = [
+    bare: Members = [
         (N_("argument {number}", number=index + 1), call.args[index])
         for index in _surplus(method, call.args)
         if call.args[index] not in (None, "", [])

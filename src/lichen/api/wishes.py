@@ -237,7 +237,7 @@ def _other_call(
     declared = declared_by(name, method)
     for member, value in ignored.query:
         if member in declared and (_asks(value) or member != "dryRun"):
-            hint = N_("Put it into the JSON body of the request, not into the URL.")
+            hint: str = N_("Put it into the JSON body of the request, not into the URL.")
             return ApiError("usage", _would_ignore(name, member), hint)
     for member, value in ignored.members + ignored.query:
         if _word(member) == DRY_RUN and _asks(value) and not _asks(read.get("dryRun")):
