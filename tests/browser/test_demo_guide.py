@@ -32,7 +32,7 @@ def test_the_steps_do_what_the_page_says(browser: Browser, tmp_path: Path) -> No
         save_picture("map-and-phone", on_devices(browser, laptop, phone), tmp_path)
         reader.follow("Back to the map", "Public posts", "Repositories")
         expect(reader.main).to_contain_text("sundial")
-        assert "Usnea" in terminals.run(commands)
+        assert "Usnea (demo)" in terminals.run(commands)
         terminals.stop_peer()
 
     assert steps.labels == steps.pictures == []

@@ -187,9 +187,9 @@ def give_nicknames(shown: Map) -> None:
     shown.expect_answer("Snail", "says “Pelly”")
     peers = shown.peers
     called = {name: peers.call(name, "social.name", peers.feeds["Peltigera"]) for name in EVERYBODY}
-    assert {*called.values()} == {"Peltigera", "Pelly", "Little one"}
+    assert {*called.values()} == {"Peltigera (demo)", "Pelly", "Little one"}
     for name, nickname in called.items():
-        expect(shown.face(name)).to_contain_text(f"“{nickname}”")
+        expect(shown.face(name)).to_contain_text(f"“{nickname.removesuffix(' (demo)')}”")
 
     shown.face("Lobaria").press("Enter")
     with shown.page.context.expect_page() as opened:

@@ -124,7 +124,7 @@ def open_a_neighbours_app(browser: httpx.Client) -> None:
         with pytest.raises(httpx.TransportError):
             tab.get("/guide")
         press(browser, "on Usnea")
-        assert "This app belongs to Usnea." in tab.get("/guide").text
+        assert "This app belongs to Usnea (demo)." in tab.get("/guide").text
 
 
 def test_a_folder_in_use_is_refused(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:

@@ -26,7 +26,7 @@ ROW = re.compile(r"(?m)^\| (.+?) \|.*\| `\.venv/bin/lichen (.+?)`")
 COMMANDS = dict(ROW.findall((DOCS.parent / "README.md").read_text("utf-8")))
 OUTPUTS = {
     "gossip": "lichen demo log --follow",
-    "local agents": "Cladonia",
+    "local agents": "Cladonia (demo)",
     "subjective views": "Old Tangle",
     "coordination problems": "Pledge · private · Wall Lane",
     "stigmergy": "Count the raindrops",
@@ -35,7 +35,7 @@ OUTPUTS = {
     "scuttlebot": "3 peers",
     "Patchwork": "Hello",
     "git-ssb": "Do not fail in fog",
-    "swarmbot": "Lobaria",
+    "swarmbot": "Lobaria (demo)",
     "Value Flows": "A ladder of six twigs",
 }
 
@@ -83,7 +83,6 @@ def test_the_table_works_in_a_demo_and_make_run_is_real_afterwards(tmp_path: Pat
                 output = terminals.run(f"lichen {command}\n")
                 assert OUTPUTS[row] in output, row
                 assert not re.search(": lichen (?!demo)", output), "a hint leads out of the demo"
-            assert "Old Tangle" in terminals.run("lichen demo names Usnea\n")
             assert "<bdi>Hello</bdi>" in browser.get(f"{origin}/demo").text
         assert not list(tmp_path.rglob("secret"))
         with making("run", terminals, "http://127.0.0.1") as printed:

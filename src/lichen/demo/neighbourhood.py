@@ -80,7 +80,7 @@ class Neighbourhood:
             yield
 
     async def _introduce(self, name: str) -> None:
-        about = {"name": name, "description": script.DESCRIPTIONS[name]}
+        about = {"name": name + script.NAME_SUFFIX, "description": script.DESCRIPTIONS[name]}
         friends = [each for pair in script.FRIENDS if name in pair for each in pair if each != name]
         followed = [script.VISITOR] if name == script.STRANGER else friends
         follows = [encode_follow(self[each].feed) for each in followed]

@@ -25,6 +25,7 @@ DESCRIPTIONS = {
     **{name: f"{about} A scripted peer of the demo." for name, about in NEIGHBOURS.items()},
     STRANGER: "Eats lichens. A scripted peer of the demo.",
 }
+NAME_SUFFIX = " (demo)"
 FACES = {
     VISITOR: (0, 13),
     "Cladonia": (4, 6),

@@ -45,7 +45,7 @@ class Nicknames(Scene):
         if not names:
             return Reply(N_("no name known"))
         shown = names[0]
-        nickname = clean_line(shown.name, NAME_CHARACTERS_MAX)
+        nickname = clean_line(shown.name.removesuffix(script.NAME_SUFFIX), NAME_CHARACTERS_MAX)
         nickname = nickname.replace(" ", "\N{NO-BREAK SPACE}")  # the line breaks before it
         if name == script.VISITOR:
             # Translators: follows "You".
