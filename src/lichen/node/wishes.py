@@ -91,7 +91,7 @@ def heed_privacy() -> None:
         wishes.refuse(wishes.privacy)
 
 
-def heed_dry_run() -> None:
+def heed_signing() -> None:
     """Raise ApiError if the running task must sign nothing.
 
     A wish for readers forbids it until a content has met it: the letters that make or extend a
@@ -104,7 +104,7 @@ def heed_dry_run() -> None:
         wishes.refuse(wishes.readers[0].refusal)
 
 
-def admit_marks(contents: Sequence[object]) -> None:
+def admit_contents(contents: Sequence[object]) -> None:
     """Apply ``Wishes.admit`` to what the running task is about to sign. Raises ApiError."""
     if wishes := _WISHES.get():
         wishes.admit(contents)

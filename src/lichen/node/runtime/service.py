@@ -81,7 +81,7 @@ from lichen.node.runtime.store_events import StoreEvents
 from lichen.node.runtime.turns import for_member
 from lichen.node.signing.rules import Request
 from lichen.node.values import finish
-from lichen.node.wishes import admit_marks, heed_dry_run
+from lichen.node.wishes import admit_contents, heed_signing
 from lichen.store.auditor import AuditNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
@@ -337,7 +337,7 @@ class Service:
         self, contents: Sequence[JsonValue | Sequel[JsonValue]]
     ) -> list[Message]:
         """Like ``publish``, but changes nothing. It is for programs and installed apps."""
-        admit_marks(contents)
+        admit_contents(contents)
         with self.key_guard.publishing(contents) as checked:
             return await self.public_network.publish(checked)
 
@@ -347,7 +347,7 @@ class Service:
         with noting_obstacle(item):
             request = await self.gate.prepare(texts)
             if texts:
-                heed_dry_run()
+                heed_signing()
                 require_warning(self.store)
             return await finish(self._publish(texts, request, item))
 
