@@ -4,7 +4,7 @@ python bench/network.py                                     all tests, seeds 1 t
 python bench/network.py carriers --seeds 7 --scale 0.4      one test, one seed, a smaller world
 
 A row shows the mean over the seeds and their range. It passes if every seed is within its bound.
-The exit code is 1 if a row does not pass. docs/explanation/lab.md describes the scenarios.
+The exit code is 1 if a row does not pass. The modules of lichen.lab.acceptance have the scenarios.
 """
 
 import argparse
