@@ -6,7 +6,7 @@ ending that follow repeats the block.
 """
 
 import asyncio
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
 import msgspec
 
@@ -119,6 +119,18 @@ def cut_off_by_block(peer: Peer, feed: FeedId) -> list[FeedId]:
         return []
     hosted_there = (member for member, host in peer.hosts().items() if host == feed)
     return sorted({*peer.replication.hosted_contacts(feed), *hosted_there} - {peer.id})
+
+
+def withheld_from(peer: Peer, feeds: Iterable[FeedId]) -> list[FeedId]:
+    """Return who gets none of the owner's messages, because of a public block. Thread-safe."""
+    blocked = [feed for feed in feeds if peer.replication.blocks_publicly(peer.id, feed)]
+    return except_hosting(peer, peer.id, [feed for feed in blocked if feed != peer.host])
+
+
+def except_hosting(peer: Peer, person: FeedId, others: list[FeedId]) -> list[FeedId]:
+    """Leave out a person's host and hosted members, since no block separates these."""
+    hosts = peer.hosts() if others else {}
+    return [each for each in others if hosts.get(each) != person and hosts.get(person) != each]
 
 
 def _has_follow(contacts: Sequence[ContactMessage]) -> bool:

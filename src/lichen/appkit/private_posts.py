@@ -8,6 +8,7 @@ from typing import Self, TypeVar
 import msgspec
 from msgspec.structs import replace
 
+from lichen.appkit.blocks import withheld_from
 from lichen.appkit.chat_hiding import hidden_in
 from lichen.appkit.checks import parse_warning
 from lichen.appkit.private_requests import PrivatePostRequest, PublishedPrivately
@@ -353,7 +354,10 @@ class Prepared(Hidden, frozen=True):
         """Send it, unless its request is a dry run, and return the result. Raises ApiError."""
         check_choices(parse_choices(request.mentions), self.said)
         unreachable = await asyncio.to_thread(peer.unreachable, self.people) or None
-        result = PublishedPrivately(group=self.group, people=self.people, unreachable=unreachable)
+        withheld = await asyncio.to_thread(withheld_from, peer, self.people) or None
+        result = PublishedPrivately(
+            group=self.group, people=self.people, withheld=withheld, unreachable=unreachable
+        )
         if not request.dry_run:
             return replace(result, message=message_json(peer, await self.send(peer)))
         result = replace(result, content={**self.content, "recps": [*self.recps(peer.id)]})

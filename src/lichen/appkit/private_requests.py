@@ -32,6 +32,8 @@ class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):
     """In a dry run of a text with names: ``{name, id, isOpen, candidates}`` for each of them."""
     unknown: list[str] | None = None
     """With ``named``: the names that match nobody."""
+    withheld: list[FeedId] | None = None
+    """The readers from whom the owner's public block keeps it; absent if there are none."""
     unreachable: dict[FeedId, Obstacle] | None = None
     """The readers to whom no route is known, each with the reason; absent if there are none."""
 

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
+from lichen.appkit.blocks import withheld_from
 from lichen.appkit.forks import apart_among, fork_warnings
 from lichen.appkit.member_names import member_faces
 from lichen.feed.canonical import JsonValue
@@ -153,16 +154,22 @@ class DeliveryTexts:
 
         ``watched`` are the people to ask about again, and ``can_invite`` says whether an invite
         would help. A group gets a warning only if no member is reached, because members who have
-        joined are unknown until they write. A fork is certain, so it is always named.
+        joined are unknown until they write. A fork and the owner's public block are certain, so
+        they are always named.
         """
         words = self._words
         of_forks = fork_warnings(self._peer, apart_among(self._peer, readers), words, self._list)
         found = self._peer.unreachable(readers)
+        withheld = withheld_from(self._peer, found)
         if is_group and len(found) < len({*readers} - {self._peer.id}):
-            found = {}
+            found = {feed: found[feed] for feed in withheld}
         if not (found or of_forks):
             return None
+        reasons = {**found, **dict.fromkeys(withheld, "withheld")}
         sentences = {
+            "withheld": words.gettext(
+                "You block {people} in public, so this will not arrive until you unblock them."
+            ),
             "you-block": words.gettext(
                 "You block {people}. Others may still pass this on to them."
             ),
@@ -175,7 +182,7 @@ class DeliveryTexts:
         of_routes = [
             sentence.format(people=self._list(people))
             for obstacle, sentence in sentences.items()
-            if (people := [feed for feed in found if found[feed] == obstacle])
+            if (people := [feed for feed in found if reasons[feed] == obstacle])
         ]
         text = " ".join([*of_forks, *of_routes])
         watched = ",".join(found) if len(found) <= NAMES_MAX and not of_forks else ""

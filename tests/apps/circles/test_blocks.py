@@ -105,6 +105,40 @@ def test_a_deputy_admits_the_neighbour_whom_they_block(trio: Trio) -> None:
     until(lambda: cy.id in ben.call(api.GetCircle(new)).members)
 
 
+def test_who_blocks_the_deputy_in_public_is_told_why_they_wait(trio: Trio) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy, is_private=True)
+    ana.call(api.NameDeputy(circle, ben.id))
+    assert "They are the deputy" in text_of(cy.get(f"/moderation/{segment_of(ben.id)}"))
+    assert "They are the deputy" in cy.run("block", ben.id).stderr
+    new = ben.call(api.Continue(circle)).id
+    until(lambda: new in [each.id for each in cy.call(api.ListCircles())])
+    reason = "in public, so your requests and answers cannot reach them"
+    for path in circle_path(new), "/":
+        assert reason in text_of(cy.get(path)), path
+    shown = cy.run("circle", "show", new)
+    assert (reason in shown.stdout, "lichen unblock @" in shown.stderr) == (True, True)
+    assert reason in cy.run("circle", "join", new).stderr
+    withheld = "in public, so this will not arrive"
+    assert withheld in cy.run("group", "write", "Mill Lane", "Hello").stderr
+    assert withheld in text_of(cy.get(chat_of(cy)[1]))
+    until(lambda: "You are blocked by Cy" in text_of(ben.get(circle_path(new))))
+
+    assert cy.run(*shown.stderr.partition("Or: lichen ")[2].split()[:3]).returncode == 0
+    assert reason not in text_of(cy.get("/"))
+    assert "Others may still pass" in cy.run("group", "write", "Mill Lane", "Hello").stderr
+
+
+def test_an_answer_that_a_block_stops_is_marked(trio: Trio) -> None:
+    ana, ben, cy = trio
+    vote = ask(ana, found_circle(ana, ben, cy), "proposal")
+    answer(ana, vote, "agree")
+    cy.call("moderation.block", {"id": ana.id})
+    until(lambda: "Cy (cannot arrive here)" in text_of(ana.get(poll_path(vote))))
+    shown = ana.run("poll", "show", vote).stdout
+    assert re.findall(r"(\w+) \(.*\) · cannot arrive here", shown) == ["Cy"]
+
+
 def test_a_mute_hides_chatter_and_nothing_of_the_circle(trio: Trio) -> None:
     ana, ben, _cy = trio
     circle = found_circle(ana, ben, is_private=True)

@@ -65,7 +65,7 @@ def test_two_people_found_a_circle_and_meet_a_pledge(ana: Person, tmp_path: Path
     ana("poll", "answer", key[:8], "20", "--amount", "12,50", "--with", "ben")
     ben.hears(ana)
     assert "Waits for your answer" in ben("poll", "list", "waiting")
-    assert "Not answered\n  Ben (" in ben("poll", "show", key)
+    assert "No answer has arrived from\n  Ben (" in ben("poll", "show", key)
     assert f"lichen poll answer {key[:9]} STEP" in ben.said
     ben("poll", "answer", key, "20 eur", "--amount", "€10")
     assert "Enough so far for 20 EUR." in ben.said

@@ -77,6 +77,22 @@ def test_the_old_steward_can_only_leave_or_remove_the_deputy_for_good(trio: Trio
     assert cy.call(api.ListCircles()) == []
 
 
+def test_the_warning_before_a_block_is_about_the_continuation(trio: Trio) -> None:
+    ana, ben, cy = trio
+    continued(ana, ben, found_circle(ana, ben, cy, is_private=True))
+    warning = ana.run("block", ben.id, "--dry-run").stderr
+    assert ("They are the steward" in warning, "You are the steward" in warning) == (True, False)
+
+
+def test_who_is_removed_from_a_continuation_is_neither_a_member_nor_awaited(trio: Trio) -> None:
+    ana, ben, cy = trio
+    new = continued(ana, ben, found_circle(ana, ben, cy, is_private=True))
+    ben.call(api.Remove(new, [cy.id]))
+    assert "3 of 3 have moved" in text_of(ana.get(circle_path(new)))
+    listed = cy.run("circle", "list").stdout
+    assert ("has removed you" in listed, "You are a member" in listed) == (True, False)
+
+
 def test_the_deputys_newcomer_is_shown_the_way_into_the_old_circle(trio: Trio) -> None:
     ana, ben, cy = trio
     old = found_circle(ana, ben, is_private=True)

@@ -122,7 +122,12 @@ def _reported(
         ),
     }
     for feed, obstacle in unreachable.items():
-        if tells_all or obstacle == "you-block":
+        if feed in (sent.withheld or ()):
+            text = _(
+                "You block {people} in public, so this will not arrive until you unblock them."
+            )
+            out.warning(text.format(people=names.name(feed)))
+        elif tells_all or obstacle == "you-block":
             out.warning(words[obstacle].format(name=names.name(feed)))
     if not sent.message:
         out.info(_("Nothing was published."))

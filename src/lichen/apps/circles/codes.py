@@ -138,6 +138,7 @@ CircleNote = Literal[
     "undo-left",
     "undone",
     "unreached",
+    "you-block-steward",
 ]
 
 NoteCode = Literal[CloseProblem, Caution, PollNote, CircleNote]

@@ -121,6 +121,10 @@ class BlockPreview(msgspec.Struct, frozen=True, rename="camel"):
     """The circles whose steward the other is or was. Removing the feed loses them here."""
     stranded: list[FeedId]
     """The members of those whose steward is the owner."""
+    as_steward: list[CircleName] = []
+    """The shared circles whose steward the other is."""
+    as_deputy: list[CircleName] = []
+    """Those whose deputy the other is. A public block keeps the owner from following them."""
 
 
 class PreviewBlock(Request[BlockPreview]):

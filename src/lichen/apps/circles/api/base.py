@@ -59,3 +59,5 @@ class CircleSummary(Result, frozen=True):
     """If it is a continuation that was undone: the circle that holds again."""
     remaining_count: int = 0
     """The members without those who have left, even if the minutes do not record that yet."""
+    is_removed_later: bool = False
+    """The owner was removed from its continuation, whatever their ``role`` is here."""

@@ -31,7 +31,7 @@ class Applicant(Result, frozen=True):
 
 
 class Move(Result, frozen=True):
-    """How many members of an old circle are in the one that continues it."""
+    """How many members of an old circle were admitted to the one that continues it."""
 
     old: CircleSummary
     new: CircleSummary

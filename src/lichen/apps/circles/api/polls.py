@@ -190,6 +190,10 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     unheard: list[FeedId] | None = None
     """Likewise, the others whose answers may still be on their way."""
 
+    def is_stopped(self, feed: FeedId) -> bool:
+        """Return whether a known block keeps somebody's answers from the owner."""
+        return any(feed in e.people for e in self.notes if e.code in ("blocked", "blocks-you"))
+
     def shows(self, text: TextRow) -> bool:
         """Return whether the title and the body are those of a wording."""
         return (self.title, self.body) == (text.title, text.body)

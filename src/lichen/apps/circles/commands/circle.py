@@ -69,6 +69,7 @@ _FOR_GOOD = _(
     "Their new messages are hidden, and the circle gets a new key. They keep what was written "
     "before, and can never return."
 )
+_STOPS_REQUEST = frozenset({"steward-blocks-you", "you-block-steward"})
 _SEAT_MOVES = frozenset({"seat-moves", "seat-returns"})
 _circle = click.argument("circle", metavar="CIRCLE")
 _yes = click.option("--yes", is_flag=True, help=_("Do not ask."))
@@ -105,7 +106,7 @@ async def list_command(session: Session, others: bool) -> None:
                 readers(is_private=bool(each.group)),
                 WORDS.number(each.remaining_count),
                 safe_line(each.name, 40) + _age(each),
-                WORDS.translate(ROLES[each.role]),
+                _role(each),
             )
             for each in current or found
         ]
@@ -138,7 +139,7 @@ async def show_command(session: Session, circle: str) -> None:
         _("Requests by poster"): WORDS.number(one.poster_requests) if one.poster_requests else "",
         _("Unused links"): WORDS.number(one.unused_links) if one.unused_links else "",
     })  # fmt: skip
-    lines += [WORDS.translate(ROLES[one.role]), *map(say.note, one.notes)]
+    lines += [_role(one), *map(say.note, one.notes)]
     seats = [f"{_label(say, e.name, e.circle)}: {say.people(e.delegates)}" for e in one.seats]
     asking = [_applicant(say, each) for each in one.applicants]
     moves = [
@@ -688,9 +689,11 @@ async def _publish(
         row async for row in api.Minutes(done.id).stream(client) if row.message in done.messages
     ]
     notes = one.notes if isinstance(request, api.Remove | api.RemoveForGood | api.Admit) else []
+    if isinstance(request, api.Join):
+        notes = [each for each in one.notes if each.code in _STOPS_REQUEST]
     say = await wording_for(client, [rows, notes], done.id)
     where = f"{_label(say, one.name, one.id)}, {readers(is_private=bool(one.group))}"
-    role = f"{where}: {WORDS.translate(ROLES[one.role])}"
+    role = f"{where}: {_role(one)}"
     # The role says that the owner has founded it.
     changes = [say.minutes(row, now_ms()) for row in rows if row.event != "founded"]
     report(session.out, done, *changes, *map(say.note, notes), role)
@@ -709,6 +712,8 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
         out.info(_("Ask the steward first, who may still be able to hand the circle to a member."))
     if one.reverted_to:
         suggest(out, one.reverted_to, "circle join ID" if "rejoin" in codes else "circle show ID")
+    elif "you-block-steward" in codes:
+        suggest(out, one.steward, "unblock ID", "block ID --private")
     elif "awaited" in codes and one.role == "steward":
         out.info(_("If you cannot wait, continue the circle elsewhere."))
         suggest(out, one.id, "circle create NAME --continues ID --invite WHO")
@@ -733,6 +738,12 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
         for move in one.moves:
             if move.is_by_deputy and move.new.id == one.id:
                 suggest(out, move.old.id, "poll list --circle ID")
+
+
+def _role(circle: api.CircleSummary) -> str:
+    if circle.is_removed_later:
+        return _("The steward has removed you.")
+    return WORDS.translate(ROLES[circle.role])
 
 
 def _age(circle: api.CircleSummary) -> str:

@@ -34,6 +34,7 @@ from lichen.apps.circles.commands.poll_output import (
     quoted_markdown,
     state_lines,
     text_lines,
+    unanswered_lines,
     wording_line,
 )
 from lichen.apps.circles.commands.preview import (
@@ -153,7 +154,7 @@ async def show_command(session: Session, key: str) -> None:
     lines += facts({_("Gathering"): " ".join(poll.gatherings)})
     lines += section(out, _("Options"), option_lines(say, poll))
     lines += section(out, _("Answers"), answer_lines(say, poll))
-    lines += section(out, _("Not answered"), (say.people([each]) for each in poll.unanswered))
+    lines += section(out, _("No answer has arrived from"), unanswered_lines(say, poll))
     if outcome := poll.outcome:
         head = outcome_line(say, poll, outcome)
         lines += section(out, _("Outcome"), [f"{head}\n{outcome_body}".rstrip()])

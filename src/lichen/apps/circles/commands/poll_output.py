@@ -116,6 +116,12 @@ def answer_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
         yield f"{answer_line(say, poll, row)}\n{quoted(row.reason)}".rstrip()
 
 
+def unanswered_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
+    """Yield each person whose answer is missing, marked if a block stops it."""
+    for feed in poll.unanswered:
+        yield joined(say.people([feed]), _("cannot arrive here") if poll.is_stopped(feed) else "")
+
+
 def outcome_line(say: Wording, poll: api.PollDetails, outcome: api.OutcomeRow) -> str:
     """Return the author, choices and totals of an outcome."""
     said = say.options(poll, outcome.choices), say.totals(poll, outcome.totals)

@@ -5,9 +5,12 @@ Only the owner's own blocks and public ones are named.
 
 from collections.abc import Iterable, Sequence
 
+from lichen.appkit.blocks import except_hosting, withheld_from
 from lichen.apps.circles.api import Note
 from lichen.feed.message import FeedId
 from lichen.sdk import BLOCKS, Circle, Peer
+
+_HOST_BLOCKS = ("own-host-blocked", "their-host-blocked")
 
 
 def stopped_by_block(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
@@ -18,7 +21,7 @@ def stopped_by_block(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
 
 def withholding(peer: Peer, feeds: Iterable[FeedId]) -> list[FeedId]:
     """Return whose block keeps their messages from the owner."""
-    return _except_hosting(peer, peer.id, [*filter(peer.replication.is_blocked_by, feeds)])
+    return except_hosting(peer, peer.id, [*filter(peer.replication.is_blocked_by, feeds)])
 
 
 def block_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
@@ -50,14 +53,30 @@ def blocked_members(peer: Peer, circle: Circle, blocker: FeedId) -> list[FeedId]
 
 
 def cut_off_notes(peer: Peer, circle: Circle) -> list[Note]:
-    """Return notes on the members whom the steward blocks in public."""
-    blocked = _except_hosting(peer, circle.steward, blocked_members(peer, circle, circle.steward))
+    """Return notes on the public blocks between the steward and the owner or other members."""
+    blocked = except_hosting(peer, circle.steward, blocked_members(peer, circle, circle.steward))
     others = [feed for feed in blocked if feed != peer.id]
-    found = [Note("steward-blocks-you")] if peer.id in blocked else []
+    found = _steward_notes(peer, circle)
     return [*found, Note("steward-blocks", others)] if others else found
 
 
-def _except_hosting(peer: Peer, person: FeedId, others: list[FeedId]) -> list[FeedId]:
-    """Leave out a person's host and hosted members, since no block separates these."""
-    hosts = peer.hosts() if others else {}
-    return [each for each in others if hosts.get(each) != person and hosts.get(person) != each]
+def request_notes(peer: Peer, circle: Circle) -> list[Note]:
+    """Return notes on the public blocks that hold up the owner's request to join, or for a seat."""
+    if peer.id not in circle.applicants():
+        return []
+    of_hosts = [e for e in block_notes(peer, [circle.steward]) if e.code in _HOST_BLOCKS]
+    return [*_steward_notes(peer, circle), *of_hosts]
+
+
+def _steward_notes(peer: Peer, circle: Circle) -> list[Note]:
+    """Return notes on a public block between the steward and the owner, in either direction."""
+    own = peer.id
+    steward = circle.steward
+    if own not in circle.members and not circle.has_joined(own):
+        return []
+    found = []
+    if peer.replication.blocks_publicly(steward, own) and except_hosting(peer, steward, [own]):
+        found.append(Note("steward-blocks-you"))
+    if withheld_from(peer, [steward]) and not peer.circles.is_continued(circle):
+        found.append(Note("you-block-steward", [steward]))
+    return found

@@ -19,7 +19,9 @@ from lichen.apps.circles.membership.stewardship import (
     continuation,
     earlier_circles,
     is_undone,
+    later_circles,
     must_rejoin,
+    not_moved,
     steward_notes,
 )
 from lichen.apps.circles.rules import OPEN
@@ -57,7 +59,15 @@ def circle_summary(peer: Peer, circle: Circle) -> api.CircleSummary:
         parent=circle.parent,
         is_continued=continuation(peer, circle) is not None,
         reverted_to=old.id if old else None,
+        is_removed_later=_is_removed_later(peer, circle),
     )
+
+
+def _is_removed_later(peer: Peer, circle: Circle) -> bool:
+    """Return whether the owner was removed from a continuation, and has not asked to join again."""
+    later = later_circles(peer, circle)
+    is_removed = any(removal_of(each, peer.id) for each in later)
+    return is_removed and not any(each.has_joined(peer.id) for each in later)
 
 
 def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
@@ -79,7 +89,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
             api.Move(
                 circle_summary(peer, old),
                 circle_summary(peer, new),
-                sum(new.newest_key(feed) in new.members for feed in old.remaining()),
+                sum(new.newest_key(feed) in new.ever_members for feed in old.remaining()),
                 is_by_deputy=_is_continuation(peer, old, new),
             )
             for old, new in pairs
@@ -111,7 +121,7 @@ def _notes(peer: Peer, circle: Circle) -> list[Note]:
         *key_notes(peer, circle),
         *pin_notes(peer, circle),
         *([Note("removed")] if removal_of(circle, peer.id) else []),
-        *feed_notes(peer, circle.members),
+        *feed_notes(peer, [*circle.members, *not_moved(peer, circle)]),
         *cut_off_notes(peer, circle),
         *fork_notes(peer, [circle.steward, *circle.remaining()]),
     ]

@@ -86,6 +86,12 @@ def earlier_circles(peer: Peer, circle: Circle) -> list[Circle]:
     return found[1:]
 
 
+def not_moved(peer: Peer, circle: Circle) -> list[FeedId]:
+    """Return the other members of the circle before a continuation who have yet to follow."""
+    earlier = (feed for old in earlier_circles(peer, circle)[:1] for feed in old.remaining())
+    return [f for f in earlier if f != peer.id and circle.newest_key(f) not in circle.ever_members]
+
+
 def street_of(peer: Peer, circle: Circle) -> list[Circle]:
     """Return a circle with its earlier and later ones, the latest first."""
     return [*reversed(later_circles(peer, circle)), circle, *earlier_circles(peer, circle)]

@@ -49,7 +49,9 @@ def circle_notes(who: str) -> dict[str, Phrase]:
     return {
         "blocked": N_("You block {people}, so their answers do not arrive here.", people=who),
         "blocks-you": N_(
-            "You are blocked by {people}, whose answers cannot reach you.", people=who
+            "You are blocked by {people}, whose answers cannot reach you. Only they can end the "
+            "block.",
+            people=who,
         ),
         "own-host-blocked": N_(
             "There is a public block between your host and {people}, so their answers may not "
@@ -72,7 +74,12 @@ def circle_notes(who: str) -> dict[str, Phrase]:
         ),
         "steward-blocks-you": N_(
             "The steward blocks you in public, so their new notices, questions and results do not "
-            "arrive here."
+            "arrive here. Only they can end the block."
+        ),
+        "you-block-steward": N_(
+            "You block the steward, {people}, in public, so your requests and answers cannot reach "
+            "them. Unblock them, or block them privately instead.",
+            people=who,
         ),
         "paused": N_(
             "New answers from {people} are not fetched: a size limit is reached.", people=who

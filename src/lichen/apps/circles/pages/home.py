@@ -16,6 +16,7 @@ from lichen.appkit.moving_away import read_plan
 from lichen.apps.circles import api, board, queries
 from lichen.apps.circles.departures import last_departures, removal_of
 from lichen.apps.circles.expiry import STALE_MS
+from lichen.apps.circles.membership.blocks import request_notes
 from lichen.apps.circles.membership.results import circle_summary
 from lichen.apps.circles.membership.stewardship import current_circles, earlier_circles
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
@@ -90,10 +91,12 @@ async def show_part(visit: Visit) -> Shown | None:
     plan = read_plan(peer)
     awaits_host = plan is not None and plan.stage == "awaits host"
     forks = await asyncio.to_thread(_fork_warnings, visit, joined)
-    state = bool(joined), awaits_host, forks
+    held_up = await asyncio.to_thread(_held_up, visit, shown)
+    state = bool(joined), awaits_host, forks, [(each.id, text) for each, text in held_up]
     data = {
         "move_awaits_host": awaits_host,
         "forks": forks,
+        "held_up": held_up,
         "sections": sections,
         "pending": pending,
         "quiet": quiet,
@@ -127,6 +130,17 @@ def _fork_warnings(visit: Visit, circles: Sequence[Circle]) -> list[str]:
         return []
     say = wording_of(visit, member_faces(peer, [*apart.forked, *apart.unreached]))
     return fork_warnings(peer, apart, visit.words, say.people)
+
+
+def _held_up(visit: Visit, circles: Sequence[Circle]) -> list[tuple[api.CircleSummary, str]]:
+    """Return the circles where a public block stops the owner's request, each with the reason."""
+    peer = visit.peer
+    found = []
+    for circle in circles:
+        if notes := request_notes(peer, circle):
+            say = wording_of(visit, member_faces(peer, [circle.steward]))
+            found.append((circle_summary(peer, circle), " ".join(map(say.note, notes))))
+    return found
 
 
 def _removed_from(peer: Peer, now_ms: float) -> list[api.CircleSummary]:

@@ -33,6 +33,7 @@ from lichen.sdk import Peer, Statement
 def notes_of(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
     """Return all notes on a poll."""
     electors = queries.electors(tally) if tally.state != CHECKED else ()
+    not_back = moves.not_back(peer, tally) if tally.state == OPEN else ()
     return [
         *change_notes(tally, peer.id),
         *moves.notes(peer, tally),
@@ -41,7 +42,7 @@ def notes_of(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
         *_companion_notes(tally, peer.id),
         *_copy_notes(peer, tally),
         *seats.notes(peer, tally),
-        *feed_notes(peer, electors),
+        *feed_notes(peer, [*dict.fromkeys([*electors, *not_back])]),
         *fork_notes(peer, [tally.closer, *electors]),
     ]
 

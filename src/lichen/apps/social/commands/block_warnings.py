@@ -25,6 +25,8 @@ class _Preview(msgspec.Struct, frozen=True, rename="camel"):
     cuts_off_later: bool
     lost: list[_Circle]
     stranded: list[str]
+    as_steward: list[_Circle] = []
+    as_deputy: list[_Circle] = []
 
 
 class _PreviewBlock(Request[_Preview]):
@@ -63,6 +65,10 @@ def _of_public_block(preview: _Preview, feed: str, names: Names) -> Iterator[str
             "It also ends your connection. If you reach the circle only through them, you lose"
             " touch with it."
         )
+    if preview.as_steward:
+        yield _("They are the steward, so your requests and answers may not count.")
+    if preview.as_deputy:
+        yield _("They are the deputy. If they continue the circle, they cannot admit you.")
     for circle in preview.stewarded:
         words = _(
             "You are the steward, so a public block cuts them off from the circle, even after you"
