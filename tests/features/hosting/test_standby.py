@@ -157,7 +157,9 @@ async def test_a_deputy_takes_over_and_the_old_host_shows_the_way(
         assert WAY_ON not in text_of(await browser.get(path))
     signed = dan.service.store.log.received(dan.service.keyring.id)
     assert await dan.ask(api.TakeOver(street.circle)) == taken
-    assert taken.link in (await lichen(dan.service, "host", "take-over", "mill", "--yes"))[1]
+    output = (await lichen(dan.service, "host", "take-over", "mill", "--yes"))[1]
+    assert taken.link in output
+    assert "No backup is on another disk" in output
     assert dan.service.store.log.received(dan.service.keyring.id) == signed
 
     dan.circle = taken.circle

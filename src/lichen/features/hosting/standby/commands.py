@@ -7,17 +7,18 @@ import click
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
-from lichen.cli.words import WORDS
+from lichen.cli.words import WORDS, _
 from lichen.features.hosting import api
 from lichen.features.hosting.commands import terms
 from lichen.features.hosting.commands.poster_text import print_poster
 from lichen.features.hosting.commands.where import choose_address
 from lichen.features.hosting.standby import wording
-from lichen.features.hosting.wording import WIFI_TERMS
+from lichen.features.hosting.wording import NO_BACKUP, WIFI_TERMS
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.commands import site_options
 from lichen.features.invites.api import ShowPoster
 from lichen.features.invites.commands.invites import qr_option, svg_option
+from lichen.features.recovery.api.backups import GetBackups
 from lichen.feed.hosts import local_host
 
 
@@ -64,3 +65,7 @@ async def take_over_command(
     out.info(WORDS.translate(wording.NEXT))
     if not local_host(taken.link):
         out.info(WORDS.translate(wording.NEXT_FOR_COMPUTERS))
+    backups = await session.ask(GetBackups())
+    if backups.last_at is None or backups.is_same_disk:
+        out.warning(WORDS.translate(NO_BACKUP))
+        out.info(_("Run: {command}").format(command="lichen identity backups set FOLDER"))
