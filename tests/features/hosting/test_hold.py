@@ -5,8 +5,8 @@ import errno
 import json
 import os
 import time
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -283,9 +283,42 @@ async def test_a_read_only_disk_does_not_fail_a_restore(
 ) -> None:
     await street.join("Bea")
     await back_up(street, tmp_path / "stick")
-    monkeypatch.setattr(restore_mark, "write_file", Mock(side_effect=OSError(errno.EROFS, "")))
+    monkeypatch.setattr(restore_mark, "new_file", Mock(side_effect=OSError(errno.EROFS, "")))
     await restore(street, tmp_path / "stick", tmp_path / "new")
     assert records.read_hold(tmp_path / "new", 0).removals == "asked"
+    assert records.read_hold(tmp_path / "new", 0).is_unmarked
+
+
+@contextmanager
+def new_file_on_full_disk(path: Path) -> Iterator[Mock]:
+    """Create a file that takes no data."""
+    path.touch(exist_ok=False)
+    yield Mock(write=Mock(side_effect=OSError(errno.ENOSPC, "")))
+
+
+async def test_each_restore_from_a_full_disk_is_noticed(
+    street: Street, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await street.join("Bea")
+    await back_up(street, stick := tmp_path / "stick")
+    monkeypatch.setattr(restore_mark, "new_file", new_file_on_full_disk)
+    for name in ("first", "second"):
+        await restore(street, stick, tmp_path / name)
+        assert not records.read_hold(tmp_path / name, 0).is_unmarked
+        await street.host.journal.round()
+        assert "set up elsewhere?" in await try_to_sign(street.service)
+        await street.ask(api.AnswerHostQuestion("elsewhere", "no"))
+        assert await try_to_sign(street.service) == "signed"
+    assert len([*stick.glob("*/restored-*")]) == 1
+    assert [each.read_bytes() for each in stick.glob("*/restored.txt")] == [b""], "for 0.4.0"
+
+
+async def test_an_unfinished_mark_is_noticed(street: Street, tmp_path: Path) -> None:
+    await street.join("Bea")
+    await back_up(street, stick := tmp_path / "stick")
+    (next(stick.glob("lichen-members-*")) / "restored.new").touch()
+    await street.host.journal.round()
+    assert "set up elsewhere?" in await try_to_sign(street.service)
 
 
 async def test_the_question_stays_but_follows_the_disk(

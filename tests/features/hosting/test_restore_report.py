@@ -1,9 +1,11 @@
 """What a restored host is told: that a question waits, and whether the site has come back."""
 
 import asyncio
+import errno
 import json
 import shutil
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from hosts import own_browser, text_of
@@ -11,6 +13,7 @@ from saved_hosts import SavedHost, damage, opened
 
 from lichen.api.pause import SENTENCES
 from lichen.cli.exits import Exit
+from lichen.features.hosting import restore_mark
 from lichen.features.hosting.saved import HOST_FILE, SITE_FILE
 
 pytestmark = pytest.mark.unix("Windows cannot host")
@@ -27,6 +30,16 @@ def test_each_step_names_the_question_until_it_is_answered(saved: SavedHost, at:
     assert "site" not in told[0]
     at(saved.new, "host", "answer", "removals", "no")
     assert all("host answer" not in at(saved.new, *step).err for step in steps[1:])
+
+
+def test_a_restore_says_that_it_left_no_mark(
+    saved: SavedHost, at: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(restore_mark, "new_file", Mock(side_effect=OSError(errno.EROFS, "")))
+    told = at(saved.new, "restore", saved.stick).err
+    assert "will not stop by itself" in told
+    assert "may stop sending" not in told
+    assert at(saved.new, "host", "answer", "--json").lines[0]["isUnmarked"]
 
 
 def test_a_damaged_address_is_reported(saved: SavedHost, at: Any) -> None:

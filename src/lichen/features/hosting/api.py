@@ -149,6 +149,8 @@ class HostQuestion(Record, frozen=True):
     """For ``removals``: the moment up to which the restore reaches, if that is known."""
     circles: tuple[ListedCircle, ...] = ()
     """For ``removals``: the present members."""
+    is_unmarked: bool = False
+    """For ``removals``: the restore could not mark the backup disk, so the old host goes on."""
 
 
 class StartHosting(OwnRequest[HostingStatus], forbid_unknown_fields=True):

@@ -23,7 +23,7 @@ from lichen.features.hosting.host_backup import (
 )
 from lichen.features.hosting.records import FORMER
 from lichen.features.hosting.relocation import move_file
-from lichen.features.hosting.restore_mark import MARK_FILE
+from lichen.features.hosting.restore_mark import remove_marks
 from lichen.features.hosting.saved import (
     HOST_FILE,
     KEY_FILE,
@@ -175,7 +175,7 @@ class MembersBackup:
             remove_place(place)
         if not Home(self._directory).is_host and not self._saved.members():
             remove_file(self._saved.root / HOST_FILE)
-            remove_file(self._saved.root / MARK_FILE)
+            remove_marks(self._saved.root)
             remove_if_empty(self._saved.root)
 
     def _largest_bytes(self) -> int:

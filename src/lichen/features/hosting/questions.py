@@ -42,6 +42,7 @@ async def get_host_question(service: Service, _request: api.GetHostQuestion) -> 
                 # A moment in the future is that of a wrong clock.
                 reaches_at=reaches_s if reaches_s and reaches_s <= time.time() else None,
                 circles=await _list_circles(service),
+                is_unmarked=hold.record.is_unmarked,
             )
     return api.HostQuestion()
 

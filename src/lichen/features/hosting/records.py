@@ -104,6 +104,8 @@ class HoldRecord(msgspec.Struct, frozen=True):
     cause: Literal["", "marked", "missing", "long"] = ""
     """Why ``elsewhere`` was asked."""
     removals: Literal["", "asked", "yes"] = ""
+    is_unmarked: bool = False
+    """The restore that made this host could not mark the backup disk."""
 
 
 class Ask(Hidden, frozen=True):

@@ -81,8 +81,10 @@ def restore_host(
         work.add_receipts = replay.add_receipts
         yield from work.run()
         move = arrival.complete_move(saved, home, to)
-        has_question = note_restore(saved, to, move)
-        result = replace(work.result, move=move, has_question=has_question)
+        hold = note_restore(saved, to, move)
+        result = replace(
+            work.result, move=move, has_question=bool(hold.removals), is_unmarked=hold.is_unmarked
+        )
         # A move brings the whole site, and somebody who has ended hosting needs none.
         is_moved = move is not None and move.state == "moved"
         if not is_moved and (Home(to).is_host or journals_in(backup)):

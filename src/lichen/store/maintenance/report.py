@@ -119,6 +119,11 @@ _NOT_MOVED = {
     "late": N_("The move began over a week ago, so everybody has to sign in and confirm."),
 }
 
+UNMARKED = N_(
+    "This restore could not leave a mark on the backup disk, which may be full or read-only. So "
+    "your old host will not notice it, and will not stop by itself. Never let both computers run, "
+    "or everybody's messages can split for good."
+)
 
 RESTORED = "restored members"
 """The setting with a ``RestoredMembers``, for the page that follows the restart."""
@@ -195,6 +200,8 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     ``address``, or the host's own ``certificate`` is not on this computer."""
     asking: int = 0
     """How many people who wait to be admitted came back, beside the ``count``."""
+    is_unmarked: bool = False
+    """The backup disk has no mark of this restore, so the old host cannot notice it."""
 
     @property
     def is_incomplete(self) -> bool:
@@ -216,7 +223,10 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
             phrases.append(_SITE_LACKS[self.site_lacks])
         if moment is not None and self.reaches_s is not None:
             phrases.append(describe_reach(moment(self.reaches_s)))
-        return phrases + self._describe_damage()
+        phrases += self._describe_damage()
+        if self.is_unmarked:
+            phrases.append(UNMARKED)
+        return phrases
 
     def _describe_damage(self) -> list[str]:
         journal = self.journal or ReplayedJournal(0, 0, 0, 0, is_damaged=False)

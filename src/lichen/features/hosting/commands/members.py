@@ -17,6 +17,7 @@ from lichen.features.hosting.commands.terms import EXITS, require_consent, warn_
 from lichen.features.invites.commands.invites import print_link, qr_option
 from lichen.features.recovery.commands.restore_command import MEMBERS_WAIT
 from lichen.node.errors import ApiError
+from lichen.store.maintenance.report import UNMARKED
 
 
 @command("members", examples=("lichen host members",))
@@ -120,5 +121,8 @@ async def restore_command(session: Session, folder: Path) -> None:
     count = await session.ask(api.RestoreMembers(absolute_path(folder)))
     session.out.value({"restored": count}, _("Members restored: {count}").format(count=count))
     with suppress(ApiError):  # a running peer of 0.3.0 lacks the method
-        if (await session.ask(api.GetHostQuestion())).question:
+        asked = await session.ask(api.GetHostQuestion())
+        if asked.is_unmarked:
+            session.out.warning(WORDS.translate(UNMARKED))
+        if asked.question:
             session.out.warning(MEMBERS_WAIT)

@@ -80,7 +80,11 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
             out.warning(GUARD_WAITS)
             out.warning(_("Never start the old peer again: one identity on one device."))
         members = restored.members
-        if members and members.reaches_s and not (members.move or members.are_missing):
+        if (
+            members
+            and members.reaches_s
+            and not (members.move or members.are_missing or members.is_unmarked)
+        ):
             out.warning(
                 _(
                     "If this was only a trial, do not start this copy. Your real host may stop "
