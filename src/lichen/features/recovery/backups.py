@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Literal
 import msgspec
 from msgspec.structs import replace
 
+from lichen.features.recovery.wording import last_backup
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, parse_error, store_errors
 from lichen.node.interface.home_page import is_home
@@ -95,7 +96,7 @@ class Status(msgspec.Struct, frozen=True):
     def describe(self, moment: Callable[[float], str]) -> str:
         """Return a phrase that says when the last backup succeeded."""
         if self.last_s is not None:
-            return N_("Last automatic backup: {time}.", time=moment(self.last_s))
+            return last_backup(self.last_s, moment)
         return N_("No automatic backup has been made yet.") if self.folder else OFF
 
 

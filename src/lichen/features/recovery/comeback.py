@@ -134,7 +134,7 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
         if is_shared or len({each.feed for each in plain.values()}) > 1:
             raise KeyNeeded(SEVERAL_IDENTITIES)
     own_plain = [
-        Candidate(path, each.created_ms, each.own_sequence)
+        Candidate(path, each.created_ms, each.own_sequence, each.messages)
         for path, each in plain.items()
         if each.feed == key.identity.id
     ]

@@ -1,8 +1,10 @@
-"""The warning about computers that have not been heard from."""
+"""Texts that pages and commands share: computers not heard from, and the last backup."""
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from lichen.people.namesakes import short_id
+from lichen.store.maintenance.choice import is_in_future
 from lichen.text.lines import clean_line
 from lichen.words import N_, Phrase
 
@@ -10,6 +12,17 @@ if TYPE_CHECKING:
     from lichen.features.recovery.api.comeback import Unheard
 
 NAME_CHARACTERS_MAX = 40
+
+
+def last_backup(time_s: float, moment: Callable[[float], str]) -> str:
+    """Return the phrase that says when the last automatic backup was made."""
+    if is_in_future(time_s):
+        return N_(
+            "Last automatic backup: {time}. That is in the future, so this computer's clock is or "
+            "was wrong.",
+            time=moment(time_s),
+        )
+    return N_("Last automatic backup: {time}.", time=moment(time_s))
 
 
 def unheard_phrases(unheard: "Unheard") -> list[str]:

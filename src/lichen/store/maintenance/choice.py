@@ -1,14 +1,19 @@
 """The choice among the backups of one identity.
 
 Clocks can be wrong, and an old copy of the data can make a new backup. So the backup with most of
-the own feed is the best, and the date decides only between equals.
+the own feed is the best, and the date decides only between equals. A date in the future shows that
+the clock of that backup or of this computer is wrong. Then the number of all messages comes first.
 """
 
 import math
+import time
 from collections.abc import Sequence
 from pathlib import Path
 
 import msgspec
+
+CLOCK_ERROR_S_MAX = 3600
+"""How far a backup's date may be ahead of this computer's clock before either counts as wrong."""
 
 
 class Candidate(msgspec.Struct, frozen=True):
@@ -17,6 +22,12 @@ class Candidate(msgspec.Struct, frozen=True):
     path: Path
     created_ms: float
     own_sequence: int | None = None
+    messages: int = 0
+
+
+def is_in_future(time_s: float) -> bool:
+    """Return whether the date of a backup shows that a clock is or was wrong."""
+    return time_s > time.time() + CLOCK_ERROR_S_MAX
 
 
 def rank(candidates: Sequence[Candidate]) -> list[Candidate]:
@@ -26,10 +37,13 @@ def rank(candidates: Sequence[Candidate]) -> list[Candidate]:
     that its restore reports the fault and the owner decides.
     """
     readable = [each for each in candidates if each.own_sequence is not None]
-    newest_ms = max((each.created_ms for each in readable), default=-math.inf)
+    future = [each for each in readable if is_in_future(each.created_ms / 1000)]
+    believable = [each for each in readable if each not in future] or readable
+    newest_ms = max((each.created_ms for each in believable), default=-math.inf)
 
-    def merit(each: Candidate) -> tuple[float, float]:
+    def merit(each: Candidate) -> tuple[float, int, bool, float]:
         unknown = math.inf if each.created_ms > newest_ms else -1
-        return unknown if each.own_sequence is None else each.own_sequence, each.created_ms
+        own = unknown if each.own_sequence is None else each.own_sequence
+        return own, each.messages if future else 0, each not in future, each.created_ms
 
     return sorted(candidates, key=merit, reverse=True)

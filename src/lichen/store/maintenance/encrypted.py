@@ -376,7 +376,9 @@ def _read_candidate(found: FoundBackup, identity: Identity) -> Candidate:
             pass
     except StoreError:
         return Candidate(found.path, found.created_ms)
-    return Candidate(found.path, found.created_ms, check.manifest.own_sequence)
+    return Candidate(
+        found.path, found.created_ms, check.manifest.own_sequence, check.manifest.messages
+    )
 
 
 class EncryptedRestore(Restore):

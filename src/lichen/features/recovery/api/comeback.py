@@ -54,7 +54,7 @@ class IdentityStatus(Record, frozen=True):
     follows: int
     circles: int
     private: int
-    """The number of private messages."""
+    """The number of messages that could be decrypted: of chats, circles and private settings."""
     blobs: int
     """How many of the ``blobsNamed`` are here."""
     blobs_named: int

@@ -15,6 +15,7 @@ from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.commands.maintenance import watch_progress
 from lichen.features.recovery.api import backups as api
+from lichen.features.recovery.wording import last_backup
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
@@ -29,7 +30,7 @@ def backup_words(status: BackupStatus) -> Iterator[str]:
     if status.is_overdue:
         yield _("A backup is overdue.")
     if status.last_at:
-        yield _("Last automatic backup: {time}.").format(time=WORDS.moment(status.last_at))
+        yield WORDS.translate(last_backup(status.last_at, WORDS.moment))
     else:
         yield _("No automatic backup has been made yet.")
     if status.progress:

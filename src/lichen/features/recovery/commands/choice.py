@@ -27,7 +27,9 @@ def choose_plain_backup(out: Output, folder: Path) -> Path:
     found = find_plain_backups(folder)
     if folder in found or not found:
         return folder
-    ranked = rank([Candidate(path, it.created_ms, it.own_sequence) for path, it in found.items()])
+    ranked = rank(
+        [Candidate(path, it.created_ms, it.own_sequence, it.messages) for path, it in found.items()]
+    )
     _print_choice(out, [*ranked, *unreadable_backups(folder)])
     return ranked[0].path
 

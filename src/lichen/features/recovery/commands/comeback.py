@@ -225,8 +225,8 @@ async def status_command(session: Session) -> None:
         await names.learn([*back.asked, *back.unaware])
         status = await status_api.GetStatus().call(client)
     counts = _(
-        "Own messages: {sequence}, follows: {follows}, circles: {circles}, private messages: "
-        "{private}, own files: {blobs} of {blobsNamed}"
+        "Own messages: {sequence}, follows: {follows}, circles: {circles}, encrypted messages "
+        "(chats, circles and settings): {private}, own files: {blobs} of {blobsNamed}"
     ).format(
         sequence=WORDS.number(back.sequence),
         follows=WORDS.number(back.follows),
@@ -271,7 +271,11 @@ def _advice(back: api.IdentityStatus, *, is_running: bool) -> list[str]:
     if not is_running:
         advice.append(_("Next: lichen start, then lichen connect ADDRESS"))
     advice.append(_("To use a friend's link or a pub's invite: lichen join LINK"))
-    advice.append(_("If your circle has a host, its poster or the name of its site works too."))
+    advice.append(
+        _(
+            "If your circle's host has a public address, its poster or the name of its site works too."
+        )
+    )
     advice += [f"  lichen connect '{safe_line(address)}'" for address in back.pubs.values()]
     return advice
 
