@@ -37,5 +37,5 @@ def test_a_wrong_date_does_not_hide_that_the_newest_backup_is_unreadable() -> No
 
 
 def test_a_last_backup_in_the_future_names_the_clock() -> None:
-    assert "clock" in last_backup(time.time() + DAY_S, str)
-    assert "clock" not in last_backup(time.time() - DAY_S, str)
+    assert "clock" in last_backup(2 * DAY_S, DAY_S, str)
+    assert "clock" not in last_backup(0, DAY_S, str)

@@ -96,7 +96,7 @@ class Status(msgspec.Struct, frozen=True):
     def describe(self, moment: Callable[[float], str]) -> str:
         """Return a phrase that says when the last backup succeeded."""
         if self.last_s is not None:
-            return last_backup(self.last_s, moment)
+            return last_backup(self.last_s, time.time(), moment)
         return N_("No automatic backup has been made yet.") if self.folder else OFF
 
 

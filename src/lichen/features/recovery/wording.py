@@ -14,9 +14,9 @@ if TYPE_CHECKING:
 NAME_CHARACTERS_MAX = 40
 
 
-def last_backup(time_s: float, moment: Callable[[float], str]) -> str:
+def last_backup(time_s: float, now_s: float, moment: Callable[[float], str]) -> str:
     """Return the phrase that says when the last automatic backup was made."""
-    if is_in_future(time_s):
+    if is_in_future(time_s, now_s):
         return N_(
             "Last automatic backup: {time}. That is in the future, so this computer's clock is or "
             "was wrong.",

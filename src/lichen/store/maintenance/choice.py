@@ -25,9 +25,9 @@ class Candidate(msgspec.Struct, frozen=True):
     messages: int = 0
 
 
-def is_in_future(time_s: float) -> bool:
+def is_in_future(time_s: float, now_s: float) -> bool:
     """Return whether the date of a backup shows that a clock is or was wrong."""
-    return time_s > time.time() + CLOCK_ERROR_S_MAX
+    return time_s > now_s + CLOCK_ERROR_S_MAX
 
 
 def rank(candidates: Sequence[Candidate]) -> list[Candidate]:
@@ -37,7 +37,8 @@ def rank(candidates: Sequence[Candidate]) -> list[Candidate]:
     that its restore reports the fault and the owner decides.
     """
     readable = [each for each in candidates if each.own_sequence is not None]
-    future = [each for each in readable if is_in_future(each.created_ms / 1000)]
+    now_s = time.time()
+    future = [each for each in readable if is_in_future(each.created_ms / 1000, now_s)]
     believable = [each for each in readable if each not in future] or readable
     newest_ms = max((each.created_ms for each in believable), default=-math.inf)
 

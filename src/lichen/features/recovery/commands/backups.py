@@ -1,5 +1,6 @@
 """``identity backups``: show, set, make and end automatic backups."""
 
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -30,7 +31,7 @@ def backup_words(status: BackupStatus) -> Iterator[str]:
     if status.is_overdue:
         yield _("A backup is overdue.")
     if status.last_at:
-        yield WORDS.translate(last_backup(status.last_at, WORDS.moment))
+        yield WORDS.translate(last_backup(status.last_at, time.time(), WORDS.moment))
     else:
         yield _("No automatic backup has been made yet.")
     if status.progress:

@@ -273,7 +273,8 @@ def _advice(back: api.IdentityStatus, *, is_running: bool) -> list[str]:
     advice.append(_("To use a friend's link or a pub's invite: lichen join LINK"))
     advice.append(
         _(
-            "If your circle's host has a public address, its poster or the name of its site works too."
+            "If your circle's host has a public address, its poster or the name of its site "
+            "works too."
         )
     )
     advice += [f"  lichen connect '{safe_line(address)}'" for address in back.pubs.values()]
