@@ -1,5 +1,6 @@
 """``identity backups``: show, set, make and end automatic backups."""
 
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -15,6 +16,7 @@ from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.commands.maintenance import watch_progress
 from lichen.features.recovery.api import backups as api
+from lichen.features.recovery.wording import last_backup
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
@@ -29,7 +31,7 @@ def backup_words(status: BackupStatus) -> Iterator[str]:
     if status.is_overdue:
         yield _("A backup is overdue.")
     if status.last_at:
-        yield _("Last automatic backup: {time}.").format(time=WORDS.moment(status.last_at))
+        yield WORDS.translate(last_backup(status.last_at, time.time(), WORDS.moment))
     else:
         yield _("No automatic backup has been made yet.")
     if status.progress:
