@@ -13,6 +13,7 @@ from typing import Any
 
 import platformdirs
 import pytest
+from circle_scenes import until
 from commanding import run_command
 
 from lichen.api.client import OfflineClient
@@ -371,3 +372,30 @@ def test_a_new_folder_gets_all_that_programs_need_and_only_one_server(
         assert not (folder / "socket").is_symlink()
 
     asyncio.run(scene())
+
+
+@pytest.mark.unix("takes the place of ssb-server")
+def test_the_key_that_was_moved_from_is_recognised(
+    old: OldFolder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, start: Any
+) -> None:
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    (tmp_path / ".ssbrc").write_text(f"path = {old.path}")
+    home = tmp_path / "peer"
+    old.publish()
+    running = start("peer", "--as-ssb-server", "--no-pubs")
+    assert run_command(home, "allow-publishing", SURE).returncode == 0
+    assert run_command(home, "identity", "move", "--yes").returncode == 0
+    until(lambda: "have moved from" in running.err.read_text("utf-8"))
+    running.end()
+
+    options = ("--as-ssb-server", "--host", "127.0.0.1", "--port", "0", "--no-lan", "--no-pubs")
+    refused = run_command(home, "start", *options)
+    assert (refused.returncode, "Delete that file" in refused.stderr) == (6, True)
+    second = run_command(tmp_path / "second", "import", str(old.path))
+    assert f"to a new one, which is in {home.resolve()}" in second.stderr
+
+    Home(old.path).secret.unlink()
+    again = start("peer", "--as-ssb-server", "--no-pubs")
+    assert again.id != ME.id
+    assert "Never start ssb-server" in again.err.read_text("utf-8")

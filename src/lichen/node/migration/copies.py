@@ -2,7 +2,8 @@
 
 An import only reads the old folder, so it leaves no mark there. Instead, the user's account lists
 the data folders that received one: a file for each, with its path. An entry counts only while that
-folder has a log and the same key. Copies of other accounts and computers cannot be found.
+folder has a log and the same key, or has moved from it. Copies of other accounts and computers
+cannot be found.
 """
 
 import hashlib
@@ -14,6 +15,7 @@ import platformdirs
 
 from lichen.node.logs import log
 from lichen.node.migration.predecessor import owner_of
+from lichen.node.recovery.earlier_keys import read_earlier_ids
 from lichen.store.binding import LOG_FILE
 from lichen.system.drives import data_folder
 from lichen.system.files import make_folder, write_file
@@ -46,6 +48,21 @@ def copy_warning(other: Path) -> str:
         "messages into two versions for good.",
         path=other,
     )
+
+
+def warning_about_others(home: Path) -> str | None:
+    """Return a warning if another data folder has the key in ``home``, or has moved from it."""
+    if other := find_copy(home):
+        return copy_warning(other)
+    owner = owner_of(home)
+    for other in (*_listed(), data_folder()):
+        if owner and has_log(other) and owner in read_earlier_ids(other):
+            return N_(
+                "You have moved from this identity to a new one, which is in {path}. Publishing "
+                "here can split the messages of the old one into two versions for good.",
+                path=other,
+            )
+    return None
 
 
 def has_log(folder: Path) -> bool:

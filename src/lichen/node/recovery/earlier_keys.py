@@ -5,17 +5,25 @@ a fact, so that they return with the own feed. Only the keyring decrypts them.
 """
 
 import asyncio
+from contextlib import closing
 from math import inf
+from pathlib import Path
 from typing import Final
 
+import apsw
+import msgspec
+
 from lichen.feed.canonical import JsonValue
-from lichen.feed.identity import Identity
+from lichen.feed.identity import Identity, SecretError, parse_secret_file
 from lichen.feed.message import FeedId
 from lichen.gossip.events import FeedsSought
 from lichen.node.private.messages import PrivateMessages
 from lichen.node.recovery.move_state import OFFERED, offered_feeds
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.keyring import Keyring
+from lichen.store.errors import StoreError
+from lichen.store.maintenance.files import LOCAL_FILE, SECRET_FILE
+from lichen.store.schema import open_to_read
 from lichen.store.views.private import PRIVATE_FILE
 
 SETTING: Final = "earlier keys"
@@ -34,6 +42,18 @@ def earlier_settings(keyring: Keyring, new: Identity, last_sequence: int) -> dic
 def load_earlier_keys(context: Context) -> None:
     """Give the keyring the stored keys, before any message is decrypted."""
     context.keyring.add_earlier(context.store.local.setting(SETTING))
+
+
+def read_earlier_ids(directory: Path) -> list[FeedId]:
+    """Return the ids that a data folder has moved from; none if it is unreadable. Takes no lock."""
+    try:
+        keyring = Keyring(parse_secret_file((directory / SECRET_FILE).read_bytes()), b"")
+        with closing(open_to_read(directory / LOCAL_FILE)) as db:
+            for (value,) in db.execute("SELECT value FROM settings WHERE name = ?", (SETTING,)):
+                keyring.add_earlier(msgspec.json.decode(value))
+    except (OSError, SecretError, StoreError, apsw.Error, ValueError):
+        return []
+    return [*keyring.earlier]
 
 
 class EarlierKeys:

@@ -41,10 +41,10 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     """
     from lichen.api.pause import SENTENCES, confirmation_for  # noqa: PLC0415 (not for --help)
     from lichen.api.requests.status import GetStatus  # noqa: PLC0415
-    from lichen.node.migration.copies import copy_warning, find_copy  # noqa: PLC0415
+    from lichen.node.migration.copies import warning_about_others  # noqa: PLC0415
 
-    if other := find_copy(session.home.directory):
-        session.out.alert(WORDS.translate(copy_warning(other)))
+    if warning := warning_about_others(session.home.directory):
+        session.out.alert(WORDS.translate(warning))
     is_asked = not words and is_attended(session.out)
     if is_asked:
         words = await _ask_sentence(session)

@@ -19,9 +19,10 @@ from lichen.features.recovery.comeback import read_key_file
 from lichen.features.recovery.commands.comeback import take_identity, warn_if_exposed
 from lichen.node.errors import ApiError
 from lichen.node.migration.config import read_config, served_folder
-from lichen.node.migration.copies import copy_warning, find_copy, has_log
+from lichen.node.migration.copies import copy_warning, find_copy, has_log, warning_about_others
 from lichen.node.migration.folder import can_import, is_ssb_folder, without_server
-from lichen.node.migration.predecessor import WAITING, fork_warning_for, owner_of
+from lichen.node.migration.predecessor import WAITING, owner_of
+from lichen.node.recovery.earlier_keys import read_earlier_ids
 from lichen.node.runtime.home import (
     PORT_DEFAULT,
     Home,
@@ -59,8 +60,8 @@ async def migrate_before_start(session: Session, as_ssb_server: bool) -> tuple[S
 
 def warn_of_copy(out: Output, home: Home) -> None:
     """Warn at a start if another data folder has a log for the same key."""
-    if other := find_copy(home.directory):
-        warn_or_log(out, WORDS.translate(copy_warning(other)))
+    if warning := warning_about_others(home.directory):
+        warn_or_log(out, WORDS.translate(warning))
 
 
 def refuse_second_pub(home: Home) -> None:
@@ -85,9 +86,16 @@ def warn_at_start(out: Output, service: Service) -> None:
     served = service.settings.ssb_folder
     home = service.home
     first = service.predecessors.fork_warning()
-    # A served folder holds the secret even if ssb-server never ran there.
-    if warning := first or (served and fork_warning_for(served)):
-        warn_or_log(out, WORDS.translate(warning))
+    if served and owner_of(Path(served)) in service.keyring.earlier:  # moved during this run
+        warn_or_log(out, " ".join(_old_key_error(Path(served)).translate(WORDS)))
+    elif first:
+        warn_or_log(out, WORDS.translate(first))
+    elif served:  # it holds the secret even if ssb-server never ran there
+        words = _(
+            "Never start ssb-server or another SSB app on {path}. It would lack what you publish "
+            "with Lichen, and split (fork) your feed for good."
+        )
+        warn_or_log(out, words.format(path=served))
     if service.shell.is_guarded:
         warn_or_log(out, WORDS.translate(WAITING) if first else GUARD_WAITS)
         if first and home != find_home():
@@ -130,6 +138,15 @@ def _data_exists_error(home: Path, command: str) -> ApiError:
     )
 
 
+def _old_key_error(folder: Path) -> ApiError:
+    words = _("{path} is the key that you have moved from, so programs cannot connect with it.")
+    return ApiError(
+        Exit.REFUSED.slug,
+        words.format(path=Home(folder).secret),
+        _("Delete that file while Lichen is stopped, and start it again with --as-ssb-server."),
+    )
+
+
 def _refuse_second_log(home: Path, folder: Path) -> None:
     if has_log(folder) and folder.resolve() != home.resolve():
         # A backup must not be started as it is: it lacks the owner's newest messages.
@@ -155,6 +172,8 @@ async def _prepare(session: Session, folder: Path) -> Session:
             ours = load_identity(session.home)
             theirs = arrival.identity
             if ours is None or ours.id != theirs.id:
+                if theirs.id in read_earlier_ids(session.home.directory):
+                    raise _old_key_error(folder)
                 if ours or has_log(session.home.directory):
                     await take_identity(session, arrival)
                 else:  # nothing can conflict, so avoid opening the folder twice
@@ -175,8 +194,8 @@ async def prepare_import(session: Session, folder: Path) -> Session:
         )
     session = await _prepare(session, folder)
     if Home(folder).secret.exists():
-        if other := find_copy(session.home.directory):
-            session.out.alert(WORDS.translate(copy_warning(other)))
+        if warning := warning_about_others(session.home.directory):
+            session.out.alert(WORDS.translate(warning))
         chosen = session.configured(session.home)
         old = read_config(folder).listening
         change_config(session.home.directory, {key: old[key] for key in old if key not in chosen})
