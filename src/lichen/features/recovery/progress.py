@@ -10,10 +10,11 @@ from lichen.features.recovery.api.comeback import IdentityStatus, NewestMessage
 from lichen.features.recovery.unheard import read_unheard
 from lichen.features.recovery.view import SharesView
 from lichen.feed.addresses import encode_address
+from lichen.feed.boxes.answers import DECLINE, JOIN
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.feed.circles import MEMBER
 from lichen.feed.content import pub_address_of
-from lichen.feed.group_access import ADD
+from lichen.feed.group_access import ADD, INIT
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.refs import is_msg_id
 from lichen.gossip.limits import GUARD_PEERS_MIN, WANTS_OWN_MAX
@@ -43,6 +44,9 @@ _KINDS = {
     "position": N_("A vote or another answer to a question"),
     "lichen-fact": N_("A private note or setting"),
     ADD: N_("An admission or invitation to a circle or group"),
+    INIT: N_("The start of a circle or group"),
+    JOIN: N_("An accepted invitation to a circle or group"),
+    DECLINE: N_("A declined invitation to a circle or group"),
     "circle-request": N_("A request to join a circle"),
     **dict.fromkeys(("circle", "group/exclude-member"), N_("A change in a circle")),
     **dict.fromkeys(("group/key", "group/switch"), N_("A change of a circle's key")),
@@ -129,6 +133,8 @@ def newest_own(peer: Peer, *, decrypts: bool = False) -> NewestMessage | None:
             stored.key, timestamp, "", str(N_("Something private")), is_private=True
         )
     labels = {kind.type: kind.label for app, _ in peer.apps() for kind in app.kinds} | _KINDS
+    if mirror := labels.get("mirror"):  # swarmbot's types, which an imported feed may have
+        labels |= dict.fromkeys(("bot.mirror", "bot.unmirror"), mirror)
     if opened:
         labels["post"] = N_("A chat message")
     if "hosting" in content:
