@@ -390,3 +390,21 @@ def test_what_is_shared_with_an_old_key_warns_and_can_be_ended() -> None:
         town.old.call("market.accounts.confirm", {"id": debt["id"]})
         assert "oldReaders" in ana.call("market.accounts.leave", {"id": town.account})
         assert ana.get("/market/accounts").status == 200
+
+
+def test_a_refused_command_is_not_offered_again(town: Town) -> None:
+    for words in (("post", "--to", town.old.id), ("reply", town.post)):
+        refused = town.ana.run(*words, SECRET).stderr
+        assert town.new.id in refused
+        assert SECRET not in refused
+
+
+def test_an_answer_to_a_move_says_what_it_did() -> None:
+    with peers(3) as (ana, old, new):
+        new.publish(encode_move(old.id, new.id))
+        for word, said in (
+            ("dismiss", "You dismissed the claim"),
+            ("undo", "You took back your answer"),
+            ("accept", f"You now follow {new.id[:7]}"),
+        ):
+            assert ana.run("moves", word, old.id, new.id).stdout.startswith(said)

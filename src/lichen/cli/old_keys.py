@@ -32,7 +32,7 @@ class WarningClient:
         try:
             result = await self._client.call(name, *args)
         except ApiError as error:
-            if not (_is_about_old_key(error) and _has_anyway()):
+            if not (is_about_old_key(error) and _has_anyway()):
                 raise
             # Not sent at once: the command's other calls may take no such argument.
             result = await self._client.call(name, *args, {ANYWAY: True})
@@ -49,7 +49,8 @@ class WarningClient:
             self._out.alert(WORDS.translate(old_key_reads(names.name(old))))
 
 
-def _is_about_old_key(error: ApiError) -> bool:
+def is_about_old_key(error: ApiError) -> bool:
+    """Return whether an error refuses to write to a key whose move was accepted."""
     return isinstance(error.message, Phrase) and error.message.template == has_moved("").template
 
 

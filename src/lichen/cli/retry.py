@@ -41,7 +41,7 @@ def offer_retry(
     try:
         yield
     except ApiError as error:
-        if is_dry_run or (piped is None and error.slug in _REPEATABLE_ERRORS):
+        if is_dry_run or (piped is None and _has_wrong_arguments(error)):
             raise
         line = " ".join(map(_quoted, ["lichen", *session.named_home, *words]))
         if piped is not None:
@@ -62,6 +62,12 @@ def offer_retry_with_input(session: Session, context: click.Context) -> Iterator
             raise
         with offer_retry(session, *_typed_words(context), piped=text.removesuffix("\n")):
             raise
+
+
+def _has_wrong_arguments(error: ApiError) -> bool:
+    from lichen.cli.old_keys import is_about_old_key  # noqa: PLC0415 (not for --help)
+
+    return error.slug in _REPEATABLE_ERRORS or is_about_old_key(error)
 
 
 def _piped_text(context: click.Context) -> str:

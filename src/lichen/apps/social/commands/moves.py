@@ -92,6 +92,8 @@ def _answer_command(answer: Literal["accept", "dismiss", "undo"], summary: str) 
         async with session.client() as client:
             old, new = [await resolve_id(client, each, FEED) for each in (old, new)]
             done = await api.AnswerMove(old, new, answer, is_dry_run).call(client)
+            names = Names(client)
+            await names.learn([old, new])
         if not done.contents:
             out.value(done, _("Nothing to change; nothing was published."))
         elif is_dry_run:
@@ -101,7 +103,12 @@ def _answer_command(answer: Literal["accept", "dismiss", "undo"], summary: str) 
             readers = (
                 _("Everybody can see this.") if done.is_public else _("Readable by you alone.")
             )
-            out.value(done, readers)
+            what = {
+                "accept": _("You now follow {new} instead of {old}."),
+                "dismiss": _("You dismissed the claim that {old} has moved to {new}."),
+                "undo": _("You took back your answer to the claim that {old} has moved to {new}."),
+            }[answer].format(old=names.name(old), new=names.name(new))
+            out.value(done, f"{what}\n{readers}")
             if answer == "accept":
                 block = f"lichen block {'' if done.is_public else '--private '}{old}"
                 out.info(f"{_('Block the old identity if it was stolen.')} {block}")
