@@ -124,3 +124,10 @@ def test_url_is_written_as_browsers_do() -> None:
     for text in ("http://a.example", "a.example/room", "a b", "a.example:port", "me@a.example"):
         with pytest.raises(ApiError):
             parse_url(text)
+
+
+def test_a_pub_says_that_it_lacks_the_commands_of_apps(tmp_path: Path) -> None:
+    with LichenRoom(tmp_path, "pub") as pub:
+        ended = run_command(pub.home, "hidden")
+    assert (ended.returncode, "folder of a pub" in ended.stderr) == (1, True)
+    assert "lichen pub --help" in ended.stderr

@@ -1,4 +1,4 @@
-"""The check that the running peer is the installed version of Lichen."""
+"""Why a running peer lacks a method: it is not the installed version of Lichen, or it is a pub."""
 
 from lichen.api.requests.health import GetHealth
 from lichen.api.socket_client import SocketClient, is_running
@@ -51,6 +51,13 @@ def explain(error: ApiError, outdated: ApiError) -> None:
         error.message = N_("The running Lichen does not have this feature yet.")
     if error.slug == "failed" and not error.hint:
         error.hint = outdated.hint
+
+
+def explain_pub(error: ApiError, home: Home) -> None:
+    """Reword the error for a missing method if the peer is a pub, which has no apps."""
+    if _is_missing_method(error) and (home.directory / "pub.db").exists():
+        error.message = N_("This is the folder of a pub, which does not have this command.")
+        error.hint = N_("For the commands of a pub, see: lichen pub --help")
 
 
 def _is_missing_method(error: ApiError) -> bool:

@@ -155,7 +155,7 @@ class Session:
         Also say so if opening the client created an identity.
         """
         from lichen.api.socket_client import SocketClient  # noqa: PLC0415 (not for --help)
-        from lichen.cli.outdated import explain, find_outdated  # noqa: PLC0415
+        from lichen.cli.outdated import explain, explain_pub, find_outdated  # noqa: PLC0415
 
         if getattr(client, "is_new_identity", False):
             warn_of_new_identity(self.out, self.home)
@@ -168,6 +168,8 @@ class Session:
         except ApiError as error:
             if self._outdated is not None:
                 explain(error, self._outdated)
+            else:
+                explain_pub(error, self.home)
             raise
 
 
