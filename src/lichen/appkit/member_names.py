@@ -24,14 +24,20 @@ def member_faces(
 def circle_of_message(peer: Peer, key: MsgId) -> Circle | None:
     """Return the owner's circle in whose group a message was written. Thread-safe."""
     opened = peer.private.get(key)
-    group = opened.group if opened else None
-    return next((e for e in current_circles(peer) if e.group == group), None) if group else None
+    return _circle_of_group(peer, opened.group) if opened and opened.group else None
+
+
+def _circle_of_group(peer: Peer, group: str) -> Circle | None:
+    """Return a group's circle, even if the owner is no longer in it: its messages stay readable."""
+    if current := next((each for each in current_circles(peer) if each.group == group), None):
+        return current
+    return next((each for each in peer.circles._ever_joined() if each.group == group), None)
 
 
 def private_circle_of(peer: Peer, ref: str) -> Circle | None:
     """Return the private circle for its own id, its group's, or a message's in it. Thread-safe."""
     if not is_msg_id(ref):
-        return next((each for each in current_circles(peer) if each.group == ref), None)
+        return _circle_of_group(peer, ref)
     circle = peer.circles.get(ref)
     return circle if circle and circle.group else circle_of_message(peer, ref)
 

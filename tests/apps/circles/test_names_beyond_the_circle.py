@@ -234,3 +234,18 @@ def test_a_public_token_gets_no_name_from_a_circle(scene: Scene, given: bool) ->
     except ApiError:
         told = {}
     assert NAME not in told.values()
+
+
+def test_commands_keep_the_names_for_somebody_who_was_removed() -> None:
+    with peers(3) as people:
+        ben, maria, _outsider, street, group = settle(*people)
+        poll = ask(ben, street, "proposal")
+        ben.call("private.write", {"people": [maria.id], "text": "Hello"})
+        for words in (("private",), ("private", ben.id)):
+            assert "Ben Okafor" in maria.run(*words).stdout, words
+        ben.call("circles.removeForGood", {"circle": street, "people": [maria.id]})
+        until(lambda: "removed you for good" in maria.run("activity").stdout)
+        for words in (("group", "show", group), ("poll", "show", poll), ("activity",)):
+            shown = maria.run(*words).stdout
+            assert "Ben Okafor" in shown, words
+        assert re.search("Ben Okafor.* removed you for good", shown)

@@ -221,6 +221,11 @@ class Circles:
         """Return the circles that somebody has founded or ever asked to join, oldest first."""
         return [*filter(None, map(self.get, self._statements.read(feed, _asked)))]
 
+    def _ever_joined(self) -> list[Circle]:
+        """Return the circles that any key of the owner has founded or asked to join."""
+        keyring = self._context.keyring
+        return [each for feed in (keyring.id, *keyring.earlier) for each in self.of(feed)]
+
     def joined(self) -> list[Circle]:
         """Return the circles that the owner has founded, is in, or waits to be admitted to.
 

@@ -209,12 +209,12 @@ async def list_command(session: Session, declined: bool) -> None:
     async with session.client() as client:
         invitations = await api.ListInvitations(declined).call(client)
         groups, names = await ListGroups().call(client), Names(client)
-        people = [each.invited_by for each in invitations]
-        await names.learn(people + [feed for group in groups for feed in group.members[:3]])
+        await names.learn(each.invited_by for each in invitations)
         for each in invitations:
             session.out.value(each, _invitation(each, names))
         for group in groups:
-            session.out.value(group, _summary(group, names))
+            await names.within(group.id).learn(group.members[:3])
+            session.out.value(group, _summary(group, names.within(group.id)))
         if not groups and not invitations:
             session.out.info(_("You are in no group yet."))
             session.out.info(_("Next: lichen group create NAME"))

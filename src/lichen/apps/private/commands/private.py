@@ -83,7 +83,8 @@ async def _show_all(session: Session, client: "Client", limit: int, since: Since
     most = limit if since.ms is None else max(limit, LIMIT_MAX)  # old unread ones come first
     listed = await api.ListConversations(most).call(client)
     listed = [each for each in listed if since.includes(_written_ms(each.last))][:limit]
-    names = Names(client)
+    # Every conversation shows the same names, so any of their messages selects them.
+    names = Names(client, next((each.last.key for each in listed if each.last), None))
     await names.learn(ref for each in listed for ref in each.people)
     for each in listed:
         session.out.value(each, _summary(each, names))
@@ -97,11 +98,12 @@ async def _show_one(
     session: Session, client: "Client", request: api.ReadConversation, since: Since
 ) -> bool:
     out = session.out
-    names = Names(client)
+    names = None
     message = None
     async for message in request.stream(client):
         if not since.includes(_written_ms(message)):
             continue
+        names = names or Names(client, message.key)
         out.value(message, await render_post(message, names, out))
     if message is None:
         out.info(_("This conversation has no messages."))
