@@ -19,6 +19,7 @@ from lichen.features.invites.pages import links
 from lichen.feed.moves import encode_move
 from lichen.sdk import ApiError, MsgId
 from lichen.sdk.testing import Response, RunningPeer, peers
+from lichen.sdk.web import segment_of
 from lichen.web.data.readonly import PublicScriptPeer
 
 NAME = "Maria Lopez"
@@ -137,7 +138,7 @@ def test_a_command_publishes_and_warns(scene: Scene) -> None:
     assert f"cli @{NAME}" in signed_by(scene.ben)
 
 
-def test_a_link_shows_the_name_that_it_takes_from_a_circle(
+def test_only_a_circles_link_takes_a_name_from_it_and_shows_that(
     scene: Scene, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     find = links.meeting_places
@@ -146,7 +147,9 @@ def test_a_link_shows_the_name_that_it_takes_from_a_circle(
         return {**await find(visit), "is_local": True}
 
     monkeypatch.setattr(links, "meeting_places", on_a_wifi)
-    shown, _, folded = main_of(scene.ben.get("/network/invite")).partition("<details")
+    assert "Okafor" not in main_of(scene.ben.get("/network/invite"))
+    of_circle = scene.ben.get(f"/network/invite?circle={segment_of(scene.street)}")
+    shown, _, folded = main_of(of_circle).partition("<details")
     assert 'value="Ben Okafor"' in shown
     assert "Okafor" not in folded
     assert 'value="moth"' in main_of(scene.maria.get("/network/invite")).partition("<details")[2]
