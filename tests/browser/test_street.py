@@ -307,7 +307,8 @@ class Street:
         ana.follow("Send")
         self.sync()
         dee.home()
-        dee.sees(ROTA, "Your shift", f"{self.date(25).day} {PARTY}", NOTICE)
+        day = self.date(25)
+        dee.sees(ROTA, "Your shift", f"{day.day} {day:%b}".upper(), PARTY, NOTICE)
 
     def cy_returns(self) -> None:
         cy = self.cy
