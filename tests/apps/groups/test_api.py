@@ -40,7 +40,7 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
     async def scene(site: Any) -> None:
         group = await site.call("groups.create", {"name": 1984, "people": None, "text": None})
         assert (group["name"], group["invitedBy"], group["last"]) == ("1984", None, None)
-        members = {"group": 1984, "text": 7, "root": None, "recps": [writer(1).id]}
+        members = {"group": 1984, "text": 7, "root": None, "recps": [group["id"]]}
         preview = await site.call("groups.write", {**members, "dryRun": 1})
         content = {"type": "post", "text": "7", "recps": [group["id"]]}
         assert preview == {"content": content, "group": group["id"], "people": []}

@@ -38,7 +38,7 @@ def test_a_wrong_type_names_the_member_and_quotes_nothing(
 def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
         people = [writer(1).id]
-        members = {"people": people, "text": 7, "root": None, "recps": [writer(2).id]}
+        members = {"people": people, "text": 7, "root": None, "recps": people}
         preview = await site.call("private.write", {**members, "dryRun": 1})
         readers = sorted([site.own, *people])
         content = {"type": "post", "text": "7", "private": True, "to": readers, "recps": readers}

@@ -77,7 +77,7 @@ async def test_a_terminal_is_asked(wifi: Street, answer: str, state: str) -> Non
         with on_terminal(wifi.service.home.directory, "host", "start", "--wifi") as terminal:
             terminal.wait_for(r"(?s)Strangers.*\[y/N\]")
             terminal.type(answer)
-            terminal.wait_for("Members:")
+            terminal.wait_for("Members and requests")
 
     await asyncio.to_thread(start)
     assert await state_after_restart(wifi) == state

@@ -163,7 +163,7 @@ def backups(home: str, tmp_path: Path) -> list[Path]:
     me, made = parse_secret_file((Path(home) / "secret").read_bytes()), []
     (tmp_path / "words").write_text(" ".join(words_of(me)))
     (tmp_path / "stick").mkdir()
-    for now_ms in (1e12, 2e12):
+    for now_ms in (1e12, 1.5e12):
         work = EncryptedBackup(Path(home), tmp_path / "stick", me, program="test", now_ms=now_ms)
         list(work.run())
         made.append(work.path)

@@ -182,6 +182,12 @@ class MemoryReplication:
     def unheard(self, feeds: Iterable[FeedId], since_s: float) -> list[FeedId]:
         return [feed for feed in feeds if self.compared_ms.get(feed, 0) < since_s * 1000]
 
+    def stopped_by_fork(self, _feeds: Iterable[FeedId]) -> list[FeedId]:
+        return []
+
+    def on_other_branch(self, _people: Iterable[FeedId]) -> list[FeedId]:
+        return []
+
     def clock_readings(self) -> dict[FeedId, float]:
         return dict(self.clocks_s)
 
