@@ -1,19 +1,33 @@
 """When the owner's identity came to this computer. Older messages count as read."""
 
+from weakref import WeakKeyDictionary
+
+from lichen.feed.message import FeedId
 from lichen.people.records import Records
 from lichen.store.views.rows import decode_row
 
 MOVED_MS_MIN = 3_600_000
 """The identity has migrated if its first message arrived this long after it was written."""
 
+_returns: WeakKeyDictionary[Records, tuple[FeedId, float]] = WeakKeyDictionary()
+"""Each card of a page asks, and the answer cannot change once the first message is stored."""
+
 
 def arrived_ms(store: Records) -> float:
     """Return when the identity was imported or came back from peers; 0 if it was created here."""
     # Only a peer knows of an import.
     imported_ms: float = store.imported_ms() if hasattr(store, "imported_ms") else 0
+    return max(imported_ms, _returned_ms(store))
+
+
+def _returned_ms(store: Records) -> float:
     own = store.own()
+    if (known := _returns.get(store)) and known[0] == own:
+        return known[1]
     stored = store.log.at(own, 1) if own else None
-    first = decode_row(stored) if stored else None
-    if first and first.received_ms - first.timestamp > MOVED_MS_MIN:
-        return max(imported_ms, first.received_ms)
-    return imported_ms
+    if own is None or stored is None:
+        return 0
+    first = decode_row(stored)
+    returned_ms = first.received_ms if first.received_ms - first.timestamp > MOVED_MS_MIN else 0
+    _returns[store] = (own, returned_ms)
+    return returned_ms

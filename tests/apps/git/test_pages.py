@@ -44,7 +44,7 @@ def test_every_file_opens_by_its_link(visit: Any, project: Any, monkeypatch: Any
         assert '<span class="k">def</span>' in await shown(site, f"{root}?path=a.py")
         for query in ("path=../x", "path=%00", "path=none", "at=--all", "at=abcdef"):
             await shown(site, f"{root}?{query}", 404)
-        assert "messages are missing" in await shown(site, f"/git/{'A' * 43}", 404)
+        assert "its creator are missing" in await shown(site, f"/git/{'A' * 43}", 404)
 
     visit(scene)
 
