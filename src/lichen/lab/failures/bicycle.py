@@ -355,7 +355,6 @@ def measure(seed: int, size: int) -> Result:
             "s",
             worst.done_s,
             at_most=1.0,
-            reason="two people who meet get the delays of the internet in this model",
             rivals={"Bitcoin": BITCOIN_S},
             assumed=("Bitcoin",),
         ),
