@@ -13,7 +13,7 @@ from lichen.apps.git.commands.working_copy import (
     resolve_repo,
     split_repo,
 )
-from lichen.apps.git.team.fetching import fetch_command
+from lichen.apps.git.team.fetch_command import fetch_command
 from lichen.sdk.cli import PERSON, WORDS, Exit, Names, Session, _, safe_line, usage_error
 
 _dry_run = click.option(

@@ -31,7 +31,7 @@ from lichen.apps.git.repos.view import (
     read,
     read_both,
 )
-from lichen.apps.git.team.fetching import fetch_command
+from lichen.apps.git.team.fetch_command import fetch_command
 from lichen.apps.git.team.rules import Team, Trust, read_team, trust_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import clean_pasted

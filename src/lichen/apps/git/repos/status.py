@@ -6,7 +6,7 @@ from lichen.apps.git.content import HEADS
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import SHOWN_MAX, is_blocked, name_people
-from lichen.apps.git.team.fetching import fetch_command
+from lichen.apps.git.team.fetch_command import fetch_command
 from lichen.apps.git.team.readers import roles_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
