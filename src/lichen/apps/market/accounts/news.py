@@ -56,12 +56,10 @@ def _leavers(peer: Peer, account: Account) -> Iterator[ActivityItem]:
     """Yield an item for each former member with whom the owner could settle a balance."""
     own = account.balances[peer.id]
     circle = peer.circles.get(account.circle) if account.circle and own else None
-    if circle is None or account.lacks_minutes:
+    if circle is None or account.lacks_minutes or peer.id not in circle.remaining():
         return
-    remaining = circle.remaining()
-    former = circle.ever_members.difference(remaining, circle.replaced)
     for feed, balance in account.balances.items():
-        if peer.id in remaining and feed in former and balance * own < 0:
+        if balance * own < 0 and circle.has_left(feed) and feed not in circle.replaced:
             at_ms = left_ms(circle, feed)
             yield ActivityItem(
                 id=f"left {account.id} {feed} {at_ms}",
