@@ -63,8 +63,12 @@ def has_changed_key(street: Street, *names: str) -> bool:
 
 def would_lose_touch(street: Street, name: str) -> bool:
     """A public block ends a connection, so nobody moves from the only computer across one."""
-    pairs = street.model.public_blocks()
-    return len(street.computers) == 1 and any({*e} == {name, street.host_name} for e in pairs)
+    return len(street.computers) == 1 and is_refused_by_host(street, name)
+
+
+def is_refused_by_host(street: Street, name: str) -> bool:
+    """A public block ends the connection to the host's site, so they need another member."""
+    return any({*pair} == {name, street.host_name} for pair in street.model.public_blocks())
 
 
 def lacks_circle(street: Street, peer: Service) -> bool:
@@ -191,6 +195,12 @@ def cannot_remove_for_good(model: Model) -> bool:
 def must_answer_again(model: Model) -> bool:
     """A deputy asks votes and rotas again, without their answers."""
     return len(model.circles()) > 1
+
+
+def may_await_answer(model: Model) -> bool:
+    """A question stays open for a member who has answered it only in the old circle."""
+    voters = {each.actor for each in model.of_kind("vote")}
+    return bool((voters & model.members()) - model.votes().keys())
 
 
 def has_left_account_behind(model: Model) -> bool:

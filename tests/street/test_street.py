@@ -54,6 +54,8 @@ REGRESSIONS = {
     "a removal of the only link": (
         "usual: move_out bea, from_words_dialled bea, remove_for_good dan, write bea"
     ),
+    "a change of host across a block": "bea_leads: block ana cy, move_out cy",
+    "an answer in the old circle": "one_computer: continue bea, deadline_passes",
 }
 """Every life that has once failed. A failing seed prints the line to add."""
 EXAMPLES = {

@@ -109,5 +109,5 @@ async def deadline_passes(street: Street) -> None:
     await asyncio.sleep(deeds.MINUTE_S)
     if len(street.computers) == 1 and hosted(street) and spare_days > 0:
         poll = await call(street.host.service, "polls.get", id=street.model.proposal())
-        if poll["state"] == "open":
+        if poll["state"] == "open" and not excuses.may_await_answer(street.model):
             street.faults.append("6: a phone's visit after the deadline has closed nothing")

@@ -5,7 +5,7 @@ import zipfile
 
 import answers
 import deeds
-from excuses import ABSENCES, would_lose_touch
+from excuses import ABSENCES, is_refused_by_host, would_lose_touch
 from state import Refused, Street
 
 from events.machines import let_days_pass, move_in, new_computer, restore_folder, type_words
@@ -34,7 +34,8 @@ async def move_out(street: Street, name: str) -> None:
     unpacked = street.folder / street.unique("download")
     zipfile.ZipFile(io.BytesIO(download.content)).extractall(unpacked)
     new = new_computer(street, name, next(street.ports))
-    new.to_dial = []  # the backup names the sites
+    if not is_refused_by_host(street, name):
+        new.to_dial = []  # the backup names the sites
     await restore_folder(person, unpacked, new.folder)
     await move_in(street, new, [person])
 
