@@ -22,6 +22,8 @@ from lichen.sdk import ApiError
 
 METHODS = methods_of(load_apps())
 SIGNING = publishers.PUBLISHING | {"git.who"}
+FOLLOWED = re.compile(r"lichen(?!\.research)")
+"""The modules whose calls are followed. Those of the lab sign nothing, and need an extra."""
 SIGN_THE_SAME = "again anyway dry-run encoding no-remote qr remote svg yes"
 """Flags that change no message. The guard has its own rule for a dry run."""
 HARMLESS = {
@@ -109,7 +111,7 @@ def named_in(function: FunctionType) -> tuple[set[str], set[FunctionType]]:
     nodes = list(ast.walk(ast.parse(f"if True:\n{source}" if source[0] == " " else source)))
     scope = function.__globals__ | inspect.getclosurevars(function).nonlocals
     for node in nodes:
-        if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("lichen"):
+        if isinstance(node, ast.ImportFrom) and FOLLOWED.match(node.module or ""):
             for alias in node.names:
                 found = getattr(import_module(node.module or ""), alias.name, None)
                 name = alias.asname or alias.name

@@ -49,6 +49,7 @@ rooms.signIn rooms.signOut social.channels social.hasPublicNetwork social.home s
 """The methods that are not read-only, and publish never, or only when they are given a change."""
 POST: Any = {"type": "post", "text": "door code"}
 DRY_RUNS = ("dryRun", "dry_run", "dry-run", "isDryRun")
+USES_GIT = pytest.mark.unix("git hosting does not work on Windows")
 
 
 def members_of(method: Any) -> tuple[str, ...]:
@@ -80,6 +81,7 @@ def test_recommended_calls_exist() -> None:
             assert "type" in members or {*members} <= {*members_of(methods[name])}, call
 
 
+@USES_GIT
 def test_every_publisher_refuses_a_dry_run_that_it_would_ignore(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         for name in publishers.PUBLISHING - {"blobs.add"}:  # a sink; see the test of the socket
@@ -98,6 +100,7 @@ def test_every_publisher_refuses_a_dry_run_that_it_would_ignore(visit: Any, writ
     visit(scene)
 
 
+@USES_GIT
 def test_privacy_is_refused_with_the_right_call(visit: Any, writer: Any, tmp_path: Path) -> None:
     async def scene(site: Any) -> None:
         other = writer(1).id
@@ -138,6 +141,7 @@ def test_privacy_is_refused_with_the_right_call(visit: Any, writer: Any, tmp_pat
     visit(scene)
 
 
+@USES_GIT
 def test_calls_with_a_right_result_still_work(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         other = writer(1).id
@@ -217,6 +221,7 @@ def test_named_people_must_be_the_readers(visit: Any, writer: Any) -> None:
     visit(scene)
 
 
+@USES_GIT
 def test_a_dry_run_is_refused_like_the_real_call(visit: Any, writer: Any) -> None:
     async def outcome(site: Any, name: str, members: Any) -> str:
         try:
@@ -338,6 +343,7 @@ def test_the_socket_and_http_refuse_too(open_peer: Any, visit: Any) -> None:
     visit(scene)
 
 
+@USES_GIT
 def test_no_method_publishes_plain_text_about_a_private_message(visit: Any) -> None:
     subjects = {
         "id",

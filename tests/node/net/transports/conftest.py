@@ -65,7 +65,7 @@ class World:
             with suppress(OSError):
                 while (data := await source.read(1 << 16)) and not sink.is_closing():
                     sink.write(data)
-            sink.transport.abort()
+            sink.close()  # an abort would drop what Windows has not sent yet
 
         far_reader, far_writer = await asyncio.open_connection(HERE, port)
         await asyncio.gather(pour(reader, far_writer), pour(far_reader, writer))
