@@ -27,6 +27,8 @@ def test_the_steps_do_what_the_page_says(browser: Browser, tmp_path: Path) -> No
         reader = Reader(stack.enter_context(context).new_page(), steps)
         terminals = Terminals(tmp_path, stack)
         reader.open_link(terminals.run(demo))
+        reader.open_link(terminals.run("lichen demo open --print\n"))
+        reader.follow("Back to the map")
         laptop = watch_a_post_travel(reader)
         phone = visit_the_street(reader)
         save_picture("map-and-phone", on_devices(browser, laptop, phone), tmp_path)
