@@ -75,7 +75,7 @@ def test_a_gathering_says_that_its_organiser_has_left(trio: Trio, skip_days: Ski
     path = f"/gatherings/{segment_of(key)}"
     pages = "/", path, f"/gatherings?circle={segment_of(circle)}"
     assert not any("organiser has left" in text_of(ben.get(each)) for each in pages)
-    assert re.search(r'class="tile "><i>\w+</i> \d+ <i>\w+</i>', ben.get("/").text)
+    assert re.search(r'class="tile +with-month"><i>\w+</i> \d+ <i>\w+</i>', ben.get("/").text)
     cy.call(api.Leave(circle))
     assert all("The organiser has left" in text_of(ben.get(each)) for each in pages)
     assert "The organiser has left" in ben.run("gathering", "show", key).stdout
