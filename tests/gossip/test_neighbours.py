@@ -338,6 +338,23 @@ def test_a_peer_that_answers_too_late_gets_no_slot() -> None:
     assert len(scene.links) == 8
 
 
+def test_a_peer_that_was_always_too_late_comes_before_one_without_news() -> None:
+    numbers = range(20, 30)
+    scene = Scene(dict.fromkeys(numbers, ()))
+    scene.silent.add(20)
+    scene.offer([20], is_met=True)
+    scene.offer(numbers, is_met=True)
+    scene.run(2)
+    scene.dispatch(*scene.open(20, "lab:20"))
+    scene.lose(min(scene.links))
+    scene.dispatch(*scene.open(20, "lab:20"))
+    scene.silent.clear()
+    scene.run(300)
+    assert 20 not in scene.links
+    scene.lose(min(scene.links))
+    assert 20 in scene.links
+
+
 @pytest.mark.parametrize("reset", [events.Resumed(), events.NetworkChanged(is_online=True)])
 def test_waits_grow_to_three_hours_and_ten_minutes(reset: events.Event) -> None:
     scene = Scene({}, friends=[1], saved=[20])

@@ -220,9 +220,8 @@ class Neighbours:
             record = (True, not entry.misses, -entry.next_at, entry.tiebreak)
         else:
             is_met = self.coverage.is_met(entry.peer)
-            # One that answered too late for a slot has not shown yet what it has.
-            is_untried = entry.misses == 1 and entry.has_answered and not is_met
-            record = (False, 0 if is_untried else -entry.misses, is_met, entry.tiebreak)
+            misses = 0 if entry.was_turned_away else entry.misses
+            record = (False, -misses, is_met, entry.tiebreak)
         return -entry.unanswered, self.worth(entry, cover), record
 
     def choose(self, due: list[Entry], now: float) -> Iterator[Entry]:
@@ -424,7 +423,8 @@ class Neighbours:
         was_steady = lasted_s >= limits.STEADY_S and reason not in _OUR_CHOICE
         was_last = self.is_friend(peer) and not any(self.is_friend(each.peer) for each in links)
         is_missed = was_steady and (was_last or self.is_required(peer))
-        lost = Lost(peer, session.address, reason, lasted_s, session.brought, is_missed)
+        is_late = reason == NOT_NEEDED and not lasted_s
+        lost = Lost(peer, session.address, reason, lasted_s, session.brought, is_missed, is_late)
         self.schedule.disconnected(lost, now)
         for entry in self.schedule.of(peer):
             if was_steady and self.schedule.is_searching(now):

@@ -83,6 +83,8 @@ class Entry(msgspec.Struct, eq=False):
     unanswered: int = 0
     """Consecutive failed dials; they determine the order, even after a backoff reset."""
     has_answered: bool = False
+    was_turned_away: bool = False
+    """It last answered too late for a slot, and so could not show what it has."""
     brought: int = 0
     """New messages received on the last connection with the peer."""
     chances: int = 0
@@ -139,6 +141,8 @@ class Lost(msgspec.Struct, frozen=True):
     brought: int = 0
     is_missed: bool = False
     """The peer is redialled soon even if it brought nothing."""
+    is_turned_away: bool = False
+    """It was closed on arrival, because the slot had gone to another peer."""
 
 
 class Schedule:
@@ -446,6 +450,7 @@ class Schedule:
                 entry.last_error = lost.reason
             entry.failures = 1 if lost.lasted_s >= limits.STEADY_S else entry.failures + 1
             entry.misses = 0 if was_good else entry.misses + 1
+            entry.was_turned_away = lost.is_turned_away
             entry.brought = lost.brought
             entry.chances = CHANCES_MAX if lost.brought else max(entry.chances - 1, 0)
             # The wait counts from the dial, so a long-lived quiet link is redialled at once.
