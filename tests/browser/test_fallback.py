@@ -32,6 +32,7 @@ def test_one_press_sends_once(script: str, open_window: OpenWindow, peer: WebPee
         "**/page.js", lambda route: route.fulfill(body=script, content_type="text/javascript")
     )
     window.go(f"/private/{segment_of(peer.feed)}")
+    page.unroute("**/page.js")  # or the next page's error could be reported after the last check
     before = peer.received(peer.feed)
     page.get_by_label("Your text").fill(f"After {before}")
     with page.expect_navigation():
