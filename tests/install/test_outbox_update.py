@@ -21,6 +21,8 @@ pytestmark = [pytest.mark.campaign, pytest.mark.needs("whole-chromium")]
 
 WAIT_MS_MAX = WAIT_S_MAX * 1000
 WORKER = "navigator.serviceWorker.getRegistration().then((found) => found?.active?.scriptURL)"
+NEWEST_WORKER = """navigator.serviceWorker.getRegistration()
+  .then((found) => (found.waiting ?? found.active).scriptURL)"""
 HAS_OFFLINE_PAGE = "caches.match('/-/offline').then(Boolean)"
 WAITING = """async () => {
   const result = (asked) => new Promise((done) => (asked.onsuccess = () => done(asked.result)));
@@ -72,12 +74,16 @@ def test_waiting_messages_are_sent_once(computer: Computer, street: Street) -> N
             until(lambda count=count: bea.evaluate(WAITING) == count)
 
     computer.update(SOURCES["wheel"] + "[hosting]")
-    with street.start(__version__), open_browser(computer.folder) as bea:
-        bea.goto(chat)
-        until(lambda: bea.evaluate(WAITING) == 0)
-        until(lambda: bea.evaluate(WORKER) != old_worker)
-        bea.reload()
-        sent = bea.get_by_role("article").filter(has_text="while the host was off")
-        expect(sent).to_contain_text(texts, timeout=WAIT_MS_MAX)
-        expect(sent).to_have_count(len(texts))
+    with street.start(__version__):
+        with open_browser(computer.folder) as bea:
+            bea.goto(chat)
+            until(lambda: bea.evaluate(WAITING) == 0)
+            until(lambda: bea.evaluate(NEWEST_WORKER) != old_worker)
+        # Chromium may keep the new worker waiting. A reload then hangs, but only under Playwright.
+        with open_browser(computer.folder) as bea:
+            bea.goto(chat)
+            until(lambda: bea.evaluate(WORKER) != old_worker)
+            sent = bea.get_by_role("article").filter(has_text="while the host was off")
+            expect(sent).to_contain_text(texts, timeout=WAIT_MS_MAX)
+            expect(sent).to_have_count(len(texts))
         cy.wait_for(texts[-1])
