@@ -21,7 +21,7 @@ _POSTER_ENDS = N_(
 
 def is_host_in(circle: "Circle", feed: "FeedId") -> bool:
     """Return whether somebody hosts a member of a circle, or offers to."""
-    return feed in circle.hosts or feed in map(circle.hosted.get, circle.remaining())
+    return feed in circle.hosts or feed in circle.hosts_in_use()
 
 
 def leaving_warnings(*, is_final: bool) -> list[str]:

@@ -14,6 +14,9 @@ A deputy's continuation is final for whoever has asked to join it, and for every
 steward has. It cannot be final from its founding: a deputy who was dismissed while apart looks like
 one who knew.
 
+The members are not the circle's computers: a host runs the keys of several, and may have left the
+circle itself. ``Circle.computers`` is the one map of whom to dial, to let in and to wait for.
+
 Content is untrusted: a member of the wrong type is treated as absent.
 """
 
@@ -183,9 +186,14 @@ class Circle(CircleState, frozen=True, kw_only=True):
     """Who was admitted by poster, with the untrusted name that they asked with."""
     host_offers: Mapping[FeedId, HostOffer] = {}
     """The last offer of everybody who has ever agreed to be a host, the earliest first."""
+    offered_as_member: frozenset[FeedId] = frozenset()
+    """Who has ever offered to host, not counting outsiders and offers after a notice of leaving."""
     introductions: Mapping[FeedId, Sequence[Introduction]] = {}
     hosted: Mapping[FeedId, FeedId] = {}
-    """The host of each hosted person: by their own word, or else by the entry that admits them."""
+    """The host of each hosted person: by their own word, or else by the entry that admits them.
+
+    It can name any id. Use ``computers`` to decide whom to dial, to let in or to wait for.
+    """
     replaced: Mapping[FeedId, FeedId] = {}
     """The key that took each earlier key's place, by the steward's word. No count uses it."""
     ever_deputies: frozenset[FeedId] = frozenset()
@@ -214,7 +222,9 @@ class Circle(CircleState, frozen=True, kw_only=True):
     @property
     def hosts(self) -> dict[FeedId, HostOffer]:
         """Return the offers of remaining members that are not withdrawn, for any poster."""
-        return {feed: each for feed, each in self._remaining_offers() if each.poster}
+        remaining = self.remaining() if self.host_offers else ()
+        offers = self._ranked_offers()
+        return {feed: offer for feed, offer in offers if offer.poster and feed in remaining}
 
     def poster_hosts(self) -> list[FeedId]:
         """Return who has agreed to the present poster. Its QR code leads to the first."""
@@ -229,21 +239,59 @@ class Circle(CircleState, frozen=True, kw_only=True):
         is_unasked = host is not None and host not in self.host_offers and host in self.remaining()
         return [host, *self.hosts] if host and is_unasked else [*self.hosts]
 
+    def computers(self) -> dict[FeedId, list[FeedId]]:
+        """Return each computer of the circle, with the remaining members whose keys it runs.
+
+        A computer is named by the feed of its owner, who may have left the circle.
+        """
+        members_by_computer: dict[FeedId, list[FeedId]] = {}
+        for member in self.remaining():
+            members_by_computer.setdefault(self.computer_of(member), []).append(member)
+        return members_by_computer
+
+    def computer_of(self, member: FeedId) -> FeedId:
+        """Return a member's host, or the member's own feed if they name no host that counts.
+
+        A member can name anybody as their host, and would thereby let a stranger in. So a host
+        counts only while it is a member, or if it has offered to host while it was one.
+        """
+        host = self.hosted.get(member)
+        if host is None or host in self.removals.excluded:
+            return member
+        is_member = host in self.members and not self._has_ended(host)
+        return host if is_member or host in self.offered_as_member else member
+
+    def is_served_by(self, host: FeedId) -> bool:
+        """Return whether a host has itself agreed to let the circle's computers in.
+
+        Being listed is not enough: a hosted member can found a circle and list anybody.
+        """
+        if host in self.removals.excluded:
+            return False
+        return host in self.offered_as_member or (host in self.members and self.has_joined(host))
+
     def host_origins(self) -> list[str]:
         """Return the origins of ``sites``, once each."""
         return [*dict.fromkeys(self.sites().values())]
 
     def sites(self) -> dict[FeedId, str]:
-        """Return the origin of each member who offers to host, or still hosts somebody here."""
-        used = {*self.hosts, *map(self.hosted.get, self.members)}
-        return {feed: each.origin for feed, each in self._remaining_offers() if feed in used}
+        """Return the origin of each member who offers to host, and of whoever hosts a member."""
+        if not self.host_offers:
+            return {}
+        # Not only ``remaining``: a hosted steward who has left can still hand the circle over.
+        hosted = (member for member in self.members if self.computer_of(member) != member)
+        in_use = {*self.hosts, *map(self.computer_of, hosted)}
+        return {feed: offer.origin for feed, offer in self._ranked_offers() if feed in in_use}
 
-    def _remaining_offers(self) -> list[tuple[FeedId, HostOffer]]:
-        """Return the offer of the steward or the steward's host first, and then the earliest."""
-        remaining = self.remaining() if self.host_offers else ()
-        preferred = self.hosted.get(self.steward, self.steward)
-        offers = (each for each in self.host_offers.items() if each[0] in remaining)
-        return sorted(offers, key=lambda each: each[0] != preferred)
+    def hosts_in_use(self) -> list[FeedId]:
+        """Return the computers that run the key of a remaining member other than their owner."""
+        computers = self.computers() if self.hosted else {}
+        return [computer for computer, members in computers.items() if members != [computer]]
+
+    def _ranked_offers(self) -> list[tuple[FeedId, HostOffer]]:
+        """Return the offer of the steward's computer first, and then the earliest."""
+        preferred = self.computer_of(self.steward)
+        return sorted(self.host_offers.items(), key=lambda pair: pair[0] != preferred)
 
     def state_at(self, entry: JsonValue) -> CircleState | None:
         """Return the state after the entry with this id; None if the minutes lack it."""
@@ -460,6 +508,7 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
     invited = _invited(minutes, of_people)
     encrypted = of_people if root.readers else []
     introductions = read_introductions(encrypted)
+    ever_members = frozenset(_members_in(changes))
     return Circle(
         **asdict(minutes[-1].state),
         id=root.key,
@@ -469,7 +518,7 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         minutes=tuple(minutes),
         requests=_requests(minutes, of_people, refused_at),
         refused=frozenset(refused_at),
-        ever_members=frozenset(_members_in(changes)),
+        ever_members=ever_members,
         feeds=tuple(dict.fromkeys((*_feeds(minutes, own, invited), *removals.until))),
         invited=frozenset(invited),
         # Every peer that can use a poster can follow a change of the key.
@@ -479,6 +528,7 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         door_offers=_helper_offers(of_people),
         names=names,
         host_offers=read_offers(encrypted),
+        offered_as_member=ever_members.intersection(_offered_before_leaving(encrypted)),
         introductions=introductions,
         hosted=_hosted(changes, introductions) if root.readers else {},
         replaced=_replaced(changes),
@@ -698,6 +748,22 @@ def _names(changes: Iterable[MinutesEntry]) -> dict[FeedId, str]:
                 if feed in entry.state.members and isinstance(name := names.get(feed), str):
                     found[feed] = name[:ASKED_NAME_CHARACTERS_MAX]
     return found
+
+
+def _offered_before_leaving(of_people: Iterable[Statement]) -> set[FeedId]:
+    """Return who has offered to host while no notice of leaving was their last word.
+
+    The statements are in the order of their feeds. An offer names no entry of the minutes, so
+    nothing proves whether it came before or after its author was removed by the steward.
+    """
+    has_left: dict[FeedId, bool] = {}
+    offers = []
+    for statement in of_people:
+        if isinstance(is_joined := statement.content.get("joined"), bool):
+            has_left[statement.author] = not is_joined
+        if "hosting" in statement.content and not has_left.get(statement.author):
+            offers.append(statement)
+    return set(read_offers(offers))
 
 
 def _hosted(changes: Iterable[MinutesEntry], introductions: Introductions) -> dict[FeedId, FeedId]:

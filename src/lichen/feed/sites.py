@@ -10,7 +10,6 @@ from typing import Final, Literal, NamedTuple
 from lichen.feed.circles import Circle
 from lichen.feed.hosts import local_host
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.standby import hosts_in_use
 
 PATH: Final = "/ssb"
 MOVED_OUT: Final = "lichen-moved-out"
@@ -44,9 +43,9 @@ def street_of(circle: Circle) -> Street:
     """Return the computers of a circle. While it hosts nobody, its first site is the host."""
     return Street(
         circle=circle.id,
-        computers=frozenset(circle.hosted.get(each, each) for each in circle.remaining()),
-        hosts=frozenset(hosts_in_use(circle) or islice(circle.sites(), 1)),
-        steward=circle.hosted.get(circle.steward, circle.steward),
+        computers=frozenset(circle.computers()),
+        hosts=frozenset(circle.hosts_in_use() or islice(circle.sites(), 1)),
+        steward=circle.computer_of(circle.steward),
         sites=dialled_sites(circle),
     )
 
@@ -54,7 +53,7 @@ def street_of(circle: Circle) -> Street:
 def dialled_sites(circle: Circle) -> dict[FeedId, str]:
     """Return the origins that members dial, by owner. Those of hosts and standbys come first."""
     sites = circle.sites()
-    needed = {*hosts_in_use(circle), circle.steward, circle.deputy}
+    needed = {*circle.hosts_in_use(), circle.steward, circle.deputy}
     owners = [feed for feed in sites if feed not in circle.hosted and not local_host(sites[feed])]
     owners.sort(key=lambda feed: feed not in needed)
     return {feed: sites[feed] for feed in owners[:SITES_MAX]}

@@ -8,12 +8,6 @@ from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 
 
-def hosts_in_use(circle: Circle) -> list[FeedId]:
-    """Return who hosts at least one remaining member."""
-    remaining = circle.remaining() if circle.hosted else ()
-    return [*dict.fromkeys(circle.hosted[feed] for feed in remaining if feed in circle.hosted)]
-
-
 def standbys_for(circle: Circle, host: FeedId) -> list[FeedId]:
     """Return who could take over from a host. The steward is first, and needs no new circle."""
     remaining = circle.remaining()
@@ -33,7 +27,7 @@ def standby_link(circle: Circle, host: FeedId) -> str:
 
 def is_on_one_computer(circle: Circle) -> bool:
     """Return whether one computer has hosted members, the steward, and the deputy if any."""
-    computer = circle.hosted.get(circle.steward, circle.steward)
+    computer = circle.computer_of(circle.steward)
     deputy = circle.deputy if circle.deputy in circle.remaining() else None
-    has_other = deputy is not None and circle.hosted.get(deputy, deputy) != computer
-    return not has_other and computer in hosts_in_use(circle)
+    has_other = deputy is not None and circle.computer_of(deputy) != computer
+    return not has_other and computer in circle.hosts_in_use()

@@ -25,7 +25,6 @@ from lichen.feed.circles import Circle, Poster
 from lichen.feed.identity import Identity
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import FeedId
-from lichen.feed.standby import hosts_in_use
 from lichen.feed.stolen_keys import stolen_in
 from lichen.node.errors import ApiError
 from lichen.node.invites.pending_circles import STATES, Refusal, note_with_place
@@ -332,7 +331,7 @@ def _new_ask(
 def _standby_refusal(circle: Circle, own: FeedId) -> ApiError | None:
     """Explain an earlier link of a standby, which the present poster may name."""
     hosts = circle.poster_hosts()
-    if own not in circle.hosts or not hosts or own in (hosts[0], *hosts_in_use(circle)):
+    if own not in circle.hosts or not hosts or own in (hosts[0], *circle.hosts_in_use()):
         return None
     words = N_("This link takes requests only if the host's computer is gone for good.")
     return ApiError("refused", words, N_("Scan the code on the newest poster."))

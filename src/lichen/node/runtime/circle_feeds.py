@@ -3,11 +3,14 @@
 They are extra feeds: their authors gain no trust, and the limit per feed applies. Those of private
 circles are hidden from strangers. The owner's block stops none of them, unless the owner has also
 removed its messages.
+
+The computers of private circles are met too, since a host need not be a member. A host also meets
+the computers of its members' circles, if it has agreed to serve these circles.
 """
 
 import asyncio
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
 from math import inf
 
@@ -19,7 +22,7 @@ from lichen.feed.hosts import latest
 from lichen.feed.message import FeedId
 from lichen.feed.sites import Street, dialled_sites, site_address, street_of
 from lichen.feed.statements import Statement
-from lichen.gossip.events import FeedsSought, FellowsChanged, SitesChanged
+from lichen.gossip.events import FeedsSought, FellowsChanged, PartnersChanged, SitesChanged
 from lichen.gossip.exchange.replication import SharedMinutes
 from lichen.node.interface.circles import CIRCLES, Circles
 from lichen.node.interface.replication import report_removed
@@ -65,6 +68,10 @@ class Needs(msgspec.Struct, frozen=True):
     applicants: set[FeedId] = set()
     """Who has the key of a private circle, and waits to be admitted."""
     ever_members: set[FeedId] = set()
+    computers: set[FeedId] = set()
+    """The other computers of the owner's private circles, and of the stewards who have yet to learn
+    that the owner has left. For a hosted owner, only of the circles that the host serves.
+    """
 
 
 class CircleFeeds:
@@ -79,6 +86,9 @@ class CircleFeeds:
         private: PrivateMessages,
     ) -> None:
         self.needs = Needs()
+        self.on_computers: Callable[[], None] = lambda: None
+        """Called when ``needs.computers`` has changed."""
+        self._computers_of_hosted: set[FeedId] = set()
         self._delivered = self.needs
         """What the core knows. It lags behind ``needs`` if telling it has failed."""
         self._context = context
@@ -104,6 +114,17 @@ class CircleFeeds:
     async def close(self) -> None:
         """Stop watching."""
         await self._loops.close()
+
+    def computers(self) -> set[FeedId]:
+        """Return the computers that this one lets in and looks for, also for hosted members."""
+        return self.needs.computers | self._computers_of_hosted
+
+    def set_computers_of_hosted(self, computers: set[FeedId]) -> None:
+        """Name the ``Needs.computers`` of all members whom this peer hosts."""
+        others = computers - {self._context.keyring.id}
+        if others != self._computers_of_hosted:
+            self._computers_of_hosted = others
+            self._context.shell.deliver(PartnersChanged("hosted circles", tuple(sorted(others))))
 
     def wake(self) -> None:
         """Check again, because private messages may have become readable."""
@@ -192,9 +213,19 @@ class CircleFeeds:
             for found, more in (needs.feeds, feeds), (needs.fellows, fellows):
                 found |= {feed: is_public or found.get(feed, False) for feed in more}
 
+        def add_computers(circle: Circle, members: Iterable[FeedId]) -> None:
+            if circle.group is None:
+                return
+            computers = [circle.computer_of(member) for member in members]
+            add((), computers, is_public=False)
+            terms = self._context.settings.hosted
+            if terms is None or circle.is_served_by(terms.host):
+                needs.computers.update(computers)
+
         for circle in joined:
             fellows = [*circle.remaining(), circle.steward]  # one who has left can hand it back
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
+            add_computers(circle, fellows)
             needs.minutes.append(_shared_minutes(circle, fellows))
             old = self._circles.get(circle.continues) if circle.continues else None
             if old and old.is_continued_by_deputy(circle, own):
@@ -206,15 +237,18 @@ class CircleFeeds:
             # The steward has to learn that the owner has left; an heir has to reach the others.
             fellows = circle.remaining() if circle.steward == own else [circle.steward]
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
+            add_computers(circle, fellows)
         for circle in self._circles.of(own):
             add((), self._in_chat(circle), is_public=False)
             if circle.group and circle.steward != own and own in circle.leavers():
                 # Also after the owner has left the group, until the minutes record it.
                 add([circle.steward], [circle.steward], is_public=False)
+                add_computers(circle, [circle.steward])
         for key, founder in self._circles.awaited().items():
             public = self._minutes.read(own, _asked_in_public)
             add([founder], [founder], is_public=key in public)
         needs.fellows.pop(own, None)
+        needs.computers.discard(own)
         hosts = self._circles.hosts() if needs.fellows else {}
         needs.hosts.update({feed: host for feed, host in hosts.items() if feed in needs.fellows})
         said = latest(each.introductions for each in self._circles.of(own))
@@ -283,6 +317,8 @@ class CircleFeeds:
         sites = self._sites_changed(needs)
         if sites != self._sites_changed(before):
             deliver(sites)
+        if needs.computers != before.computers:
+            self.on_computers()
         self._delivered = needs
 
     def _sites_changed(self, needs: Needs) -> SitesChanged:

@@ -74,6 +74,8 @@ class HostLinks:
         self._moved_out: frozenset[FeedId] = frozenset()
         self._connected: dict[FeedId, _Running] = {}
         self._interests: dict[FeedId, Interests] = {}
+        self._computers: dict[FeedId, set[FeedId]] = {}
+        """The ``Needs.computers`` of each member. They are kept while a member restarts."""
         self._copied: set[FeedId] = set()
         """The authors whose delivery marks are about to be updated."""
         self.on_overtaken: Callable[[FeedId], None] = lambda _feed: None
@@ -105,7 +107,9 @@ class HostLinks:
         shell.host = self._host.service.shell
         shell.on_interests = partial(self._on_interests, feed)
         shell.on_ingested = self._on_ingested
+        member.circle_feeds.on_computers = partial(self._on_computers, member)
         self._interests[feed] = shell.core.interests()
+        self._computers[feed] = member.circle_feeds.needs.computers
         self._tell_all()
         self._share_proxy(running)
         stay_connected = partial(self._stay_connected, running)
@@ -115,7 +119,7 @@ class HostLinks:
         finally:
             task.cancel()
             del self._connected[feed]
-            shell.on_interests = lambda: None
+            shell.on_interests = member.circle_feeds.on_computers = lambda: None
             shell.copies.in_process = {}
             self._tell_all()
             await asyncio.wait([task])
@@ -180,6 +184,16 @@ class HostLinks:
         members = sorted(self._members.union(self._connected))
         self._interests = {feed: self._interests.get(feed, Interests()) for feed in members}
         self._tell_host()
+        self._computers = {feed: self._computers[feed] for feed in here & self._computers.keys()}
+        self._tell_computers()
+
+    def _on_computers(self, member: Service) -> None:
+        self._computers[member.keyring.id] = member.circle_feeds.needs.computers
+        self._tell_computers()
+
+    def _tell_computers(self) -> None:
+        computers = set[FeedId]().union(*self._computers.values())
+        self._host.run(partial(self._host.service.circle_feeds.set_computers_of_hosted, computers))
 
     def _tell_host(self) -> None:
         """Pass on all interests. The core reads only those that have been replaced."""

@@ -43,7 +43,8 @@ def why_refused(host: Host, peer: FeedId, request: Request) -> SiteRefusal | Non
     if peer == own:  # it would get the local API
         return "site-stranger"
     is_invited = any(each.used_by == peer for each in FriendLinks.of(service).awaiting())
-    is_inside = peer in needs.fellows or peer in needs.applicants or is_invited
+    is_fellow = peer in needs.fellows or peer in service.circle_feeds.computers()
+    is_inside = is_fellow or peer in needs.applicants or is_invited
     if not is_inside and peer in needs.ever_members:
         return "site-removed"
     member = host.roster.with_feed(peer)

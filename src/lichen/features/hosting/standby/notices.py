@@ -213,7 +213,7 @@ def _continuation(visit: OwnVisit, circle: Circle) -> Circle | None:
 def _other_hosts(visit: OwnVisit, circle: Circle) -> list[FeedId]:
     """Return the hosts whose standby the owner is, unless the street has come here already."""
     own = visit.peer.id
-    hosts = [e for e in standby.hosts_in_use(circle) if own in standby.standbys_for(circle, e)]
+    hosts = [e for e in circle.hosts_in_use() if own in standby.standbys_for(circle, e)]
     if not hosts or visit.peer.host:
         return []
     new = _continuation(visit, circle)
@@ -221,7 +221,7 @@ def _other_hosts(visit: OwnVisit, circle: Circle) -> list[FeedId]:
         return []
     street = new or circle
     is_noted = visit.service.store.local.setting(f"{TAKEN_OVER} {circle.id}")
-    is_taken = new is not None or is_noted or own in standby.hosts_in_use(circle)
+    is_taken = new is not None or is_noted or own in circle.hosts_in_use()
     is_here = is_taken and street.steward == own and own in street.host_offers
     return [] if is_here or (new is not None and new.steward != own) else hosts
 

@@ -82,7 +82,7 @@ class StandbySyncs:
             return [
                 (each, next(iter(standby.standbys_for(each, self._own)), None))
                 for each in self._circles.joined()
-                if self._own in standby.hosts_in_use(each)
+                if self._own in each.hosts_in_use()
                 and not each.continuation(self._circles.successors(each), None)
             ]
         return []
