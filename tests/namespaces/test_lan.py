@@ -77,7 +77,13 @@ def test_quiet_peers_are_unseen_and_seen_ones_wait_for_consent(make_lichen: Any)
         assert overheard() == {(there.host, 8008), (there.host, 26830)}
 
         (told,) = anna.command("lan", "on")
-        assert told == {"mode": "announce", "is_chosen": True, "is_open": True, "problems": []}
+        assert told == {
+            "mode": "announce",
+            "is_chosen": True,
+            "is_open": True,
+            "problems": [],
+            "choice": "announce",
+        }
         wait_until(lambda: anna.feed in staged(bert))
         seen = staged(bert)[anna.feed]
         assert seen["is_verified"]

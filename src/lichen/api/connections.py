@@ -29,7 +29,7 @@ from lichen.node.neighbours.reasons import (
 )
 from lichen.node.net.connect import parse_peer_address, reach
 from lichen.node.net.failures import explain_failure
-from lichen.node.net.lan import ANNOUNCE, MODES
+from lichen.node.net.lan import ANNOUNCE, CHOICES, CIRCLES
 from lichen.node.net.transports.proxy import find_problem, set_proxy
 from lichen.node.runtime.home import HOPS_MAX
 from lichen.node.runtime.service import Service
@@ -90,11 +90,11 @@ async def list_nearby(service: Service, _request: api.ListNearby) -> list[api.Ne
 async def set_lan(service: Service, request: api.SetLan) -> api.LanState:
     """Change or read the mode of local discovery. Raises ApiError."""
     if (mode := request.mode) is not None:
-        if mode not in MODES:
-            modes = ", ".join(MODES)
+        if mode not in CHOICES:
+            modes = ", ".join(CHOICES)
             words = N_("The mode for the local network must be one of: {modes}.", modes=modes)
             raise ApiError("usage", words)
-        if mode == ANNOUNCE and service.route.proxy is not None:
+        if mode in (ANNOUNCE, CIRCLES) and service.route.proxy is not None:
             raise ApiError(
                 "refused",
                 N_("While a proxy is set, you are not announced on the local network."),
@@ -106,7 +106,8 @@ async def set_lan(service: Service, request: api.SetLan) -> api.LanState:
 
 def lan_state(service: Service) -> api.LanState:
     """Return the state of local discovery."""
-    return api.LanState(**asdict(service.lan))
+    status = service.lan
+    return api.LanState(mode=status.mode, **asdict(status))
 
 
 async def choose_proxy(service: Service, request: api.SetProxy) -> api.ProxyState:
@@ -262,7 +263,10 @@ async def save_setting(service: Service, request: api.SaveSetting) -> bool:
     if name not in SAVED:
         raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(SAVED)))
     setter, default = SAVED[name]
-    await setter.parse([default if value is None else value]).call(OfflineClient(service))
+    if name == "lan" and value is None:  # its default depends on the identity
+        await service.set_lan(None)
+    else:
+        await setter.parse([default if value is None else value]).call(OfflineClient(service))
     local = service.store.local
     kept = None if value is None else local.setting(name)
     await asyncio.wrap_future(local.set_setting(name, kept, is_durable=True))

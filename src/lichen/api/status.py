@@ -70,7 +70,10 @@ def _network_state(service: Service) -> api.NetworkState:
     members = asdict(core)
     members.update(
         peers=connected_peers(core.peers),
-        staged=[api.StagedRow(**asdict(each)) for each in core.staged],
+        staged=[
+            api.StagedRow(seen.peer, seen.address, seen.is_verified, seen.seen_at)
+            for seen in core.staged
+        ],
         addresses=[api.DialledAddress(**asdict(each)) for each in core.addresses],
         close_reasons=service.shell.close_reasons,
     )

@@ -263,6 +263,15 @@ class PeerSeen(Event, frozen=True):
     """This peer announces itself too."""
 
 
+class FellowHeard(Event, frozen=True):
+    """A computer of a private circle has answered a beep, and so proved to be at an address."""
+
+    address: str
+    peer: FeedId
+    lasts_s: float
+    """How long the computer counts as nearby if it does not answer again."""
+
+
 class RoomsChanged(Event, frozen=True):
     """The rooms that the user has joined, and those in which the user has an alias."""
 

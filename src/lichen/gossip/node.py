@@ -89,6 +89,7 @@ class Node:
             events.PeerDismissed: lifecycle.on_peer_dismissed,
             events.PeerTrusted: results.on_peer_trusted,
             events.PeerSeen: lifecycle.nearby.on_peer_seen,
+            events.FellowHeard: lifecycle.nearby.on_fellow_heard,
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
             events.FellowsChanged: self._on_fellows_changed,

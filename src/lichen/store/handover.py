@@ -18,7 +18,7 @@ from lichen.feed.message import FeedId
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs, written_folder
 from lichen.store.errors import Unreadable, opening
-from lichen.store.local import LOCAL_SCHEMA, reset_guard
+from lichen.store.local import LOCAL_SCHEMA, forget_beeps_default, reset_guard
 from lichen.store.log import LOG_SCHEMA
 from lichen.store.maintenance.files import HOST_FOLDERS, LOCAL_FILE, SECRET_FILE, VIEWS_FILE
 from lichen.store.schema import delete_database, durable, open_for_writing
@@ -131,6 +131,7 @@ def _bind(directory: Path, handover: Handover) -> None:
     delete_database(directory / PRIVATE_FILE)
     with closing(open_for_writing(directory / LOCAL_FILE, LOCAL_SCHEMA)) as local, durable(local):
         reset_guard(local, is_guarded=handover.is_guarded)
+        forget_beeps_default(local)
         local.execute("UPDATE run SET generation = generation + 1")  # invalidates saved clocks
         for name, value in handover.settings.items():
             local.execute("DELETE FROM settings WHERE name = ?", (name,))

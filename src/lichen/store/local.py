@@ -106,6 +106,17 @@ _SET_GUARD = "UPDATE guard SET is_guarded = ?, asked_peers = ?"
 _THROUGH_SITES = "own-claims-through-sites"
 _CLAIMS = "guard-claims"
 _EPOCH = "outbox-epoch"
+BEEPS_BY_DEFAULT = "beeps-by-default"
+"""Set while the folder has the identity that was created in it, by a version that beeps.
+
+Such a peer beeps for its private circles unless its owner chooses otherwise. The owner of any other
+identity may rely on silence, and is asked first.
+"""
+
+
+def forget_beeps_default(db: apsw.Connection) -> None:
+    """Make silence the default of a ``local.db`` that is restored or gets another identity."""
+    db.execute("DELETE FROM settings WHERE name = ?", (BEEPS_BY_DEFAULT,))
 
 
 def reset_guard(db: apsw.Connection, *, is_guarded: bool) -> None:

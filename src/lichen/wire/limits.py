@@ -41,6 +41,27 @@ EARLY_BYTES_MAX = 64 * 1024
 ANNOUNCEMENT_BYTES_MAX = 1472
 """One announcement on the local network: what an Ethernet frame holds; real ones are below 400."""
 
+BEEP_ANSWERS_MAX = 12
+"""Computers that one beep invites to dial: it bounds the incoming links in a full hall."""
+
+BEEP_NONCES_MAX = 8
+"""The last own beeps to which an answer counts: a few may be lost, but a recording soon expires."""
+
+BEEP_PAUSE_S_MIN = 5.0
+"""Between two beeps on a quiet network: two computers meet within about ten seconds."""
+
+BEEP_PAUSE_S_PER_SENDER = 0.25
+"""Keeps a full hall at about four beeps a second, since Wi-Fi broadcasts at its slowest rate."""
+
+BEEP_PAUSE_S_MAX = 60.0
+"""Between two beeps, however many senders a flood pretends to have."""
+
+BEEP_SENDERS_MAX = 240
+"""Addresses that are counted as senders: with so many, the pause is at its longest."""
+
+BEEPS_MISSED_MAX = 3
+"""Pauses without an answer after which a computer has left."""
+
 GREETING_BYTES_MAX = 16_384
 """A TLS greeting with the headers of its records: Chromium's has up to 2,100 bytes."""
 

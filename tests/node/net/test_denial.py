@@ -48,7 +48,7 @@ def mac(monkeypatch: pytest.MonkeyPatch) -> None:
         local_network, "socket", SimpleNamespace(**vars(socket) | {"socket": denied})
     )
     monkeypatch.setattr(sockets, "connect", deny)
-    monkeypatch.setattr(lan._Port, "send", deny)
+    monkeypatch.setattr(lan.UdpPort, "send", deny)
 
 
 @pytest.mark.parametrize(

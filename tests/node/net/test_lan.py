@@ -14,9 +14,10 @@ from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.net import lan
-from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan, Throttle
+from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan
 from lichen.node.net.monitor import Network, find_networks
 from lichen.node.net.transports.proxy import set_proxy
+from lichen.node.net.udp import Throttle
 from lichen.node.runtime import limits
 from lichen.node.runtime.home import network_key_default
 from lichen.node.runtime.service import Service
@@ -31,12 +32,13 @@ HERE, THERE = "127.0.0.1", "127.0.0.2"
 class Ports(NamedTuple):
     plain: int
     signed: int
+    circle: int
 
 
 @pytest.fixture
 def ports() -> Iterator[Ports]:
-    with reserve_udp_port() as plain, reserve_udp_port() as signed:
-        yield Ports(plain, signed)
+    with reserve_udp_port() as plain, reserve_udp_port() as signed, reserve_udp_port() as circle:
+        yield Ports(plain, signed, circle)
 
 
 @pytest.fixture
@@ -45,16 +47,18 @@ def open_lan(ports: Ports) -> Callable[..., Any]:
 
     @asynccontextmanager
     async def open_it(service: Service, mode: str) -> AsyncIterator[Lan]:
-        service._lan = Lan(
+        service.local_network = Lan(
             service.context,
             service.listeners,
+            list,
             host=HERE,
             plain_port=ports.plain,
             signed_port=ports.signed,
+            circle_port=ports.circle,
         )
-        service._close_later(service._lan.close)
+        service._close_later(service.local_network.close)
         await service.set_lan(mode)
-        yield service._lan
+        yield service.local_network
 
     return open_it
 
@@ -169,7 +173,13 @@ def test_a_peer_is_announced_only_with_consent(
             await asyncio.sleep(0.2)
             assert (hear(plain), hear(signed)) == (None, None)
             state = await client.call("lichen.lan", "announce")
-            assert state == {"mode": "announce", "is_chosen": True, "is_open": True, "problems": []}
+            assert state == {
+                "mode": "announce",
+                "is_chosen": True,
+                "is_open": True,
+                "problems": [],
+                "choice": "announce",
+            }
             heard = await until(lambda: hear(signed))
             own = parse_signed(heard, network_key_default())
             assert own is not None
@@ -232,7 +242,7 @@ def test_what_was_chosen_is_remembered(open_peer: Any) -> None:
             await OfflineClient(service).call("lichen.lan", "off")
         async with open_peer(listens=False) as service:
             assert (service.lan.mode, service.lan.is_chosen) == (OFF, True)
-            with pytest.raises(ApiError, match="announce, listen, off"):
+            with pytest.raises(ApiError, match="announce, circles, listen, off"):
                 await OfflineClient(service).call("lichen.lan", "loud")
 
     asyncio.run(run())
@@ -270,7 +280,10 @@ def test_only_private_networks_that_are_up_are_announced_on() -> None:
         "down": [Own(socket.AF_INET, "192.168.9.1", "255.255.255.0")],
     }
     found = find_networks(addresses, ["lo", "eth0", "world", "tunnel", "bare", "gone"])
-    assert found == [Network("192.168.1.7", "192.168.1.255"), Network("10.1.2.3", "10.255.255.255")]
+    assert found == [
+        Network("192.168.1.7", "192.168.1.255"),
+        Network("10.1.2.3", "10.255.255.255", 8),
+    ]
 
 
 def test_a_user_disconnects_a_peer_and_forgets_an_address(

@@ -218,11 +218,14 @@ class LanState(Struct, frozen=True):
     """The state of discovery on the local network."""
 
     mode: str
+    """``announce``, ``listen`` or ``off``. The choice ``circles`` is reported as ``listen``."""
     is_chosen: bool
-    """The user chose the mode."""
+    """The user made the choice."""
     is_open: bool
-    """At least one of the two ports is open."""
+    """At least one of the two ports for announcements is open."""
     problems: tuple[str, ...]
+    choice: str = ""
+    """Like ``mode``, but ``circles`` if only the owner's private circles can find the peer."""
 
 
 class SetLan(SettingRequest[LanState]):
@@ -232,7 +235,7 @@ class SetLan(SettingRequest[LanState]):
     POSITIONAL = ("mode",)
 
     mode: str | None = None
-    """``announce``, ``listen`` or ``off`` sets it first. A proxy rules out announcing."""
+    """``announce``, ``circles``, ``listen`` or ``off`` sets it. A proxy rules out the first two."""
 
 
 class ProxyState(Struct, frozen=True):

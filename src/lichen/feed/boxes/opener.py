@@ -11,7 +11,7 @@ from typing import Final
 from nacl.bindings import crypto_box_seal_open
 from nacl.exceptions import CryptoError
 
-from lichen.feed.boxes.curves import curve_keys
+from lichen.feed.boxes.curves import curve_keys, curve_public, share_secret
 from lichen.feed.boxes.envelope import unbox2
 from lichen.feed.boxes.groups import Group, GroupId
 from lichen.feed.boxes.hidden import BoxError, Hidden
@@ -58,6 +58,11 @@ class Opener:
     def add_later_key(self, key: LaterKey) -> None:
         """Add a later key of a group. It wins over another group that copies it as its first."""
         self._groups[key.recipient] = key.group, key.hash
+
+    def shared_secret(self, feed: FeedId) -> bytes | None:
+        """Return the Curve25519 secret shared with a feed; None if its id is not a usable key."""
+        public = curve_public(feed)
+        return None if public is None else share_secret(self._keys.secret, public)
 
     def slots(self, feeds: Iterable[FeedId]) -> list[Recipient]:
         """Return the keys with which to write to feeds, oneself included. Raises ``BoxError``."""

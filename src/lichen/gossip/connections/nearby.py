@@ -9,6 +9,9 @@ that one meets. A dial reveals our id, and announcements can be forged. So a car
   knows our id then, and can dial us and read in our notes that we replicate this feed;
 - if it is replicated for another reason, such as a private group or circle, only if we have met
   before and it has signed its address. Otherwise anybody could test who the members are.
+
+An answer to a beep (``wire.beeps``) can be neither forged nor replayed, and only a computer of one
+of our private circles can give it. So its sender is always a candidate.
 """
 
 from collections.abc import Container
@@ -18,7 +21,7 @@ from lichen.feed.message import FeedId
 from lichen.gossip.connections.neighbours import Neighbours
 from lichen.gossip.connections.staging import StagedPeer, Staging, local_addresses
 from lichen.gossip.effects import Notify
-from lichen.gossip.events import FROM_LAN, Address, ConnectionId, PeerSeen
+from lichen.gossip.events import FROM_LAN, Address, ConnectionId, FellowHeard, PeerSeen
 from lichen.gossip.limits import STAGED_S_MAX
 from lichen.gossip.state import CoreState
 
@@ -54,20 +57,35 @@ class Nearby:
 
     def on_peer_seen(self, event: PeerSeen, now: float) -> None:
         """List a peer as nearby, and make it a candidate if we know it."""
-        state = self._state
         peer = event.peer
-        if not self.is_open or peer == state.own or state.replication.is_shut_out(peer):
+        if not self._may_stage(peer):
             return
         for address in local_addresses(event.address, peer):
-            if not self._stage(peer, address, event.is_verified, now):
+            if not self._stage(StagedPeer(peer, address, event.is_verified, now), now):
                 continue
-            if self._is_chosen(peer) or self._schedule.is_saved(address):
+            is_wanted = self._is_chosen(peer) or self._schedule.is_saved(address)
+            if is_wanted or self.staging.is_proved(peer, now, address):
                 self._add(peer, address, now)
             elif not self._is_carrier(event, address):
                 self._schedule.left(address)
             elif now >= self._carrier_at and self._add(peer, address, now):
                 saved_up = now - (CARRIERS_BURST_MAX - 1) * CARRIER_S
                 self._carrier_at = max(self._carrier_at, saved_up) + CARRIER_S
+
+    def on_fellow_heard(self, event: FellowHeard, now: float) -> None:
+        """List a computer that has answered a beep as nearby, and make it a candidate."""
+        peer = event.peer
+        if not self._may_stage(peer):
+            return
+        until = now + event.lasts_s
+        for address in local_addresses(event.address, peer):
+            sighting = StagedPeer(peer, address, is_verified=True, seen_at=now, proved_until=until)
+            if self._stage(sighting, now):
+                self._add(peer, address, now)
+
+    def _may_stage(self, peer: FeedId) -> bool:
+        state = self._state
+        return self.is_open and peer != state.own and not state.replication.is_shut_out(peer)
 
     def _is_chosen(self, peer: FeedId) -> bool:
         replication = self._state.replication
@@ -91,23 +109,33 @@ class Nearby:
             self._state.timers.set("dial", now)
         return is_new
 
-    def _stage(self, peer: FeedId, address: str, is_verified: bool, now: float) -> bool:
+    def _stage(self, sighting: StagedPeer, now: float) -> bool:
+        """Put a sighting on the nearby list; return whether there was room for it."""
         staging = self.staging
-        replication = self._state.replication
+        peer = sighting.peer
         is_new = peer not in staging
-        if is_new and staging.is_full():
-            stranger = staging.find(lambda other: not replication.is_followed(other))
-            if stranger is None or not replication.is_followed(peer):
-                return False
-            self.unstage(stranger)
-        if not staging.see(peer, address, is_verified=is_verified, now=now):
+        if is_new and staging.is_full() and not self._make_room_for(sighting, now):
+            return False
+        if not staging.see(sighting):
             return False
         for dropped in staging.drop_worst(peer):
             self._schedule.left(dropped)
         self._state.timers.set_if_unset("nearby", now + STAGED_S_MAX)
         if is_new and peer not in self._connected:
-            self._state.out.append(Notify("nearby", peer=peer, detail=address))
+            self._state.out.append(Notify("nearby", peer=peer, detail=sighting.address))
         return True
+
+    def _make_room_for(self, sighting: StagedPeer, now: float) -> bool:
+        """Drop a stranger for a friend or a proved fellow, so that fake ids cannot hide them."""
+        is_followed = self._state.replication.is_followed
+        if sighting.proved_until is None and not is_followed(sighting.peer):
+            return False
+        stranger = self.staging.find(
+            lambda other: not is_followed(other) and not self.staging.is_proved(other, now)
+        )
+        if stranger is not None:
+            self.unstage(stranger)
+        return stranger is not None
 
     def unstage(self, peer: FeedId) -> None:
         """Remove a peer from the nearby list."""
@@ -124,7 +152,8 @@ class Nearby:
         self._state.out += [Notify("nearby-gone", peer=peer) for peer in peers]
         at = self.staging.next_at()
         if at is not None:
-            self._state.timers.set("nearby", at)
+            # An answer can last long, and ``_stage`` leaves a running timer alone.
+            self._state.timers.set("nearby", min(at, now + STAGED_S_MAX))
 
     def staged(self) -> tuple[StagedPeer, ...]:
         """Return the peers that are nearby and not connected."""

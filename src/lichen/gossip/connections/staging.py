@@ -1,4 +1,4 @@
-"""Staged peers: those recently announced on the local network.
+"""Staged peers: those recently announced on the local network, or heard there by their beeps.
 
 Being staged grants nothing: a peer is shown to the user, and ``nearby`` decides whether it is
 dialled. Since anybody can announce anything, only private network addresses are accepted (no host
@@ -30,6 +30,16 @@ class StagedPeer(msgspec.Struct, frozen=True):
     is_verified: bool
     """The peer signed the address; otherwise anybody may have announced it."""
     seen_at: float
+    proved_until: float | None = None
+    """Until when the peer's answer to a beep holds; None if it has only been announced."""
+
+    @property
+    def expires_at(self) -> float:
+        """When the peer counts as gone from this address."""
+        announced_until = self.seen_at + STAGED_S_MAX
+        if self.proved_until is None:
+            return announced_until
+        return max(announced_until, self.proved_until)
 
 
 class Staging:
@@ -51,15 +61,28 @@ class Staging:
         """Return the earliest staged peer that satisfies a predicate."""
         return next(filter(claim, self._peers), None)
 
-    def see(self, peer: FeedId, address: str, *, is_verified: bool, now: float) -> bool:
-        """Record an announcement; return whether the address was accepted."""
-        sightings = self._peers.setdefault(peer, {})
-        if address in sightings:
-            is_verified = is_verified or sightings[address].is_verified
-        elif len(sightings) >= STAGED_ADDRESSES_MAX and not is_verified:
+    def see(self, sighting: StagedPeer) -> bool:
+        """Record an announcement or an answer to a beep; return whether the address is kept."""
+        sightings = self._peers.setdefault(sighting.peer, {})
+        if (earlier := sightings.get(sighting.address)) is not None:
+            # Anybody can announce this address, which must not undo what the peer has proved.
+            sighting = msgspec.structs.replace(
+                sighting,
+                is_verified=sighting.is_verified or earlier.is_verified,
+                proved_until=sighting.proved_until or earlier.proved_until,
+            )
+        elif len(sightings) >= STAGED_ADDRESSES_MAX and not sighting.is_verified:
             return False
-        sightings[address] = StagedPeer(peer, address, is_verified, now)
+        sightings[sighting.address] = sighting
         return True
+
+    def is_proved(self, peer: FeedId, now: float, address: str | None = None) -> bool:
+        """Return whether a peer's answer to a beep still holds, at one address or at any."""
+        return any(
+            sighting.proved_until is not None and now < sighting.proved_until
+            for sighting in self._peers.get(peer, {}).values()
+            if address in (None, sighting.address)
+        )
 
     def is_verified(self, peer: FeedId, address: str) -> bool:
         """Return whether a peer has signed this address since it came nearby."""
@@ -86,7 +109,7 @@ class Staging:
         addresses = []
         for peer, sightings in list(self._peers.items()):
             for sighting in list(sightings.values()):
-                if sighting.seen_at + STAGED_S_MAX <= now:
+                if sighting.expires_at <= now:
                     del sightings[sighting.address]
                     addresses.append(sighting.address)
             if not sightings:
@@ -96,9 +119,8 @@ class Staging:
 
     def next_at(self) -> float | None:
         """Return the time of the next expiry, or None."""
-        times = (each.seen_at for sightings in self._peers.values() for each in sightings.values())
-        first = min(times, default=None)
-        return None if first is None else first + STAGED_S_MAX
+        sightings = (sighting for by_peer in self._peers.values() for sighting in by_peer.values())
+        return min((sighting.expires_at for sighting in sightings), default=None)
 
     def addresses(self, peer: FeedId) -> list[str]:
         """Return where a peer was seen."""

@@ -1,38 +1,45 @@
-"""Discovery on the local network: receives announcements, and sends ours if the user allows it.
+"""Discovery on the local network: what this peer sends there, by its owner's choice.
 
-By default a peer only listens. There are two kinds of announcement (``wire.discovery``), each on a
-UDP port that the peers of one machine share. Received ones go to the core. If a port cannot be
-opened, that is reported and the peer runs without it. Nothing is announced while a proxy is set.
+Unless the choice is ``OFF``, the peer listens to the announcements of others, of which there are
+two kinds (``wire.discovery``), and passes them to the core. An announcement names its sender to
+everybody. A beep (``beeps``) names its sender only to the computers of its private circles.
+
+If a port cannot be opened, that is reported and the peer runs without it. Nothing is sent while a
+proxy is set.
 """
 
 import asyncio
-import socket
-import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
+from functools import partial
 
 import msgspec
 
 from lichen.feed.addresses import NetAddress, encode_address
+from lichen.feed.message import FeedId
 from lichen.gossip import events
-from lichen.node.logs import log
+from lichen.node.net.beeps import Beeps
 from lichen.node.net.failures import DENIAL
 from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import Network, own_networks
+from lichen.node.net.udp import UdpPort
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.loops import Loops
+from lichen.store.local import BEEPS_BY_DEFAULT
 from lichen.system import local_network
-from lichen.system.sockets import share_port, survive_resets
+from lichen.wire import beeps
 from lichen.wire.discovery import PLAIN_PORT, SIGNED_PORT, Announcement, encode_plain, parse_plain
 from lichen.words import N_
 
 ANNOUNCE = "announce"
-"""Listen, and announce our id and address."""
+"""Listen, beep, and announce our id and address."""
+CIRCLES = "circles"
+"""Listen and beep. This is the default of an identity that was created in its data folder."""
 LISTEN = "listen"
-"""Listen only, and stay invisible. This is the default."""
+"""Only listen. This is the default of all other identities."""
 OFF = "off"
-"""Neither."""
-MODES = (ANNOUNCE, LISTEN, OFF)
+"""Neither listen nor send."""
+CHOICES = (ANNOUNCE, CIRCLES, LISTEN, OFF)
 
 SETTING = "lan"
 
@@ -40,64 +47,98 @@ SETTING = "lan"
 class LanStatus(msgspec.Struct, frozen=True):
     """The state of discovery on the local network."""
 
-    mode: str
+    choice: str
+    """The one of ``CHOICES`` that is in force."""
     is_chosen: bool
-    """Whether the user chose the mode."""
+    """Whether the user made the choice."""
     is_open: bool
-    """Whether at least one of the two ports is open."""
+    """Whether at least one of the two ports for announcements is open."""
     problems: tuple[str, ...]
     """Descriptions of what does not work."""
 
+    @property
+    def mode(self) -> str:
+        """The choice for programs that know only ``ANNOUNCE``, ``LISTEN`` and ``OFF``."""
+        return LISTEN if self.choice == CIRCLES else self.choice
+
+    @property
+    def allows_beeps(self) -> bool:
+        """Whether the computers of the owner's private circles can find this one."""
+        return self.choice in (ANNOUNCE, CIRCLES)
+
 
 class Lan:
-    """The two UDP sockets of a peer, and the task that sends its announcements."""
+    """The UDP ports of a peer, and the tasks that send its announcements and beeps."""
 
     def __init__(
         self,
         context: Context,
         listeners: Listeners,
+        computers: Callable[[], Collection[FeedId]],
         *,
         host: str = "",
         plain_port: int = PLAIN_PORT,
         signed_port: int = SIGNED_PORT,
+        circle_port: int = beeps.PORT,
     ) -> None:
+        """``computers`` returns those that may recognise this peer by its beeps."""
         self._context = context
         self._listeners = listeners
         self._host = host
-        self._plain = _Port(plain_port, parse_plain, self._on_announcement)
-        self._signed = _Port(signed_port, context.keyring.read_announcement, self._on_announcement)
+        self._plain = UdpPort(plain_port)
+        self._plain.receivers.append(partial(self._hear, parse_plain))
+        self._signed = UdpPort(signed_port)
+        self._signed.receivers.append(partial(self._hear, context.keyring.read_announcement))
+        self.circle_port = UdpPort(circle_port)
+        """The port of beeps and of open invitations. It is closed if the choice is ``OFF``."""
+        self._ports = (self._plain, self._signed, self.circle_port)
+        self.beeps = Beeps(context, self.circle_port, self.networks, computers)
         self._loops = Loops(context.loops)
-        self._failures: dict[str, str] = {}
+        self._is_announcing = False
+        self._is_announced = False
+        """Whether the last announcement went out on some network."""
         self._lock = asyncio.Lock()
         self._is_closed = False
 
     @property
     def is_open(self) -> bool:
-        """Return whether either port is open."""
+        """Return whether either port for announcements is open."""
         return self._plain.is_open or self._signed.is_open
 
     @property
     def problems(self) -> tuple[str, ...]:
         """Return descriptions of what does not work."""
-        words: list[str] = [port.problem for port in (self._plain, self._signed) if port.problem]
+        words: list[str] = [port.problem for port in self._ports if port.problem]
+        errors = {
+            network.broadcast: error
+            for port in self._ports
+            for network, error in port.send_errors.items()
+        }
+        if errors:  # a network that is gone keeps its last error
+            present = {network.broadcast for network in self.networks()}
+            errors = {address: errors[address] for address in errors if address in present}
         words += [
             N_("Cannot send to {address}: {words}.", address=broadcast, words=why)
-            for broadcast, why in self._failures.items()
-            if why and why != DENIAL
+            for broadcast, why in errors.items()
+            if why != DENIAL
         ]
-        if DENIAL in self._failures.values() or self._seems_denied():
+        if DENIAL in errors.values() or self._seems_denied():
             words.append(DENIAL)
-        if self._loops.is_running and not self._is_hidden and not self._networks():
+        if self._is_announcing and not self._is_hidden and not self.networks():
             words.append(N_("Your computer has no address on a private network to announce."))
         return tuple(words)
 
-    async def set_mode(self, mode: str) -> None:
-        """Open or close the sockets, and start or stop announcing."""
+    async def apply(self, choice: str) -> None:
+        """Open or close the ports, and start or stop sending, for one of ``CHOICES``."""
         async with self._lock:
             await self._loops.close()
-            self._failures = {}
-            for port in (self._plain, self._signed):
-                if mode == OFF or self._is_closed:
+            if self._is_closed:
+                choice = OFF
+            self._is_announcing = choice == ANNOUNCE
+            self._is_announced = False
+            for port in self._ports:
+                port.send_errors.clear()
+                if choice == OFF:
                     port.close()
                 elif not port.is_open:
                     await port.open(self._host)
@@ -105,165 +146,75 @@ class Lan:
                         self._context.hub.notify("lan-failed", detail=port.problem)
             if self._seems_denied():
                 self._context.hub.notify("lan-failed", detail=DENIAL)
-            if mode == ANNOUNCE and not self._is_closed:
-                self._loops.start("lan", N_("On this Wi-Fi"), self._announce)
+            title = N_("On this Wi-Fi")
+            if choice == ANNOUNCE:
+                self._loops.start("lan", title, self._announce)
+            if choice in (ANNOUNCE, CIRCLES):
+                self._loops.start("beeps", title, partial(self.beeps.run, self._listeners.port))
 
     async def close(self) -> None:
         """Close the sockets permanently."""
         self._is_closed = True
-        await self.set_mode(OFF)
+        await self.apply(OFF)
+
+    def networks(self) -> list[Network]:
+        """Return the own networks on which this peer can be reached; none behind a proxy."""
+        if self._is_hidden:
+            return []
+        return [own for own in own_networks() if self._listeners.is_reached_at(own.host)]
 
     def _seems_denied(self) -> bool:
         """Try the permission. Without it, a socket that only listens gets no data and no error."""
         if not (local_network.NEEDS_PERMISSION and self.is_open):
             return False
-        return any(local_network.seems_denied(each.broadcast) for each in own_networks())
+        return any(local_network.seems_denied(own.broadcast) for own in own_networks())
 
-    def _on_announcement(self, announcement: Announcement) -> None:
-        is_mutual = "" in self._failures.values()  # our own last announcement went out
+    def _hear(
+        self, parse: Callable[[bytes], Announcement | None], data: bytes, _sender: str
+    ) -> None:
+        announcement = parse(data)
+        if announcement is None:
+            return
         for address in map(encode_address, announcement.addresses):
-            seen = events.PeerSeen(address, announcement.peer, announcement.is_verified, is_mutual)
+            seen = events.PeerSeen(
+                address, announcement.peer, announcement.is_verified, is_mutual=self._is_announced
+            )
             self._context.shell.deliver(seen)
 
     async def _announce(self) -> None:
         while True:
             # Interfaces come and go, so they are looked up each time.
-            self._failures = dict(self._announce_on(each) for each in self._networks())
+            were_sent = [self._announce_on(network) for network in self.networks()]
+            self._is_announced = any(were_sent)
             await asyncio.sleep(limits.LAN_ANNOUNCE_S)
 
     @property
     def _is_hidden(self) -> bool:
         return self._context.route.proxy is not None
 
-    def _networks(self) -> list[Network]:
-        if self._is_hidden:
-            return []
-        return [each for each in own_networks() if self._listeners.is_reached_at(each.host)]
-
-    def _announce_on(self, network: Network) -> tuple[str, str]:
-        """Announce this peer once; return the broadcast address and the error, "" for none."""
+    def _announce_on(self, network: Network) -> bool:
+        """Announce this peer once; return whether both kinds went out."""
         keyring = self._context.keyring
         address = encode_address(NetAddress(network.host, self._listeners.port, keyring.id))
-        try:
-            self._plain.send(encode_plain(address), network.broadcast)
-            self._signed.send(keyring.sign_announcement(address), network.broadcast)
-        except OSError as error:
-            if local_network.may_be_denial(error, network.broadcast):
-                return network.broadcast, DENIAL
-            return network.broadcast, error.strerror or str(error)
-        return network.broadcast, ""
+        is_plain_sent = self._plain.broadcast(encode_plain(address), network)
+        is_signed_sent = self._signed.broadcast(keyring.sign_announcement(address), network)
+        return is_plain_sent and is_signed_sent
 
 
-def chosen_mode(context: Context) -> str:
-    """Return the saved mode, or the default."""
-    chosen = context.store.local.setting(SETTING)
-    return str(chosen) if chosen in MODES else LISTEN
+def saved_choice(context: Context) -> str:
+    """Return the one of ``CHOICES`` that the owner has made, or else their default."""
+    local = context.store.local
+    if (chosen := local.setting(SETTING)) in CHOICES:
+        return str(chosen)
+    return CIRCLES if local.setting(BEEPS_BY_DEFAULT) else LISTEN
 
 
 def status_of(context: Context, lan: Lan | None) -> LanStatus:
-    """Return the effective state: a peer with a proxy only listens, whatever was chosen."""
-    mode = chosen_mode(context)
+    """Return the effective state: a peer with a proxy at most listens, whatever was chosen."""
+    choice = saved_choice(context)
     return LanStatus(
-        mode=LISTEN if mode == ANNOUNCE and context.route.proxy is not None else mode,
-        is_chosen=context.store.local.setting(SETTING) in MODES,
+        choice=LISTEN if choice != OFF and context.route.proxy is not None else choice,
+        is_chosen=context.store.local.setting(SETTING) in CHOICES,
         is_open=lan is not None and lan.is_open,
         problems=lan.problems if lan is not None else (),
     )
-
-
-class _Port(asyncio.DatagramProtocol):
-    """One UDP port, which parses and passes on announcements up to a rate limit."""
-
-    def __init__(
-        self,
-        number: int,
-        parse: Callable[[bytes], Announcement | None],
-        deliver: Callable[[Announcement], None],
-    ) -> None:
-        self._number = number
-        self._parse = parse
-        self._deliver = deliver
-        self._throttle = Throttle()
-        self._socket: socket.socket | None = None
-        self._transport: asyncio.DatagramTransport | None = None
-        self.problem: str = ""
-
-    @property
-    def is_open(self) -> bool:
-        return self._transport is not None
-
-    async def open(self, host: str) -> None:
-        """Bind the port, shared with other peers of this machine; set ``problem`` on failure."""
-        self.problem = ""
-        sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        try:
-            share_port(sock)
-            sock.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
-            sock.setblocking(False)
-            sock.bind((host, self._number))
-        except OSError as error:
-            sock.close()
-            self.problem = N_(
-                "Cannot find nearby peers on UDP port {port}: {words}.",
-                port=str(self._number),
-                words=error.strerror,
-            )
-            return
-        loop = asyncio.get_running_loop()
-        survive_resets()
-        transport, _protocol = await loop.create_datagram_endpoint(lambda: self, sock=sock)
-        self._socket = sock
-        self._transport = transport
-
-    def send(self, data: bytes, host: str) -> None:
-        """Send from this port, if it is open. Raises OSError."""
-        if self._socket is not None:
-            # Bypass the transport, so that an error is raised here.
-            self._socket.sendto(data, (host, self._number))
-
-    def close(self) -> None:
-        if self._transport is not None:
-            self._transport.close()
-        self._socket = self._transport = None
-
-    def datagram_received(self, data: bytes, addr: tuple[str | object, int]) -> None:
-        if not self.is_open or not self._throttle.admits(str(addr[0]), time.monotonic()):
-            return
-        announcement = self._parse(data)
-        if announcement is not None:
-            self._deliver(announcement)
-
-    def error_received(self, exc: Exception) -> None:
-        log.debug("lan-error", port=self._number, reason=str(exc))
-
-    def connection_lost(self, exc: Exception | None) -> None:
-        """Record a problem if the socket was lost other than by ``close``."""
-        if exc is not None and self.is_open:
-            self.problem = N_(
-                "UDP port {port} was lost: {words}.", port=str(self._number), words=exc
-            )
-            self._socket = self._transport = None
-
-
-class Throttle:
-    """Limits the datagrams per second, in total and per sender."""
-
-    __slots__ = ("_began", "_by_sender", "_count")
-
-    def __init__(self) -> None:
-        self._began = float("-inf")
-        self._count = 0
-        self._by_sender: dict[str, int] = {}
-
-    def admits(self, sender: str, now: float) -> bool:
-        """Count a datagram, and return whether to process it."""
-        if now - self._began >= 1.0:
-            self._began = now
-            self._count = 0
-            self._by_sender.clear()
-        count = self._by_sender.get(sender, 0)
-        if self._count >= limits.DATAGRAMS_PER_S_MAX or count >= limits.DATAGRAMS_PER_SENDER_S_MAX:
-            return False
-        self._count += 1
-        self._by_sender[sender] = count + 1
-        return True

@@ -8,7 +8,7 @@ import asyncio
 import socket
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from ipaddress import IPv4Interface, IPv6Network, ip_address
+from ipaddress import IPv4Address, IPv4Interface, IPv6Network, ip_address
 from typing import Protocol
 
 import msgspec
@@ -35,6 +35,11 @@ class Network(msgspec.Struct, frozen=True):
 
     host: str
     broadcast: str
+    prefix_bits: int = 24
+
+    def contains(self, host: str) -> bool:
+        """Return whether an IPv4 address is on this network."""
+        return IPv4Address(host) in IPv4Interface((self.host, self.prefix_bits)).network
 
 
 class _InterfaceAddress(Protocol):
@@ -192,5 +197,6 @@ def find_networks(
             interface = IPv4Interface(f"{own.address}/{own.netmask}")
             network = interface.network
             if interface.is_private and not interface.is_loopback and network.prefixlen <= 30:
-                found.append(Network(own.address, str(network.broadcast_address)))
+                broadcast = str(network.broadcast_address)
+                found.append(Network(own.address, broadcast, network.prefixlen))
     return found

@@ -99,7 +99,7 @@ class Settings(msgspec.Struct, frozen=True):
     has_lan: bool = False
     """Open the sockets for the local network. Only set for a peer that the user starts."""
     lan: str | None = None
-    """``announce``, ``listen`` or ``off``; saved."""
+    """``announce``, ``circles``, ``listen`` or ``off``; saved."""
     ws_port: int | None = None
     """The port for WebSocket connections; None for none."""
     proxy: str | None = None

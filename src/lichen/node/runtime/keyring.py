@@ -27,6 +27,7 @@ from lichen.feed.posters import SignedRequest, request_claim
 from lichen.feed.rooms import alias_claim, encode_signature, sign_in_claim
 from lichen.feed.sites import caller_claim
 from lichen.store.log import Stored
+from lichen.wire.beeps import PairKeys, pair_keys
 from lichen.wire.connection import Connection
 from lichen.wire.discovery import Announcement, encode_signed, parse_signed
 
@@ -160,6 +161,11 @@ class Keyring:
     def sign_announcement(self, address: str) -> bytes:
         """Return the signed announcement of an address for the local network."""
         return encode_signed(address, self._identity, self._network_key)
+
+    def beep_keys(self, feed: FeedId) -> PairKeys | None:
+        """Return the keys for beeps with a feed's computer; None if its id is not a usable key."""
+        secret = self._opener.shared_secret(feed)
+        return None if secret is None else pair_keys(secret, self._network_key, self.id, feed)
 
     def read_announcement(self, data: bytes) -> Announcement | None:
         """Parse a signed announcement; return None if it is invalid or of another network."""

@@ -28,7 +28,8 @@ IMPORT_BATCH_FIRST = 1000  # the first batch is small and each next one is up to
 # earlier ones, so that writing starts soon
 IMPORT_BLOCKS_AHEAD = 4  # blocks of lines that are read ahead: some 4 MB
 LAN_ANNOUNCE_S = 2.0  # as often as the JavaScript peers: one unseen for 10 s counts as gone
-DATAGRAMS_PER_S_MAX = 200  # announcements parsed per second: a hundred peers send two each
+BEEP_CHECK_S = 1.0  # between looks for new members and networks, and for members who are gone
+DATAGRAMS_PER_S_MAX = 200  # parsed per second on one port: a hundred peers send two each
 DATAGRAMS_PER_SENDER_S_MAX = 20  # of these from one machine, so that it cannot drown out others
 GUESTS_PER_INVITE_MAX = 8  # connections at once with the key of one invite: a use takes a moment
 GUESTS_PER_POSTER_MAX = 32  # a whole street may ask at once, and wait for the answer

@@ -20,6 +20,7 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.formats.sealing import OwnContent, Sequel
 from lichen.feed.message import FeedId, Message
 from lichen.gossip import events
+from lichen.gossip.exchange.replication import BLOCK
 from lichen.gossip.node import Node
 from lichen.node.errors import from_store_error, store_errors
 from lichen.node.first_message import require_warning
@@ -37,7 +38,7 @@ from lichen.node.net.blob_sharing import BlobSharing
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.endpoints import TRANSPORTS, transports_over
 from lichen.node.net.http import HttpClient
-from lichen.node.net.lan import SETTING, Lan, LanStatus, chosen_mode, status_of
+from lichen.node.net.lan import SETTING, Lan, LanStatus, saved_choice, status_of
 from lichen.node.net.links import LinkOwner
 from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import NetworkMonitor, read_clocks
@@ -87,6 +88,7 @@ from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
 from lichen.store.errors import StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
+from lichen.store.local import BEEPS_BY_DEFAULT
 from lichen.store.pending_writes import note_published
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
@@ -143,6 +145,8 @@ class Service:
         self.parts: dict[type[Part], Part] = {}
         """The running parts of the features, in the order of their creation."""
         self.listeners: Listeners | None = None
+        self.local_network: Lan | None = None
+        """None unless this peer listens, and was started to take part in the local network."""
         self.autostart: Autostart | None = None  # set by ``lichen start``
         self.started_at = time.time()
         self.is_clean_start = True
@@ -153,7 +157,6 @@ class Service:
         self._has_core = False
         """The store's threads report while it opens, which is before the other parts exist."""
         self._clocks = read_clocks()
-        self._lan: Lan | None = None
         self._monitor: NetworkMonitor | None = None
         self._sync_rate = RateMeter()
         self._audit_rate = RateMeter()
@@ -265,9 +268,17 @@ class Service:
         self.candidates.start()
         self._close_later(self.candidates.close)
         if self.settings.has_lan and not self.settings.hosted:
-            self._lan = Lan(self.context, self.listeners)
-            self._close_later(self._lan.close)
-            await self._lan.set_mode(chosen_mode(self.context))
+            self.local_network = Lan(self.context, self.listeners, self._computers_to_beep_for)
+            self._close_later(self.local_network.close)
+            await self.local_network.apply(saved_choice(self.context))
+
+    def _computers_to_beep_for(self) -> list[FeedId]:
+        """Return who may recognise this computer nearby. A block ends that, also a private one."""
+        graph = self.shell.core.graph
+        computers = [
+            feed for feed, is_public in self.circle_feeds.needs.fellows.items() if not is_public
+        ]
+        return [feed for feed in computers if graph.value(self.keyring.id, feed) != BLOCK]
 
     async def close(self) -> None:
         """Close listeners and connections, finish pending writes, and record a clean shutdown."""
@@ -390,7 +401,7 @@ class Service:
     @property
     def lan(self) -> LanStatus:
         """Return the state of discovery on the local network."""
-        return status_of(self.context, self._lan)
+        return status_of(self.context, self.local_network)
 
     def addresses(self) -> list[str]:
         """Return the addresses at which this peer listens, nearest first."""
@@ -421,11 +432,11 @@ class Service:
             self.auditing()
         self._store_events.on_audit(news)
 
-    async def set_lan(self, mode: str) -> None:
-        """Set and save the mode for the local network, one of ``lan.MODES``."""
+    async def set_lan(self, mode: str | None) -> None:
+        """Apply and save one of ``lan.CHOICES`` for the local network; None means the default."""
         self.store.local.set_setting(SETTING, mode)
-        if self._lan is not None:
-            await self._lan.set_mode(mode)
+        if self.local_network is not None:
+            await self.local_network.apply(saved_choice(self.context))
 
     def private_path(self, opened: Opened) -> str | None:
         """Return the path of the first app's page that shows a private message. Blocks."""
@@ -510,6 +521,8 @@ class Service:
             opened.callback(store.close)
             store.health.on_damage = self._store_events.on_damage
             identity, self.is_new_identity = open_identity(self.home, store, self.draw_identity)
+            if self.is_new_identity:
+                store.local.set_setting(BEEPS_BY_DEFAULT, True)
             opened.pop_all()
         self.keyring = self.context.keyring = Keyring(identity, network_key)
         return store
@@ -531,6 +544,8 @@ class Service:
             self.started_at = now.wall - (now.boot - self._clocks.boot)
             self.store.follow_clock()
         else:
+            if self.local_network is not None:
+                self.local_network.beeps.start_anew()
             for part in self.parts.values():
                 part.on_network_change()
         self.shell.deliver(event)

@@ -10,12 +10,13 @@ for the own feed, saved clocks are invalidated, and friend links are closed.
 
 import os
 from collections.abc import Callable, Generator, Iterable, Iterator
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, StoreError
+from lichen.store.local import LOCAL_SCHEMA, forget_beeps_default
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
 from lichen.store.maintenance.backup import (
     COPIED_FILES,
@@ -45,7 +46,7 @@ from lichen.store.maintenance.repair import note_changed_log
 from lichen.store.maintenance.report import Progress, RestoredMembers
 from lichen.store.maintenance.restored_blobs import write_blob
 from lichen.store.origin import ORIGIN_FILE, forget_origin
-from lichen.store.schema import delete_database
+from lichen.store.schema import delete_database, durable, open_for_writing
 from lichen.system.files import (
     flush_folder,
     flush_folders,
@@ -208,6 +209,9 @@ class Restore:
             # Set the guard before the rename, so that this log can never publish unguarded.
             note_changed_log(scratch, is_guarded=True, is_renumbered=False)
             forget_origin(scratch)
+            # The owner may have chosen to be hidden after the backup was made.
+            with closing(open_for_writing(scratch, LOCAL_SCHEMA)) as local, durable(local):
+                forget_beeps_default(local)
             self.links_closed = close_friend_links(scratch)
         if name in COPIED_FILES:
             delete_database(self._directory / name)  # an old write-ahead log must not meet it
