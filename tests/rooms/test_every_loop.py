@@ -135,11 +135,19 @@ async def turn_on_the_rest(at: Any, street: Street, other: Service, stack: Async
     for way in WAYS:
         await Reach.of(host).choose(way, True)
     LentNames.of(host).listen(LentName(other.keyring.id, "ana.test", 443), lambda *_: None)
-    plain, signed = (stack.enter_context(reserve_udp_port()) for _ in range(2))
+    plain, signed, circle = (stack.enter_context(reserve_udp_port()) for _ in range(3))
     assert host.listeners is not None
-    local = lan.Lan(host.context, host.listeners, host=HERE, plain_port=plain, signed_port=signed)
+    local = lan.Lan(
+        host.context,
+        host.listeners,
+        list,
+        host=HERE,
+        plain_port=plain,
+        signed_port=signed,
+        circle_port=circle,
+    )
     stack.push_async_callback(local.close)
-    await local.set_mode(lan.ANNOUNCE)
+    await local.apply(lan.ANNOUNCE)
     await (await stack.enter_async_context(open_web(other, 0))).devices._try_open()
     listener = stack.enter_context(listen(HERE, 0, ""))
     port = HttpsPort(listener, at.room, lambda _pipe: asyncio.sleep(0))

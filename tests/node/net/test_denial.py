@@ -94,14 +94,20 @@ def test_a_denied_gateway_is_not_taken_for_a_vpn(monkeypatch: pytest.MonkeyPatch
 def test_discovery_reports_a_denial_while_it_lasts(
     visit: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(lan.Lan, "_networks", lambda _self: [NETWORK])
+    monkeypatch.setattr(lan.Lan, "networks", lambda _self: [NETWORK])
 
     async def scene(site: Any) -> None:
         service = site.service
-        service._lan = lan.Lan(
-            service.context, SimpleNamespace(port=1), host="127.0.0.1", plain_port=0, signed_port=0
+        service.local_network = lan.Lan(
+            service.context,
+            SimpleNamespace(port=1),
+            list,
+            host="127.0.0.1",
+            plain_port=0,
+            signed_port=0,
+            circle_port=0,
         )
-        service._close_later(service._lan.close)
+        service._close_later(service.local_network.close)
         await service.set_lan(lan.LISTEN)
         assert (await site.call("status"))["lan"]["problems"] == [DENIAL]
         assert DENIAL in [each["words"] for each in await site.call("lichen.doctor")]

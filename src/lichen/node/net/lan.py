@@ -81,7 +81,7 @@ class Lan:
         signed_port: int = SIGNED_PORT,
         circle_port: int = beeps.PORT,
     ) -> None:
-        """``computers`` returns those that may recognise this peer by its beeps."""
+        """Open nothing yet. ``computers`` returns who may recognise this peer by its beeps."""
         self._context = context
         self._listeners = listeners
         self._host = host

@@ -275,9 +275,7 @@ class Service:
     def _computers_to_beep_for(self) -> list[FeedId]:
         """Return who may recognise this computer nearby. A block ends that, also a private one."""
         graph = self.shell.core.graph
-        computers = [
-            feed for feed, is_public in self.circle_feeds.needs.fellows.items() if not is_public
-        ]
+        computers = self.circle_feeds.computers()
         return [feed for feed in computers if graph.value(self.keyring.id, feed) != BLOCK]
 
     async def close(self) -> None:
