@@ -10,7 +10,9 @@ from lichen.gossip.connections import staging
 from lichen.node.net import lan
 
 _plain, _signed = (int(port) for port in os.environ["LICHEN_TEST_LAN_PORTS"].split())
-lan.Lan.__init__.__kwdefaults__.update(host="127.0.0.1", plain_port=_plain, signed_port=_signed)
+lan.Lan.__init__.__kwdefaults__.update(
+    host="127.0.0.1", plain_port=_plain, signed_port=_signed, circle_port=0
+)
 lan.own_networks = list
 staging.local_address = lambda address, _peer: address
 

@@ -357,3 +357,80 @@ def test_a_peer_at_a_site_counts_once_the_owner_gives_another_address(make_probe
         events.AddressAdded(events.Address(f"net:dan.example:8008~shs:{peer[1:45]}", peer))
     )
     assert probe.node.own_feed.counted_holders == [peer]
+
+
+def meet_on_wifi(probe: Any, number: int) -> None:
+    """Connect a computer that holds the newest own message, after its answer to a beep."""
+    peer = probe.ids[number]
+    address = f"net:192.168.1.{number}:8008~shs:{peer[1:45]}"
+    probe.dispatch(events.FellowHeard(address, peer, 15.0))
+    connection = events.ConnectionId(100 + number)
+    probe.dispatch(events.Connected(connection, peer, True, address, {}))
+    probe.give(connection, orjson.dumps({probe.own: 2}))
+
+
+def name_computers(probe: Any, *numbers: int, hosts: tuple[int, ...] = ()) -> None:
+    computers = frozenset(probe.ids[number] for number in numbers)
+    probe.dispatch(events.SitesChanged({}, frozenset(probe.ids[host] for host in hosts), computers))
+
+
+@pytest.mark.parametrize("hosts", [(), (1,)])
+@pytest.mark.parametrize("is_circle_known_first", [True, False])
+def test_peers_found_by_beeps_count_once_every_computer_of_the_circle_has_answered(
+    make_probe: Any, hosts: tuple[int, ...], is_circle_known_first: bool
+) -> None:
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
+    if is_circle_known_first:
+        name_computers(probe, 1, 2, 3, hosts=hosts)
+    meet_on_wifi(probe, 1)
+    meet_on_wifi(probe, 2)
+    name_computers(probe, 1, 2, 3, hosts=hosts)
+    probe.wait(100.0)
+    assert len(probe.node.own_feed.holders) == 2
+    assert probe.node.is_guarded, "the newest message may lie on the third computer"
+    meet_on_wifi(probe, 3)
+    probe.wait(11.0)
+    assert not probe.node.is_guarded
+
+
+@pytest.mark.parametrize(
+    ("caller", "computers", "counts"),
+    [
+        ("192.168.1.9:40000", (1, 3), False),
+        ("192.168.1.9:40000", (3,), True),
+        ("8.8.8.8:4", (1, 3), True),
+    ],
+)
+def test_a_circles_computer_that_calls_on_the_local_network_is_not_chosen_either(
+    make_probe: Any, caller: str, computers: tuple[int, ...], counts: bool
+) -> None:
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
+    name_computers(probe, *computers)
+    connection = events.ConnectionId(101)
+    probe.dispatch(events.Connected(connection, probe.ids[1], False, caller, {}))
+    session = probe.node._state.sessions[connection]
+    probe.node._state.record_own_claim(session, 1, probe.now)
+    assert probe.node.own_feed.holders == [probe.ids[1]]
+    assert bool(probe.node.own_feed.counted_holders) is counts
+
+
+def test_beeps_end_the_trust_in_the_hosts_copy_for_peers_at_sites_too(make_probe: Any) -> None:
+    probe = sites_probe(make_probe, 3)
+    name_computers(probe, 1, 2, 3, 4, hosts=(3,))
+    meet_on_wifi(probe, 3)
+    probe.wait(100.0)
+    assert probe.node.is_guarded
+
+
+def test_a_host_is_never_released_by_peers_found_by_beeps(make_probe: Any) -> None:
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 1)
+    name_computers(probe, 1, 2, hosts=(0,))
+    meet_on_wifi(probe, 1)
+    meet_on_wifi(probe, 2)
+    probe.wait(100.0)
+    assert probe.node.is_guarded
+    probe.dispatch(events.GuardLifted())
+    assert not probe.node.is_guarded

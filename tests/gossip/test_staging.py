@@ -368,3 +368,45 @@ def test_an_announcement_reveals_no_private_circle(make_probe: Any, is_public: b
     probe.dispatch(events.FellowsChanged({probe.ids[STRANGER]: is_public}))
     found = probe.dispatch(seen(STRANGER)) + probe.wait(5.0)
     assert bool(probe.of(effects.Dial, found)) == is_public
+
+
+def heard(number: int, lasts_s: float = 60.0, **place: Any) -> events.FellowHeard:
+    return events.FellowHeard(address(number, **place), lab_feed_id(number), lasts_s)
+
+
+def test_an_answer_to_a_beep_is_dialled_and_not_saved(make_probe: Any) -> None:
+    probe = make_probe()
+    probe.dispatch(heard(STRANGER))
+    assert probe.of(effects.Dial) == [effects.Dial(address(STRANGER), probe.ids[STRANGER])]
+    assert probe.of(effects.SaveAddress, probe.everything) == []
+
+
+@pytest.mark.parametrize("place", [{"host": "8.8.8.8"}, {"host": "127.0.0.1"}, {"port": 0}])
+def test_an_answer_leads_nowhere_but_the_local_network(make_probe: Any, place: Any) -> None:
+    probe = make_probe()
+    probe.dispatch(heard(STRANGER, **place))
+    assert (probe.of(effects.Dial), staged(probe)) == ([], [])
+
+
+def test_an_answer_lasts_as_long_as_it_says_and_delays_no_other_expiry(make_probe: Any) -> None:
+    probe = make_probe()
+    probe.dispatch(heard(STRANGER, lasts_s=60.0))
+    probe.wait(STAGED_S_MAX + 1)
+    probe.dispatch(seen(FRIEND))
+    probe.wait(STAGED_S_MAX + 1)
+    assert staged(probe) == [probe.ids[STRANGER]]
+    probe.wait(40.0)
+    assert staged(probe) == []
+
+
+def test_forged_announcements_do_not_undo_an_answer(make_probe: Any) -> None:
+    probe = make_probe()
+    for number in range(100, 100 + STAGED_PEERS_MAX):
+        probe.dispatch(seen(number, verified=False))
+    probe.dispatch(heard(STRANGER))
+    probe.dispatch(events.DialFailed(address(STRANGER), "connection-refused"))
+    probe.dispatch(seen(STRANGER, verified=False))
+    for port in range(1, 2 * STAGED_ADDRESSES_MAX):
+        probe.dispatch(seen(STRANGER, verified=False, port=port))
+    dials = probe.of(effects.Dial, probe.wait(5.0))
+    assert {dial.address for dial in dials} == {address(STRANGER)}

@@ -5,6 +5,7 @@ import json
 from typing import Any, get_args
 
 import pytest
+from msgspec.structs import replace
 from ports import reserve_port
 
 from lichen.api.client import OfflineClient
@@ -15,7 +16,7 @@ from lichen.feed.message import FeedId
 from lichen.gossip import events
 from lichen.gossip.status import Choice, Choices, Why
 from lichen.node.errors import ApiError
-from lichen.node.neighbours.reasons import REASONS, advice
+from lichen.node.neighbours.reasons import REASONS, advice, circle_advice
 from lichen.node.runtime.home import Settings
 from lichen.node.runtime.service import Service
 from lichen.people.abouts import encode_follow
@@ -119,3 +120,30 @@ def test_in_the_terminal(start: Any, open_peer: Any, capfd: pytest.CaptureFixtur
             assert (row["peer"], row["why"]) == (other.keyring.id, "asked")
 
     asyncio.run(scene())
+
+
+@pytest.mark.parametrize(
+    ("connected", "is_beeping", "has_proxy", "words"),
+    [
+        ("ab", True, False, "Every computer of your circles is connected"),
+        ("a", True, False, "when they next meet one"),
+        ("", True, False, "Join the same Wi-Fi"),
+        ("x", True, False, "Join the same Wi-Fi"),
+        ("", False, False, "“Only my circles”"),
+        ("", False, True, "Behind a proxy"),
+    ],
+)
+def test_advice_for_a_circle(connected: str, is_beeping: bool, has_proxy: bool, words: str) -> None:
+    links = tuple(replace(link(is_friend=False), peer=FeedId(name)) for name in connected)
+    choices = Choices(links, candidates=(link("failed"),))
+    computers = {FeedId("a"), FeedId("b")}
+    assert words in str(
+        circle_advice(choices, computers, is_beeping=is_beeping, has_proxy=has_proxy)
+    )
+
+
+def test_the_general_advice_holds_without_a_circle_or_with_friends() -> None:
+    assert circle_advice(Choices(), set(), is_beeping=True, has_proxy=False) is None
+    assert (
+        circle_advice(Choices((link(),)), {FeedId("b")}, is_beeping=True, has_proxy=False) is None
+    )

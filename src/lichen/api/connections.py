@@ -206,7 +206,7 @@ async def explain_peers(service: Service, _request: api.ExplainPeers) -> api.Exp
     core = service.shell.core
     now = asyncio.get_running_loop().time()
     choices = core.choices(now)
-    advice = advice_for(core, choices)
+    advice = advice_for(service, choices)
     totals = asdict(choices)
     del totals["links"], totals["candidates"]
     return api.Explanation(

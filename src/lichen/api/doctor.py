@@ -13,7 +13,7 @@ import apsw
 
 from lichen.feed.message import FeedId
 from lichen.node.net.failures import explain_failure
-from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
+from lichen.node.net.lan import ANNOUNCE, CIRCLES, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
 from lichen.node.runtime.apps import failed_folds, left_out_of
 from lichen.node.runtime.feature import used_features
@@ -331,11 +331,12 @@ def _lan(service: Service) -> Iterator[Finding]:
         remedy = N_("Fix that, or turn local discovery off: lichen lan off")
         yield Finding("lan", "warn", words, remedy)
     if not status.problems:
-        yield Finding("lan", "ok", _LAN_WORDS[status.mode])
+        yield Finding("lan", "ok", _LAN_WORDS[status.choice])
 
 
 _LAN_WORDS = {
     ANNOUNCE: N_("Others on the local network can see your computer."),
+    CIRCLES: N_("On the local network, only the members of your private circles recognise you."),
     LISTEN: N_("Your computer can see others on the local network, but they cannot see it."),
     OFF: N_("Local discovery is off."),
 }

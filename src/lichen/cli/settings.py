@@ -19,7 +19,7 @@ from lichen.node.errors import ApiError
 
 Plain = str | int | bool | None
 """A value as the config file and ``--json`` write it."""
-LAN_MODES = {"on": "announce", "quiet": "listen", "off": "off"}
+LAN_MODES = {"on": "announce", "circles": "circles", "quiet": "listen", "off": "off"}
 """The peer's name for each value of the setting ``lan``."""
 LAN_WORDS = {mode: word for word, mode in LAN_MODES.items()}
 
@@ -157,8 +157,8 @@ START: tuple[Setting, ...] = (
         click.types.FuncParamType(_parse_lan),
         "",
         _(
-            "Be visible on the local network, or turn local discovery off; the choice is saved. By "
-            "default, you see peers there, but they cannot see you."
+            "Be visible on the local network, or turn local discovery off; the choice is saved. "
+            "For the choices in between, see: lichen lan --help"
         ),
     ),
     Setting(

@@ -344,10 +344,12 @@ class SitesChanged(Event, frozen=True):
     """The sites that the owner's private circles name, and the hosts of these circles.
 
     ``addresses`` has everybody who has ever offered a site, also if it is no longer to be dialled.
+    ``computers`` are all other computers of these circles, with or without a site.
     """
 
     addresses: Mapping[FeedId, tuple[str, ...]]
     hosts: frozenset[FeedId]
+    computers: frozenset[FeedId] = frozenset()
 
 
 class PartnersChanged(Event, frozen=True):

@@ -93,7 +93,7 @@ class Node:
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
             events.FellowsChanged: self._on_fellows_changed,
-            events.SitesChanged: neighbours.sites.on_changed,
+            events.SitesChanged: lifecycle.on_sites_changed,
             events.PartnersChanged: self._on_partners_changed,
             events.FeedsRemoved: self._on_feeds_removed,
             events.HostingChanged: self._on_hosting_changed,

@@ -24,6 +24,7 @@ from lichen.gossip.connections.neighbours import NOT_NEEDED, Neighbours
 from lichen.gossip.connections.probes import Probes
 from lichen.gossip.connections.schedule import NO_ANSWER, AddressStatus, Entry
 from lichen.gossip.connections.session import Session
+from lichen.gossip.connections.unasked import is_unasked
 from lichen.gossip.effects import Close, Dial, ForgetAddress, Notify, SaveAddress
 from lichen.gossip.events import (
     CALLED_US,
@@ -41,6 +42,7 @@ from lichen.gossip.events import (
     NetworkChanged,
     PeerDismissed,
     Resumed,
+    SitesChanged,
 )
 from lichen.gossip.limits import (
     CONNECTIONS_MAX,
@@ -151,7 +153,7 @@ class Lifecycle:
         if event.is_client:
             self._reached(event, now)
         session.source = self._schedule.source(event.address) if event.is_client else CALLED_US
-        session.is_through_site = self._neighbours.sites.is_only_way(session)
+        session.is_through_site = self._is_unasked(session)
         reason = self._find_objection(event, now) or self._find_place(session, now)
         if reason is not None:
             state.out.append(Close(event.connection, reason))
@@ -172,6 +174,22 @@ class Lifecycle:
         self._calls.connected(session, now)
         self.probes.connected(session, now)
         state.timers.set("idle", now + IDLE_S_MAX, event.connection)
+
+    def _is_unasked(self, session: Session) -> bool:
+        computers = self._state.own_feed.circle_computers
+        return is_unasked(session, self._neighbours.sites, self._schedule, computers)
+
+    def on_sites_changed(self, event: SitesChanged, now: float) -> None:
+        """Dial the sites of the owner's circles, and tell the guard whom to wait for."""
+        state = self._state
+        self._neighbours.sites.on_changed(event, now)
+        state.own_feed.set_circles(event.hosts, event.computers, now)
+        # After a restore, a computer may connect before its circle has been read.
+        for session in state.sessions.values():
+            if not session.is_through_site and self._is_unasked(session):
+                session.is_through_site = True
+                state.own_feed.doubt(session.peer)
+        state.sync_guard()
 
     def _open_in_process(self, session: Session, now: float) -> None:
         if (old := self._by_peer.get(session.peer)) is not None:
@@ -266,7 +284,7 @@ class Lifecycle:
             session.is_pinned = True
             self._calls.whoami.test(session, now)
             self._state.timers.set("confidants", now)
-            if session.is_through_site and not self._neighbours.sites.is_only_way(session):
+            if session.is_through_site and not self._is_unasked(session):
                 session.is_through_site = False
                 self._state.own_feed.note_way(session.peer, is_through_site=False)
                 self._state.sync_guard()

@@ -7,9 +7,8 @@ from collections.abc import Mapping
 
 from lichen.feed.message import FeedId
 from lichen.gossip.connections.schedule import Schedule
-from lichen.gossip.connections.session import Session
 from lichen.gossip.effects import ForgetAddress, SaveAddress
-from lichen.gossip.events import AT_OWN_SITE, FROM_SITE, Address, SitesChanged
+from lichen.gossip.events import FROM_SITE, Address, SitesChanged
 from lichen.gossip.state import CoreState
 
 
@@ -24,7 +23,7 @@ class Sites:
         self._addresses: Mapping[FeedId, tuple[str, ...]] = {}
 
     def on_changed(self, event: SitesChanged, now: float) -> None:
-        """Dial the new sites, forget the former ones, and tell the guard whom to wait for."""
+        """Dial the new sites, and forget the former ones."""
         state = self._state
         self._addresses = event.addresses
         for peer, addresses in event.addresses.items():
@@ -33,8 +32,6 @@ class Sites:
             # While an identity comes back, the latest offers may not have arrived yet.
             if not state.own_feed.is_guarded:
                 self._forget_former(peer)
-        state.own_feed.circle_hosts = event.hosts
-        state.sync_guard()
         state.timers.set("dial", now)
 
     def _add(self, site: Address, now: float) -> None:
@@ -51,15 +48,7 @@ class Sites:
         """Return whether a circle names a site of a peer."""
         return bool(self._addresses.get(peer))
 
-    def _is_site(self, peer: FeedId, address: str) -> bool:
+    def is_site(self, peer: FeedId, address: str) -> bool:
         """Return whether an address is that of a site, even if it first came from a link."""
         is_named = address in self._addresses.get(peer, ())
         return is_named or self._schedule.source(address) == FROM_SITE
-
-    def is_only_way(self, session: Session) -> bool:
-        """Return whether a site has led to a peer that is neither nearby nor asked for."""
-        peer = session.peer
-        if session.address != AT_OWN_SITE and not self._is_site(peer, session.address):
-            return False
-        others = (each for each in self._schedule.of(peer) if not self._is_site(peer, each.address))
-        return not any(each.is_pinned or each.is_nearby for each in others)

@@ -159,6 +159,14 @@ def local_address(text: str, peer: FeedId) -> str | None:
     return encode_address(NetAddress(str(host), address.port, peer))
 
 
+def is_local_host(text: str) -> bool:
+    """Return whether a text is an IP address of another machine on a private network."""
+    try:
+        return _is_local(ip_address(text))
+    except ValueError:
+        return False
+
+
 def _is_local(host: IPv4Address | IPv6Address) -> bool:
     if host.is_loopback or host.is_multicast or host.is_unspecified or host.is_reserved:
         return False

@@ -11,9 +11,9 @@ user when the guard is lifted.
 
 Peers of one host are restored together, so the claim of one counts only while it is ahead.
 
-Members find each other through a circle's sites without anybody choosing them, and the newest own
-message may have reached only the circle's host. So they count once that host has answered, and
-never for a host itself.
+The computers of a private circle find each other through sites and beeps without anybody choosing
+them (``connections.unasked``), and the newest own message may have reached only one of them. So
+they count once every computer of the circle has answered, and never for a host itself.
 """
 
 from collections.abc import Iterable
@@ -31,6 +31,7 @@ class OwnFeed:
         "_newest",
         "_same_host",
         "asked",
+        "circle_computers",
         "circle_hosts",
         "claims",
         "has_new_claims",
@@ -52,6 +53,8 @@ class OwnFeed:
         """The peers with a claim that were found only through a site."""
         self.circle_hosts: frozenset[FeedId] = frozenset()
         """The hosts of the owner's circles. If this peer is one, it waits for itself in vain."""
+        self.circle_computers: frozenset[FeedId] = frozenset()
+        """The other computers of the owner's private circles."""
         self._newest = 0
         self._same_host: frozenset[FeedId] = frozenset()
         self._gone: dict[FeedId, float] = {}
@@ -103,6 +106,21 @@ class OwnFeed:
         self.through_sites = {}
         self._gone = {}
 
+    def set_circles(
+        self, hosts: frozenset[FeedId], computers: frozenset[FeedId], now: float
+    ) -> None:
+        """Name the hosts and the other computers of the owner's private circles."""
+        if computers != self.circle_computers:
+            self._changed_at = now  # the minutes are arriving, and may name further computers
+        self.circle_hosts = hosts
+        self.circle_computers = computers
+
+    def doubt(self, peer: FeedId) -> None:
+        """Record that a peer which has answered turns out to be one that nobody asked for."""
+        if peer in self.claims and peer not in self.through_sites:
+            self.through_sites[peer] = None
+            self.has_new_claims = True
+
     def note_way(self, peer: FeedId, *, is_through_site: bool) -> None:
         """Record how a peer was found, before its claim. Any other way outweighs a site."""
         if is_through_site and self.is_guarded and peer not in self.claims:
@@ -142,7 +160,8 @@ class OwnFeed:
     @property
     def counted_holders(self) -> list[FeedId]:
         """The holders that count towards lifting the guard."""
-        if self.circle_hosts and all(map(self.claims.get, self.circle_hosts)):
+        awaited = self.circle_hosts | self.circle_computers
+        if awaited and all(map(self.claims.get, awaited)):
             return self.holders
         return [peer for peer in self.holders if peer not in self.through_sites]
 

@@ -92,6 +92,8 @@ class Status(msgspec.Struct, frozen=True):
     """The number of paired devices."""
     has_checked_words: bool = False
     """The owner has shown to have the recovery words."""
+    is_hidden_by_default: bool = False
+    """The peer could beep for its private circles, but its owner has not been asked yet."""
 
 
 class Peer:
@@ -547,11 +549,14 @@ class Peer:
         """Return the peer's addresses and whether publishing is allowed."""
         service = self._service
         core = service.shell.core.snapshot()
+        lan = service.lan
+        can_beep = service.local_network is not None and service.route.proxy is None
         return Status(
             is_guarded=service.gate.stops_caller(),
             is_paused=service.store.pause is not None,
             addresses=tuple(service.addresses()),
-            lan_mode=service.lan.mode,
+            lan_mode=lan.mode,
+            is_hidden_by_default=can_beep and not (lan.is_chosen or lan.allows_beeps),
             nearby=tuple((each.peer, each.address) for each in core.staged),
             has_proxy=service.route.proxy is not None,
             has_met=service.store.local.has_clocks(),

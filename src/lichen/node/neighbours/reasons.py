@@ -1,10 +1,14 @@
 """Explains the core's choice of neighbours, for both pages and the terminal."""
 
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
-from lichen.gossip.node import Node
+from lichen.feed.message import FeedId
 from lichen.gossip.status import Choice, Choices, Why
 from lichen.words import N_, N_many
+
+if TYPE_CHECKING:
+    from lichen.node.runtime.service import Service
 
 __all__ = [
     "REASONS",
@@ -12,6 +16,7 @@ __all__ = [
     "Choices",
     "advice",
     "advice_for",
+    "circle_advice",
     "describe_feeds",
     "describe_slots",
     "describe_source",
@@ -98,10 +103,49 @@ def describe_slots(choices: Choices) -> str:
     )
 
 
-def advice_for(core: Node, choices: Choices) -> str:
+def advice_for(service: "Service", choices: Choices) -> str:
     """Return the advice for a peer as it is now."""
+    core = service.shell.core
+    about_circles = circle_advice(
+        choices,
+        service.circle_feeds.computers(),
+        is_beeping=service.lan.allows_beeps,
+        has_proxy=service.route.proxy is not None,
+    )
+    if about_circles is not None:
+        return about_circles
     is_heard = any(each.wants_own or not each.has_begun for each in core.exchanges())
     return advice(choices, has_nearby=bool(core.snapshot().staged), is_heard=is_heard)
+
+
+def circle_advice(
+    choices: Choices, computers: set[FeedId], *, is_beeping: bool, has_proxy: bool
+) -> str | None:
+    """Return how the ``computers`` of the owner's private circles are reached, or could be.
+
+    Return None if there are none, or if friends are connected: the general advice then fits.
+    """
+    if not computers or any(link.is_friend for link in choices.links):
+        return None
+    connected = computers & {link.peer for link in choices.links}
+    if connected == computers:
+        return N_("Every computer of your circles is connected.")
+    if connected:
+        return N_("The other computers of your circles get your messages when they next meet one.")
+    if has_proxy:
+        return N_(
+            "No other computer of your circle is within reach. Behind a proxy, you need a room "
+            "or a member with a public address."
+        )
+    if not is_beeping:
+        return N_(
+            "No other computer of your circle is within reach. They can find this one on a Wi-Fi "
+            "if you choose “Only my circles” in Settings."
+        )
+    return N_(
+        "No other computer of your circle is within reach. Join the same Wi-Fi as one of them: "
+        "it must run Lichen, and not be hidden."
+    )
 
 
 def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:

@@ -325,7 +325,8 @@ class CircleFeeds:
         hosts = {host for each in needs.streets for host in each.hosts}
         if last_host := needs.named_hosts.get(self._context.keyring.id):
             hosts.add(last_host)
-        return SitesChanged(needs.sites if self._is_online else {}, frozenset(hosts))
+        sites = needs.sites if self._is_online else {}
+        return SitesChanged(sites, frozenset(hosts), frozenset(needs.computers))
 
 
 def _fellows_changed(needs: Needs) -> FellowsChanged:

@@ -55,10 +55,8 @@ def guard_progress(context: Context) -> Phrase:
         return N_("Two have confirmed it. Keep Lichen running for a few more seconds.")
     if guard.holders != guard.counted_holders:
         if context.keyring.id in guard.circle_hosts:
-            return N_(
-                "Computers that came through a site do not count on a host, so decide yourself."
-            )
-        return N_("Your neighbours' computers count only once your circle's host has answered.")
+            return N_("On a host, your neighbours' computers do not count, so decide yourself.")
+        return N_("The computers of your circle count only once all of them have answered.")
     if guard.holders:
         return N_("One has confirmed it.")
     if not guard.claims and all(each.address == IN_PROCESS for each in core.snapshot().peers):

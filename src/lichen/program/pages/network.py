@@ -73,7 +73,7 @@ async def show_network(visit: OwnVisit) -> Answer:
     chosen = {each.peer: each for each in (*choices.candidates, *choices.links)}
     brought = {each.peer: each.brought for each in choices.links}
     pubs = _pubs(visit, choices)
-    advice = reasons.advice_for(service.shell.core, choices)
+    advice = reasons.advice_for(service, choices)
     feeds = {row.peer for rows in (links, addresses, pubs, nearby, staged) for row in rows}
     feeds |= {each.used_by for each in given if each.used_by}
     feeds |= {joined.peer} if joined else set()
@@ -110,6 +110,7 @@ async def show_network(visit: OwnVisit) -> Answer:
             "ways": _ways(visit.words),
             "faces": await visit.peer.faces(feeds),
             "lan": service.lan.mode,
+            "lan_choice": service.lan.choice,
             "reachable": service.listeners.addresses() if service.listeners else [],
             "version": version,
             "typed": visit.query.get("address", ""),
@@ -119,6 +120,7 @@ async def show_network(visit: OwnVisit) -> Answer:
             # The reasons for connections reveal private follows and blocks.
             "why": lambda peer: _why(chosen.get(peer), visit.words),
             "advice": advice,
+            "has_circle": bool(service.circle_feeds.computers()),
             "reach": reached,
             "radio": radio.summary(visit),
             "lan_problems": service.lan.problems,
@@ -242,7 +244,8 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
         ],
         [(a.peer, a.address, a.failures, a.last_error) for a in status.addresses],
         [(s.peer, s.address) for s in status.staged],
-        visit.service.lan.mode,
+        visit.service.lan.choice,
+        sorted(visit.service.circle_feeds.computers()),
         list(map(str, visit.service.lan.problems)),
         visit.service.peer_for("").introductions_version(),
         [visit.service.shell.core.room(room) for room in visit.service.rooms.joined],

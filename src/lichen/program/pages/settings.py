@@ -43,6 +43,7 @@ async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) ->
             "language": local.setting(LANGUAGE_SETTING) or "",
             "looks": {name: local.setting(name) or choices[0] for name, choices in CHOICES.items()},
             "lan": service.lan.mode,
+            "lan_choice": service.lan.choice,
             "strangers": "on" if service.candidates.discloses_to_strangers else "off",
             "uses_pubs": service.candidates.uses_pubs,
             "proxy": service.route.shown,

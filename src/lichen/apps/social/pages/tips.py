@@ -69,6 +69,10 @@ HOSTED_WORDS = Tip(
     N_("Write down your recovery words, in case your phone is lost."),
     can_end=False,
 )
+BEEPS = Tip(
+    "beeps", "wifi", "/settings#lan", N_("Let your circle find this computer on any Wi-Fi?")
+)
+"""A question with its own form. It is not in ``TIPS``, since only an answer dismisses it."""
 TIPS = {
     tip.name: tip
     for tip in (LINK, WORDS, HOSTED_WORDS, MEET, NAME, START, PHONE, MENU, PICTURE, NOTIFY)
@@ -85,6 +89,9 @@ async def next_tip(visit: Visit) -> Tip | None:
     if visit.is_twin:
         return None
     status = visit.peer.status()
+    # Also while the guard is up: the circle's computers can bring the own feed back.
+    if status.is_hidden_by_default and await _has_private_circle(visit):
+        return BEEPS
     if status.is_guarded:
         return None
     if visit.peer.host:
@@ -104,6 +111,13 @@ async def next_tip(visit: Visit) -> Tip | None:
     due = (tip for tip in _due(visit.peer) if tip in wanted)
     tip = await asyncio.to_thread(lambda: next(due, None)) if wanted else None
     return tip and msgspec.structs.replace(tip, path=tip.path.format(own=segment_of(visit.peer.id)))
+
+
+async def _has_private_circle(visit: Visit) -> bool:
+    """Return whether the owner is in a private circle. Only their computer is asked about it."""
+    if visit.device:
+        return False
+    return any(circle.group for circle in await asyncio.to_thread(visit.peer.circles.joined))
 
 
 def _hosted_tip(visit: Visit, *, has_checked_words: bool) -> Tip | None:

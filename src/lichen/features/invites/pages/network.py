@@ -20,7 +20,7 @@ from lichen.words import N_, Words
 REASON_CHARACTERS_MAX = 200
 """The length limit for a reason. Lichen's own are one sentence."""
 _BACK = re.compile(
-    r"/network/(invite|rooms)|/recovery/progress|/settings/hosting/anywhere|/welcome"
+    r"/|/network/(invite|rooms)|/recovery/progress|/settings/hosting/anywhere|/welcome"
     r"|/circles(/[\w-]+/poster)?",
     re.ASCII,
 )

@@ -33,6 +33,8 @@ class Comeback(msgspec.Struct, frozen=True):
     is_behind: bool
     """A peer reports own messages that are not here."""
     members: RestoredMembers | None
+    would_be_found: bool = False
+    """The peer knows other computers of its private circles, but does not beep for them."""
 
 
 async def _read_comeback(visit: OwnVisit) -> Comeback:
@@ -40,12 +42,15 @@ async def _read_comeback(visit: OwnVisit) -> Comeback:
     status = visit.peer.status()
     people = [*dict.fromkeys([*returned.asked, *visit.peer.neighbours()])]
     offered = dict(status.nearby) | returned.pubs
+    is_hidden = status.lan_mode == "listen" and not status.has_proxy
+    has_computers = bool(visit.service.circle_feeds.computers())
     return Comeback(
         returned=returned,
         people=people,
         offered=offered,
         rooms=status.rooms,
-        is_hidden=status.lan_mode == "listen" and not status.has_proxy,
+        is_hidden=is_hidden,
+        would_be_found=is_hidden and has_computers and not visit.service.lan.allows_beeps,
         faces=await visit.peer.faces([*people, *offered]),
         is_behind=bool(visit.service.shell.core.own_feed.unmet),
         members=msgspec.convert(

@@ -17,11 +17,12 @@ from lichen.cli.settings import LAN_MODES
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _, ngettext
 
-_MODE_WORDS = {
+_CHOICE_WORDS = {
     "announce": _("You can see peers on the local network, and they can see you."),
+    "circles": _("On the local network, only the members of your private circles recognise you."),
     "listen": _(
-        "You can see peers on the local network, but they cannot see you. To be visible: "
-        "lichen lan on"
+        "You can see peers on the local network, but they cannot see you. To let your private "
+        "circles find you: lichen lan circles"
     ),
     "off": _("Local discovery is off. To find peers nearby: lichen lan quiet"),
 }
@@ -149,20 +150,21 @@ def _seconds_ago(seconds: float) -> str:
     return ngettext("{n} second ago", "{n} seconds ago", int(seconds)).format(n=int(seconds))
 
 
-@command("lan", examples=("lichen lan", "lichen lan on", "lichen lan quiet", "lichen lan off"))
+@command("lan", examples=("lichen lan", "lichen lan circles", "lichen lan on", "lichen lan off"))
 @click.argument(
-    "mode", metavar="[on|quiet|off]", type=click.Choice(list(LAN_MODES)), required=False
+    "mode", metavar="[on|circles|quiet|off]", type=click.Choice(list(LAN_MODES)), required=False
 )
 async def lan_command(session: Session, mode: str | None) -> None:
     """Show or set discovery on the local network; the setting is saved.
 
-    on: find peers there and let them find you. quiet: find them but stay hidden (the default). off:
-    neither.
+    on: everybody there sees your id. circles: only the computers of your private circles find you;
+    this is the default of a new identity. quiet: find others, but send nothing. off: do neither.
     """
     async with session.client() as client:
         answer = await api.SetLan(None if mode is None else LAN_MODES[mode]).call(client)
     session.reconfigure("lan", mode)
-    session.out.value(answer, str(_MODE_WORDS.get(answer.mode, "")))
+    # A running peer of an earlier version reports only the mode.
+    session.out.value(answer, str(_CHOICE_WORDS.get(answer.choice or answer.mode, "")))
     if not client.is_live:
         session.out.info(_("No peer is running here; this takes effect at the next start."))
     warn_of_lan(session.out, answer)

@@ -263,6 +263,7 @@ async def _introduce(out: Output, service: "Service", *, is_brief: bool) -> None
             "directory": str(service.home.directory),
             "isNewIdentity": service.is_new_identity,
             "lan": service.lan.mode,
+            "lanChoice": service.lan.choice,
             "proxy": service.route.shown,
             "ssbFolder": service.settings.ssb_folder,
             "paused": to_json(pause),
@@ -297,9 +298,14 @@ async def _describe(
         return
     if service.route.shown:
         out.info(_("While a proxy is set, you are not announced on the local network."))
+    elif not service.lan.is_chosen and service.lan.allows_beeps:
+        out.info(_("On the local network, only the members of your private circles recognise you."))
     elif not service.lan.is_chosen:
         out.info(
-            _("You can see peers nearby, but they cannot see you. To be visible: lichen lan on")
+            _(
+                "You can see peers on the local network, but they cannot see you. To let your "
+                "private circles find you: lichen lan circles"
+            )
         )
     out.info(
         _("Press Ctrl-C to stop. In another terminal: lichen post, lichen connect, lichen follow")

@@ -5,7 +5,7 @@ import re
 import click
 
 from lichen.api.requests.connections import SaveSetting
-from lichen.api.saved_settings import SAVED, read_saved
+from lichen.api.saved_settings import SAVED, default_lan, read_saved
 from lichen.cli import settings
 from lichen.cli.command import command, command_group, usage_error
 from lichen.cli.config import BY_NAME, change_config, config_path, name_of, unknown_words
@@ -35,7 +35,6 @@ DEFAULTS: dict[str, Plain] = {
     "hops": HOPS_DEFAULT,
     "verify": Settings().verify,
     "blob_limit": Settings().blob_limit,
-    "lan": "quiet",
     "proxy": "off",
     "metered": False,
     "pubs": True,
@@ -171,6 +170,7 @@ def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
     with store_errors():
         saved = read_saved(directory)
         bound = read_binding(directory)
+    defaults = DEFAULTS | {"lan": LAN_WORDS[default_lan(session.home, saved)]}
     saved["lan"] = LAN_WORDS.get(str(saved.get("lan")))
     found: dict[str, tuple[Plain, str, str]] = {}
     for setting in settings.START:
@@ -184,13 +184,22 @@ def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
             (getattr(bound, name, None), "saved", directory / LOG_FILE),
         )
         given = (layer for layer in layers if layer[0] is not None)
-        value, kind, source = next(given, (DEFAULTS.get(name), "default", ""))
+        value, kind, source = next(given, (defaults.get(name), "default", ""))
         found[name] = (settings.plain(directory if name == "home" else value), kind, str(source))
     return found
 
 
 def _record(name: str, value: Plain, kind: str, source: str) -> JsonValue:
-    return {"name": name, "value": value, "origin": kind, "source": source or None}
+    record: dict[str, JsonValue] = {
+        "name": name,
+        "value": value,
+        "origin": kind,
+        "source": source or None,
+    }
+    if name == "lan":
+        # Scripts know only on, quiet and off as values, so "circles" has a member of its own.
+        record |= {"value": "quiet" if value == "circles" else value, "choice": value}
+    return record
 
 
 def _text(value: Plain) -> str:
