@@ -1,4 +1,7 @@
-"""Computers at a host's site, in circles where somebody still runs the release a7f43747."""
+"""Computers at a host's site, in circles where somebody still runs a release.
+
+That release is a7f43747, which serves only browsers, unless a test names another.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -60,8 +63,6 @@ def start_laptop(machine: Machine) -> Neighbour:
 
 
 def test_a_released_site_serves_only_browsers_but_counts_as_answering(machine: Machine) -> None:
-    for part in "program", "site":
-        RELEASE.unpack(part, machine.folder / RELEASE.commit)
     street = Street(machine)
     host = street.add("host", RELEASE)
     standby = street.add("standby")

@@ -37,6 +37,18 @@ class Release:
             archive.extractall(folder)
         return folder
 
+    def unpack_code(self, folder: Path) -> Path:
+        """Unpack the release's program and pages, once, and return the entry for ``PYTHONPATH``.
+
+        With that entry first, any Python of these tests runs the release as ``-m lichen``.
+        """
+        checkout = folder / self.commit
+        if not checkout.exists():
+            self.unpack("program", checkout)
+            if (self.folder / "site.tar.xz").exists():
+                self.unpack("site", checkout)
+        return checkout / "src"
+
     def label(self, question: list[Any]) -> str:
         """Return a question as it is written in the recorder, with ``$name`` for an id."""
         label = " ".join(each if isinstance(each, str) else json.dumps(each) for each in question)

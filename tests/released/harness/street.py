@@ -34,10 +34,7 @@ class Neighbour(ExitStack):
         variables = self._machine.environment | {"LICHEN_HOME": str(self._home)}
         spawn = forking.spawn
         if release is not None:
-            program = self._machine.folder / release.commit
-            if not program.exists():
-                release.unpack("program", program)
-            variables["PYTHONPATH"] += f"{os.pathsep}{program / 'src'}"
+            variables["PYTHONPATH"] += f"{os.pathsep}{release.unpack_code(self._machine.folder)}"
             spawn = subprocess.Popen  # a forked process has imported the current code
         command = [sys.executable, str(HARNESS / "launcher.py"), "run", *PEER, "--json"]
         command += [] if has_web else ["--no-web"]

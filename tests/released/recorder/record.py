@@ -49,8 +49,9 @@ SITE = (
     "src/lichen/apps/*/pages/*.py",
     *("src/lichen/web/templates", "src/lichen/web/static"),
     *("src/lichen/features/*/templates/*", "src/lichen/features/*/static/*"),
+    *("src/lichen/apps/*/templates/*", "src/lichen/apps/*/static/*"),
 )
-"""What a host needs besides ``PROGRAM`` to answer a visitor who is not signed in."""
+"""What the web app and a host's site need besides ``PROGRAM``, to serve pages in English."""
 
 
 def save(name: str, value: Any) -> None:
