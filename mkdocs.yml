@@ -49,6 +49,7 @@ nav:
   - Everyday use:
       - guides/hosted.md
       - guides/circles.md
+      - guides/nearby.md
       - guides/poster.md
       - guides/private.md
       - guides/gatherings.md
@@ -135,6 +136,7 @@ nav:
       - reference/sdk.md
       - reference/messages.md
       - reference/circle-rules.md
+      - reference/beeps.md
       - reference/radio.md
       - reference/ssb-server.md
       - reference/compatibility.md

@@ -158,7 +158,7 @@ async def lan_command(session: Session, mode: str | None) -> None:
     """Show or set discovery on the local network; the setting is saved.
 
     on: everybody there sees your id. circles: only the computers of your private circles find you;
-    this is the default of a new identity. quiet: find others, but send nothing. off: do neither.
+    this is the default of a new identity. quiet: find others, but stay hidden. off: do neither.
     """
     async with session.client() as client:
         answer = await api.SetLan(None if mode is None else LAN_MODES[mode]).call(client)
