@@ -45,7 +45,7 @@ async def test_two_stale_sites_do_not_lift_the_guard(
     back = await laptops.start("back")
     guard = back.service.shell.core.own_feed
     assert (len(guard.holders), guard.opens_at) == (2, None)
-    assert "once your circle's host has answered" in publishing_of(back.service.context).words
+    assert "once all of them have answered" in publishing_of(back.service.context).words
 
     await laptops.start("Ana")
     await until(lambda: not back.service.shell.is_guarded)
