@@ -100,6 +100,16 @@ async def test_a_name_from_a_private_circle_is_not_sent_to_a_friend(at: Any, pee
         assert [each["name"] for each in await call(ana, "invite.requests")] == [""]
 
 
+async def test_a_guest_cannot_change_the_feed_after_seeing_the_nonce(at: Any, peer: Any) -> None:
+    async with peer("ana") as ana:
+        made = await invite(at, ana)
+        links = FriendLinks.of(ana)
+        key = links.given[made["id"]].short.id
+        await links.use(key, lab_feed_id(0), {"commitment": short_links.commitment_to("nonce")})
+        with pytest.raises(ApiError, match="refused"):
+            await links.use(key, lab_feed_id(1), {"nonce": "nonce"})
+
+
 async def test_requests_are_bounded_and_end_with_the_link(at: Any, peer: Any) -> None:
     async with peer("ana") as ana, peer("ben") as ben:
         made, links = await invite(at, ana), FriendLinks.of(ana)

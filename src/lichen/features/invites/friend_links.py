@@ -184,8 +184,11 @@ class FriendLinks(Part):
         super().__init__(service)
         self._circles = service.peer_for("").circles
         self.on_use: Callable[[], None] = lambda: None
-        self._nonces: dict[FeedId, dict[str, str]] = {}
-        """For each link, the nonce that answered a commitment; empty once it was used."""
+        self._nonces: dict[FeedId, dict[tuple[FeedId, str], str]] = {}
+        """For each link, the nonce that answered a feed's commitment; empty once it was used.
+
+        The code depends on the feed, so a guest who could change that later could choose the code.
+        """
         self.given: dict[FeedId, IssuedLink] = {}
         with suppress(msgspec.ValidationError):  # never set
             saved = msgspec.convert(self._context.store.local.setting(SETTING), list[IssuedLink])
@@ -354,11 +357,12 @@ class FriendLinks(Part):
         if not isinstance(theirs, str) or commitment is None:
             if len(waiting) >= REQUESTS_MAX or len(nonces) >= ATTEMPTS_MAX:
                 raise _RefusalError("crowded")
-            return Reply(nonces.setdefault(str(options.get("commitment"))[:64], token_hex(16)))
-        if not (ours := nonces.get(commitment)):
+            offered = str(options.get("commitment"))[:64]
+            return Reply(nonces.setdefault((feed, offered), token_hex(16)))
+        if not (ours := nonces.get((feed, commitment))):
             raise _RefusalError("refused")
         code = code_of(self._context.keyring.id, feed, ours, theirs)
-        nonces[commitment] = ""
+        nonces[feed, commitment] = ""
         if len(waiting) >= REQUESTS_MAX or any(code == each.code for _, each in self.requests()):
             raise _RefusalError("crowded")
         name = clean_line(str(options.get("name", "")), NAME_CHARACTERS_MAX)
