@@ -228,8 +228,9 @@ def test_the_poster_of_a_host_is_read_as_it_is_typed(text: str) -> None:
     assert parse_invite(f"{text} or {SHORT.text}") == SHORT
 
 
-def test_a_poster_on_a_wifi_is_for_a_browser() -> None:
-    assert parse_invite("https://192.168.1.7:8993/join/abcdef234567") is Flaw.FOR_BROWSER
+def test_a_poster_on_a_wifi_is_read() -> None:
+    link = SiteLink("https://192.168.1.7:8993", "abcdef234567")
+    assert parse_invite(link.text) == link
 
 
 def test_only_a_host_name_is_the_name_of_a_site() -> None:

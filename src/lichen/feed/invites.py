@@ -15,7 +15,6 @@ import msgspec
 
 from lichen.feed.addresses import AddressError, NetAddress, encode_address, parse_addresses
 from lichen.feed.boxes.hidden import Hidden
-from lichen.feed.hosts import local_host
 from lichen.feed.links import drop_invisible, plain_link
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX, strip_punctuation
@@ -172,8 +171,7 @@ def parse_invite(text: str) -> Invite | Flaw:
     found = [*map(_parse, _candidates(words)), *([Flaw.NO_SECRET] if short else [])]
     best = min(found, key=_rank, default=Flaw.UNKNOWN)
     is_weak = _rank(best) > _rank(Flaw.FORGED)
-    # A site on a Wi-Fi has no certificate that could be checked.
-    if is_weak and (site := find_site_link(text)) and not local_host(site.website):
+    if is_weak and (site := find_site_link(text)):
         return site
     return Flaw.FOR_BROWSER if is_weak and any(map(_is_host_link, words)) else best
 

@@ -10,13 +10,20 @@ from msgspec.structs import replace
 from lichen.features.invites import join
 from lichen.features.invites.api import Joined
 from lichen.feed.addresses import parse_net_address
+from lichen.feed.hosts import local_host
 from lichen.feed.invites import FriendLink, Invite, OpenRoom, PeerAddress, PubInvite, parse_invite
 from lichen.feed.rooms import room_of
-from lichen.feed.short_links import ShortLink
+from lichen.feed.short_links import ShortLink, SiteLink
 from lichen.node.errors import ApiError
 from lichen.node.net.http import HttpClient, interface_addresses
 from lichen.node.runtime.service import Service
 from lichen.words import N_
+
+
+def refuse_wifi_poster(invite: Invite) -> None:
+    """Raise ApiError for a poster on a Wi-Fi, since even opening it calls a private address."""
+    if isinstance(invite, SiteLink) and local_host(invite.website):
+        raise _only_on_computer()
 
 
 async def join_from_device(service: Service, invite: Invite) -> Joined:
@@ -59,12 +66,16 @@ async def _permitted(service: Service, http: HttpClient, target: PeerAddress) ->
         else:
             parts.append(part)
     if not parts:
-        raise ApiError(
-            "refused",
-            N_("This leads to your own computer or to a private network."),
-            N_("Use it on the computer that runs your Lichen."),
-        )
+        raise _only_on_computer()
     return PeerAddress(";".join(parts), target.peer)
+
+
+def _only_on_computer() -> ApiError:
+    return ApiError(
+        "refused",
+        N_("This leads to your own computer or to a private network."),
+        N_("Use it on the computer that runs your Lichen."),
+    )
 
 
 def _known_addresses(service: Service) -> set[str]:

@@ -16,6 +16,7 @@ from lichen.feed import invites
 from lichen.feed.addresses import NetAddress, parse_addresses, parse_net_address
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
+from lichen.feed.hosts import local_host
 from lichen.feed.invites import Flaw, Invite, PeerAddress
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import FeedId
@@ -201,7 +202,10 @@ async def ask(
         words = N_("Give your name, so that the steward knows who asks.")
         raise ApiError("usage", words, N_("On the command line, add: --name NAME"))
     await CircleLinks.of(service).check(link.circle)
-    await _check_pasted(service, room)
+    if isinstance(short, SiteLink) and local_host(short.website):
+        check_peer(service.context, room.peer)  # opening the link has checked its address
+    else:
+        await _check_pasted(service, room)
     poster = link.poster.id or service.keyring.for_invite(link.seed).id
     place = clean_line(place, PLACE_CHARACTERS_MAX)
     note = note_with_place(place, note)

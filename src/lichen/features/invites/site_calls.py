@@ -1,6 +1,7 @@
 """A computer's calls to a host's site: open its poster, ask to join, or come back as a member.
 
-The site's side is ``hosting/site/computers.py``.
+The site's side is ``hosting/site/computers.py``. A site on a Wi-Fi has a certificate for which no
+authority vouches, so it is recognised by the one that it showed first; see ``wifi_certificates``.
 """
 
 from contextlib import suppress
@@ -9,9 +10,12 @@ from typing import Annotated
 
 import msgspec
 
+from lichen.features.invites import wifi_certificates
 from lichen.features.invites.posters.helper import HelperReply
 from lichen.feed import sites
+from lichen.feed.addresses import parse_net_address
 from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.hosts import local_host
 from lichen.feed.invites import Flaw, FriendLink, LinkedCircle, LinkedPoster, PeerAddress
 from lichen.feed.message import FeedId
 from lichen.feed.posters import SignedRequest
@@ -32,6 +36,7 @@ SCHEME = "Lichen"
 GREETING = b"Members connect here with Lichen. This address has no page.\n"
 """The answer to a request for ``/ssb`` that is no WebSocket. Computers know a site by it."""
 _AT_HOSTS_HOME = N_("If you share the host's Wi-Fi, ask them for a personal link for that Wi-Fi.")
+_ON_HOSTS_WIFI = N_("This poster works only on its host's Wi-Fi, while their computer is on.")
 _ASK_FOR_NEW = N_("Ask a member for a new poster.")
 
 
@@ -106,8 +111,11 @@ async def open_site(service: Service, link: SiteLink) -> FriendLink | PeerAddres
     """Return the poster of a link, or for a member the site's address. Raises ApiError."""
     if service.settings.hosted:
         raise flaw_error(Flaw.FOR_BROWSER)
-    await _require_site(service, link)
-    reply = await _call(service, link)
+    if local_host(link.website):
+        reply = await _open_on_wifi(service, link)
+    else:
+        await _require_site(service, link)
+        reply = await _call(service, link)
     if reply.host is None:
         raise _why_not(link, reply)
     host = PeerAddress(sites.site_address(link.website, reply.host), reply.host)
@@ -129,21 +137,48 @@ async def _require_site(service: Service, link: SiteLink) -> None:
         raise flaw_error(Flaw.FOR_BROWSER if link.secret else Flaw.UNKNOWN)
 
 
+async def _open_on_wifi(service: Service, link: SiteLink) -> SiteReply:
+    """Call a site on a Wi-Fi, and remember its certificate if it knows the link. Raises ApiError.
+
+    Only the first use of a link accepts any certificate.
+    """
+    fingerprint = wifi_certificates.fingerprint_for(service.context, link)
+    url = link.website + sites.PATH
+    try:
+        greeting = await service.http_client.send_on_wifi(
+            "GET", url, b"", {}, fingerprint=fingerprint
+        )
+    except ApiError as error:
+        if error.slug == "unreachable" and not fingerprint:
+            error.hint = _ON_HOSTS_WIFI
+        raise
+    _require_running(greeting)
+    if greeting.body != GREETING:
+        raise ApiError("not-found", N_("No host's Lichen answers at this address."), _ON_HOSTS_WIFI)
+    reply = await _call(service, link, fingerprint=greeting.fingerprint)
+    if reply.host is not None:
+        await wifi_certificates.remember(service.context, link, greeting.fingerprint)
+    return reply
+
+
 def _why_not(link: SiteLink, reply: SiteReply) -> ApiError:
     if reply.closed:
         return ApiError("refused", STATES[reply.closed], _ASK_FOR_NEW)
     if link.secret and reply.refusal == "site-stranger":
         hint = N_("Check it for typos, or ask a member for a new poster.")
         return ApiError("not-found", N_("This site has no poster with this link."), hint)
-    return refusal_error(reply.refusal or "site-stranger", link.website)
+    # A site on a Wi-Fi is called only with the whole link of its poster.
+    typed = link.text if local_host(link.website) else link.website
+    return refusal_error(reply.refusal or "site-stranger", typed)
 
 
 async def ask_at_site(
     service: Service, link: SiteLink, request: SignedRequest, *, waits: bool
 ) -> HelperReply | None:
     """Return the state of a request; None if the host is off or cannot publish. Raises ApiError."""
+    fingerprint = wifi_certificates.fingerprint_for(service.context, link)
     try:
-        reply = await _call(service, link, request.fields(), waits=waits)
+        reply = await _call(service, link, request.fields(), waits=waits, fingerprint=fingerprint)
     except ApiError as error:
         if error.slug == "unreachable":
             return None
@@ -156,9 +191,12 @@ async def ask_at_site(
 def address_entry(service: Service, site: PeerAddress) -> events.Address:
     """Return a site that the owner has entered, for the address book.
 
-    Through a proxy, only a name that counts as the owner's choice is dialled.
+    A private address, or a name through a proxy, is dialled only if it counts as the owner's
+    choice.
     """
-    source = events.FROM_SITE if service.route.proxy is None else events.FROM_INVITE
+    is_on_wifi = bool(local_host(parse_net_address(site.address).host))
+    needs_choice = is_on_wifi or service.route.proxy is not None
+    source = events.FROM_INVITE if needs_choice else events.FROM_SITE
     return events.Address(site.address, site.peer, source=source)
 
 
@@ -168,12 +206,19 @@ async def _call(
     request: dict[str, object] | None = None,
     *,
     waits: bool = False,
+    fingerprint: str = "",
 ) -> SiteReply:
+    """Return a site's reply. Without the ``fingerprint`` of its certificate, it must be public."""
     keyring = service.keyring
     call = SiteCall(keyring.id, keyring.sign_for_site(link.website), request, waits)
     url = link.text if link.secret else link.website + sites.PATH
     headers = {"Authorization": SCHEME, **caller_headers(service.context)}
-    response = await service.http_client.send("POST", url, msgspec.json.encode(call), headers)
+    body = msgspec.json.encode(call)
+    http = service.http_client
+    if fingerprint:
+        response = await http.send_on_wifi("POST", url, body, headers, fingerprint=fingerprint)
+    else:
+        response = await http.send("POST", url, body, headers)
     _require_running(response)
     if response.status == HTTPStatus.TOO_MANY_REQUESTS:
         words = N_("There were too many attempts from your network.")

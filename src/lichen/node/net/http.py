@@ -4,6 +4,8 @@ A pasted link or a server's answer may name any host. So names that resolve to t
 private network are refused, exactly the checked addresses are dialled, and only HTTPS is used. With
 a proxy, names are not resolved here and are checked as written. Loopback, where HTTP will do, must
 be allowed when the peer is started.
+
+The exception is ``send_on_wifi``, for the poster of a host on the local network.
 """
 
 import asyncio
@@ -12,7 +14,8 @@ import ssl
 from codecs import BOM_UTF8
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
-from ipaddress import ip_address
+from hashlib import sha256
+from ipaddress import IPv4Address, IPv4Network, ip_address
 from typing import NamedTuple
 from urllib.parse import quote, urljoin, urlsplit
 
@@ -40,6 +43,7 @@ from lichen.node.net.transports.route import (
     Socket,
     open_any,
     tls_context,
+    unchecked_tls,
 )
 from lichen.node.runtime import limits
 from lichen.words import N_
@@ -52,6 +56,8 @@ READ_BYTES = 16 * 1024  # parsed at a time, so that an answer in tiny chunks del
 HTTPS_PORT = 443
 
 _PORTS = {"https": HTTPS_PORT, "http": 80}
+_HOME_NETWORKS = tuple(map(IPv4Network, ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")))
+"""Those of RFC 1918. Link-local addresses are left out: cloud machines keep secrets at one."""
 _REDIRECTS = frozenset({301, 302, 303, 307, 308})
 _SEE_OTHER = 303
 _ASK_AGAIN = N_("Ask the person who gave you the link for a new one.")
@@ -60,6 +66,7 @@ _FAILURES = {
     "answer-too-long": N_("its answer is too long"),
     "not-http": N_("its answer is incomplete or not HTTP"),
     "redirect-loop": N_("it redirects too often"),
+    "other-certificate": N_("another computer answers there than before"),
 }
 
 
@@ -81,6 +88,8 @@ class HttpResponse(NamedTuple):
     location: str
     body: bytes
     headers: Sequence[tuple[bytes, bytes]] = ()
+    fingerprint: str = ""
+    """The SHA-256 hash of the server's certificate, in hex; empty without TLS."""
 
 
 class HttpClient:
@@ -127,6 +136,30 @@ class HttpClient:
             context = await _context_for(scheme, sockets)
             return await exchange(await open_any(sockets, ADDRESS_S_MAX), context, request)
 
+    async def send_on_wifi(
+        self, method: str, url: str, body: bytes, headers: Mapping[str, str], *, fingerprint: str
+    ) -> HttpResponse:
+        """Send one request to a private IP address that the owner has entered. Raises ApiError.
+
+        No authority is asked about the certificate. If it does not have ``fingerprint``, nothing
+        is sent. An empty fingerprint accepts any server, so that request must hold no secret.
+        """
+        _scheme, host, port, target = _parse_url(url)
+        self._require_on_wifi(host)
+        authority = join_host(host, port).removesuffix(f":{HTTPS_PORT}")
+        request = HttpRequest(method, host, authority, target, body, headers)
+        async with _request_errors(host):
+            sock = await open_any(await self._route.find(host, port), ADDRESS_S_MAX)
+            return await exchange(sock, unchecked_tls(), request, fingerprint=fingerprint)
+
+    def _require_on_wifi(self, host: str) -> None:
+        if self._route.proxy is not None:
+            words = N_("While a proxy is set, Lichen does not join through the local network.")
+            raise ApiError("refused", words, N_("Check the proxy: lichen proxy"))
+        if not is_wifi_host(host, allows_loopback=self._allows_loopback):
+            words = N_("{host} is not the address of a computer on a Wi-Fi.", host=host)
+            raise ApiError("refused", words, _ASK_AGAIN)
+
     async def require_public(self, address: str) -> None:
         """Raise ApiError unless every host in a multiserver address is known to be public."""
         try:
@@ -156,6 +189,17 @@ class HttpClient:
         return sockets[: limits.ENDPOINTS_MAX]
 
 
+def is_wifi_host(host: str, *, allows_loopback: bool) -> bool:
+    """Return whether a host is an IPv4 address that a router gives to a neighbour's computer."""
+    try:
+        address = IPv4Address(host)
+    except ValueError:
+        return False
+    return any(address in network for network in _HOME_NETWORKS) or (
+        allows_loopback and address.is_loopback
+    )
+
+
 def interface_addresses() -> set[str]:
     """Return the addresses of the interfaces of this machine, of which some may be public."""
     import psutil  # noqa: PLC0415 (slow, and only needed for invites)
@@ -176,6 +220,8 @@ async def _request_errors(host: str) -> AsyncIterator[None]:
             hint = N_("Check the proxy: lichen proxy")
         elif reason == "tls-certificate":
             hint = N_("Check the date of your computer, or tell the people who run the server.")
+        elif reason == "other-certificate":
+            hint = N_("Connect to the host's Wi-Fi. If you are on it, ask for a new poster.")
         why = _FAILURES.get(reason) or explain_failure(reason)
         words = N_("No connection to {address}: {reason}.", address=host, reason=why)
         if reason == NOT_PUBLIC:
@@ -252,9 +298,16 @@ def _parse_json(body: bytes) -> JsonValue:
 
 
 async def exchange(
-    sock: socket.socket, context: ssl.SSLContext | None, request: HttpRequest
+    sock: socket.socket,
+    context: ssl.SSLContext | None,
+    request: HttpRequest,
+    *,
+    fingerprint: str = "",
 ) -> HttpResponse:
-    """Send a request, read the response and close. Raises OSError, or ValueError with a reason."""
+    """Send a request, read the response and close. Raises OSError, or ValueError with a reason.
+
+    With ``fingerprint``, the request is sent only to a server whose certificate has it.
+    """
     import h11  # noqa: PLC0415 (slow, and rarely needed)
 
     usual = {"Host": request.authority, "Accept": "application/json", "Connection": "close"}
@@ -273,6 +326,9 @@ async def exchange(
     body = bytearray()
     bytes_left = ANSWER_BYTES_MAX
     try:
+        servers_fingerprint = _fingerprint_of(writer)
+        if fingerprint and fingerprint != servers_fingerprint:
+            raise ValueError("other-certificate")
         head = h11.Request(method=request.method, target=request.target, headers=headers)
         writer.write(http.send(head) + http.send(h11.Data(request.body)))
         while not isinstance(event := http.next_event(), h11.EndOfMessage):
@@ -295,4 +351,10 @@ async def exchange(
     finally:
         writer.transport.abort()
     location = dict(received).get(b"location", b"").decode(errors="replace")
-    return HttpResponse(status, location, bytes(body), received)
+    return HttpResponse(status, location, bytes(body), received, servers_fingerprint)
+
+
+def _fingerprint_of(writer: asyncio.StreamWriter) -> str:
+    tls = writer.get_extra_info("ssl_object")
+    certificate = tls.getpeercert(binary_form=True) if tls else None
+    return sha256(certificate).hexdigest() if certificate else ""

@@ -43,7 +43,7 @@ async def _print_people_of(session: Session, poster: PosterRow) -> None:
         out.warning(WORDS.translate(wording.awaits_host(name)))
     elif poster.needs_host:
         out.warning(WORDS.translate(wording.NEEDS_HOST))
-    if poster.host and not (poster.link or local_host(poster.host_link)):
+    if poster.host and not poster.link:
         out.info(_("The same link works in Lichen on your own computer."))
     if poster.host:
         words = _("The code leads to the computer of {name}, who hosts people with a phone.")

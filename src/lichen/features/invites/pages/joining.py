@@ -7,7 +7,11 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
-from lichen.features.invites.device_invites import join_from_device, permitted_link
+from lichen.features.invites.device_invites import (
+    join_from_device,
+    permitted_link,
+    refuse_wifi_poster,
+)
 from lichen.features.invites.pages.network import back_of, circle_named, circle_path, circle_title
 from lichen.features.invites.pages.waits import ASK_AGAIN, show_wait, stop_waiting, waiting_path
 from lichen.features.invites.posters.applications import Applications
@@ -65,6 +69,8 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         return Shown("web/invites/join.html", data)
     try:
         invite = join.read_invite(text)
+        if visit.device and not visit.peer.host:
+            refuse_wifi_poster(invite)
         # Only a form makes this peer ask a room, not an address that the browser was led to.
         opened = await join.open_invite(visit.service, invite) if may_act else invite
         if (

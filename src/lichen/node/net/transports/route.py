@@ -228,6 +228,17 @@ def _getaddrinfo(host: str, port: int) -> list[SocketAddress]:
     return [address for address in chain(*zip_longest(first, others)) if address is not None]
 
 
+def unchecked_tls() -> ssl.SSLContext:
+    """Return a context that accepts any certificate. The caller must identify the server itself.
+
+    A site on a Wi-Fi has a self-signed certificate, for which no authority vouches.
+    """
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    return context
+
+
 async def tls_context() -> ssl.SSLContext:
     """Return the default context of the system. Reading its certificates is slow."""
     locations = os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")

@@ -4,12 +4,15 @@ The listener supports only ``ws``; ``wss`` needs a reverse proxy in front of it.
 """
 
 import asyncio
+import ssl
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import NamedTuple
 
 from lichen.feed.addresses import WEB_PORTS, NetAddress, join_host
-from lichen.node.net.transports.route import AnyProtocol, Route, Socket, tls_context
+from lichen.feed.hosts import local_host
+from lichen.feed.sites import PATH as SITE_PATH
+from lichen.node.net.transports.route import AnyProtocol, Route, Socket, tls_context, unchecked_tls
 from lichen.node.net.transports.transport import Listener, Transport, net_over
 from lichen.node.runtime import limits
 from lichen.words import N_
@@ -29,7 +32,7 @@ class WebSocket(NamedTuple):
         host = self.address.host
         port = self.address.port
         kind = self.address.transport
-        context = await tls_context() if kind == "wss" else None
+        context = await self._tls_context() if kind == "wss" else None
         authority = join_host(host, port).removesuffix(f":{WEB_PORTS[kind]}")
         frames = ClientFrames(authority, self.address.path or "/", self.headers)
         sock = await self.below.open()
@@ -51,6 +54,13 @@ class WebSocket(NamedTuple):
         if protocol is not None:
             frames.attach(protocol)
         return protocol
+
+    async def _tls_context(self) -> ssl.SSLContext:
+        # A site on a Wi-Fi signs its own certificate. The secret handshake proves the peer's key
+        # before this side says who it is, so another server at that address learns nothing.
+        if self.address.path == SITE_PATH and local_host(self.address.host):
+            return unchecked_tls()
+        return await tls_context()
 
 
 class WebSocketListener(Listener):
