@@ -42,6 +42,7 @@ lichen.storage lichen.sync lichen.tellStrangers lichen.trust lichen.trustWifi li
 market.accounts.list market.accounts.statement market.deal market.export market.mine market.thing
 mirror.add mirror.copies mirror.list mirror.quota mirror.remove moderation.hidden moderation.preview
 moderation.previewBlock moderation.previewRemoval moderation.settings polls.get polls.list
+invitation.end invitation.nearby invitation.show
 poster.cancel poster.requests poster.show private.conversations private.markRead private.messages
 private.read query.read rebuild replicate.block replicate.changes replicate.request rooms.attendants
 rooms.signIn rooms.signOut social.channels social.hasPublicNetwork social.home social.undoTime

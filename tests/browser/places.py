@@ -34,6 +34,7 @@ PLACES = {
     "private-with-two": "/private/{joaquin}.{aoi}",
     "private-notes": "/private/{own}",
     "circles": "/circles",
+    "invitations-nearby": "/network/invitations",
     "circle": "/circles/{circle}",
     "circle-missing": "/circles/{missing}",
     "circle-new": "/circles/new",

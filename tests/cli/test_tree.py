@@ -95,6 +95,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("rooms", name) for name in ("sign-in", "sign-out")),
         *(("invite", name) for name in ("create", "list", "remove")),
         *(("invite", name) for name in ("requests", "confirm", "refuse")),
+        *(("invitation", name) for name in ("create", "list", "ask", "show", "remove")),
         *(("poster", name) for name in ("create", "show", "remove", "requests")),
         *(("poster", name) for name in ("become-helper", "choose-helpers")),
         *(("poster", name) for name in ("admit", "decline", "waiting", "cancel")),

@@ -25,6 +25,7 @@ from lichen.features.radio.radios import Radios
 from lichen.features.reach.reach import WAYS, Reach
 from lichen.node.net import lan
 from lichen.node.net.blob_quota import QUOTA_SETTING
+from lichen.node.net.monitor import Network
 from lichen.node.runtime import loops
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.automatic import is_automatic
@@ -148,6 +149,9 @@ async def turn_on_the_rest(at: Any, street: Street, other: Service, stack: Async
     )
     stack.push_async_callback(local.close)
     await local.apply(lan.ANNOUNCE)
+    local.networks = lambda: [Network(HERE, HERE)]  # type: ignore[method-assign]
+    host.local_network = local
+    await street.call("invitation.open", street.circle)
     await (await stack.enter_async_context(open_web(other, 0))).devices._try_open()
     listener = stack.enter_context(listen(HERE, 0, ""))
     port = HttpsPort(listener, at.room, lambda _pipe: asyncio.sleep(0))

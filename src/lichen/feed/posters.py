@@ -3,8 +3,12 @@
 A newcomer signs a request and gives it to a helper, a member who forwards it to the steward in a
 direct message. The signature keeps a helper from changing it, or asking in somebody else's name.
 A host forwards in the same way for those whose peer it will run.
+
+A request that is made with an open invitation has the same life, but the steward takes it
+themselves, and no minutes name the invitation. Its digits are agreed in an exchange, and signed.
 """
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
@@ -29,28 +33,39 @@ SITE_REQUESTS_MAX: Final = 40
 NOTE_CHARACTERS_MAX: Final = 200
 GRACE_MS: Final = 30 * 86_400_000
 """How long a request outlasts its poster's expiry: as long as the room keeps the link."""
+NEARBY_REQUEST_MS: Final = 7 * 86_400_000
+"""How long a request counts that was made with an open invitation. Its sender asks as long."""
+
+_match_code = re.compile(r"[0-9]{3}-[0-9]{3}").fullmatch
 
 
 class SignedRequest(Hidden, frozen=True):
     """What a newcomer gives to a helper. Name and note are untrusted."""
 
     poster: FeedId
+    """The key of the poster, or of the open invitation."""
     feed: FeedId
     name: str
     note: str
     signature: str
     was_here: bool = False
     """They say that they were in the circle with another key. It is not signed."""
+    agreed_code: str = ""
+    """The digits of a request that was made with an open invitation; empty with a poster."""
 
     @property
     def code(self) -> str:
         """The six digits that newcomer and steward compare."""
+        if self.agreed_code:
+            return self.agreed_code
         digest = sha256(self.signature.encode()).digest()
         return parse_code(f"{int.from_bytes(digest) % 10**6:06}")
 
     def fields(self) -> dict[str, object]:
         """Return what a call contains besides the feed, as ``parse_request`` reads it."""
         signed = {"name": self.name, "note": self.note, "signature": self.signature}
+        if self.agreed_code:
+            signed["code"] = self.agreed_code
         return {**signed, "was_here": True} if self.was_here else {**signed}
 
 
@@ -68,13 +83,34 @@ class Forwarded(Hidden, frozen=True):
         return self.statement.author if self.statement.content.get("hosted") is True else None
 
 
-def request_claim(poster: FeedId, feed: FeedId, name: str, note: str) -> bytes:
+def request_claim(
+    poster: FeedId, feed: FeedId, name: str, note: str, *, agreed_code: str = ""
+) -> bytes:
     """Return what a newcomer signs. The name has no line break."""
+    if agreed_code:
+        return f"=nearby-request:{poster}:{feed}:{agreed_code}:{name}\n{note}".encode()
     return f"=circle-request:{poster}:{feed}:{name}\n{note}".encode()
 
 
 def parse_request(poster: object, fields: Mapping[str, object]) -> SignedRequest | None:
     """Return the request in a call or a message; None unless it is short and its feed signed it."""
+    return _parse_signed(poster, fields, "")
+
+
+def parse_nearby_request(invitation: object, fields: Mapping[str, object]) -> SignedRequest | None:
+    """Return a request that was made with an open invitation; None as with ``parse_request``.
+
+    The newcomer states the digits, so a steward must check them before recording the request.
+    """
+    code = fields.get("code")
+    if not (isinstance(code, str) and _match_code(code)):
+        return None
+    return _parse_signed(invitation, fields, code)
+
+
+def _parse_signed(
+    poster: object, fields: Mapping[str, object], agreed_code: str
+) -> SignedRequest | None:
     feed, name, note = map(fields.get, ("feed", "name", "note"))
     signature = parse_signature(fields.get("signature"))
     if not (is_feed_id(poster) and is_feed_id(feed) and signature):
@@ -84,14 +120,22 @@ def parse_request(poster: object, fields: Mapping[str, object]) -> SignedRequest
     if not 0 < len(name) <= ASKED_NAME_CHARACTERS_MAX or len(note) > NOTE_CHARACTERS_MAX:
         return None
     was_here = fields.get("was_here") is True
-    request = SignedRequest(poster, feed, name, note, encode_signature(signature), was_here)
+    request = SignedRequest(
+        poster, feed, name, note, encode_signature(signature), was_here, agreed_code
+    )
     return request if _is_genuine(request) else None
 
 
 @lru_cache(maxsize=4096)  # pages list the same requests again and again
 def _is_genuine(request: SignedRequest) -> bool:
     try:
-        claim = request_claim(request.poster, request.feed, request.name, request.note)
+        claim = request_claim(
+            request.poster,
+            request.feed,
+            request.name,
+            request.note,
+            agreed_code=request.agreed_code,
+        )
     except UnicodeError:
         return False
     return is_signed(claim, request.feed, request.signature) and bool(curve_public(request.feed))
@@ -99,11 +143,14 @@ def _is_genuine(request: SignedRequest) -> bool:
 
 def encode_forwarded(request: SignedRequest, circle: Circle) -> dict[str, JsonValue]:
     """Return a helper's message. ``after`` tells a new request from one that was granted before."""
+    origin: dict[str, JsonValue] = {"poster": request.poster}
+    if request.agreed_code:
+        origin = {"invitation": request.poster, "code": request.agreed_code}
     return {
         "type": REQUEST,
         "circle": circle.id,
         "after": circle.last,
-        "poster": request.poster,
+        **origin,
         "feed": request.feed,
         "name": request.name,
         "note": request.note,
@@ -185,8 +232,11 @@ def open_requests(
     """
     found: dict[FeedId, Forwarded] = {}
     deleted = deleted_keys(statements)
-    for each in _within_quota(circle, statements, now_ms):
-        request = parse_request(each.content["poster"], each.content)
+    for each in _counted(circle, statements, now_ms):
+        if "poster" in each.content:
+            request = parse_request(each.content["poster"], each.content)
+        else:
+            request = parse_nearby_request(each.content["invitation"], each.content)
         if request is None or _is_settled(circle, request.feed, each.content.get("after")):
             continue
         known = found.get(request.feed)
@@ -204,10 +254,12 @@ def _forwarders(circle: Circle, poster: FeedId) -> set[FeedId]:
     return {helper for helper in helpers if any(helper in each.members for each in during)}
 
 
-def _within_quota(
-    circle: Circle, statements: Sequence[Statement], now_ms: float
-) -> Iterator[Statement]:
-    """Yield each helper's first messages for each recent poster, in order of receipt."""
+def _counted(circle: Circle, statements: Sequence[Statement], now_ms: float) -> Iterator[Statement]:
+    """Yield the messages whose requests count, in order of receipt.
+
+    They are each helper's first ones for each recent poster, and the steward's recent ones for open
+    invitations.
+    """
     recent = (each.id for each in circle.posters if now_ms < each.until_ms + GRACE_MS)
     helpers: dict[str, set[FeedId]] = {each: _forwarders(circle, each) for each in recent}
     counts: Counter[tuple[str, str, bool]] = Counter()
@@ -218,6 +270,11 @@ def _within_quota(
             quota = each.author, poster, circle.steward in each.readers
             counts[quota] += 1
             if counts[quota] <= REQUESTS_MAX:
+                yield each
+        # Only the steward who took part in the exchange knows that nobody chose the digits.
+        elif "invitation" in each.content and each.author == circle.steward:
+            is_recent = now_ms < each.claimed_ms + NEARBY_REQUEST_MS
+            if is_recent:
                 yield each
 
 

@@ -62,6 +62,12 @@ BEEP_SENDERS_MAX = 240
 BEEPS_MISSED_MAX = 3
 """Pauses without an answer after which a computer has left."""
 
+INVITATION_BYTES_MAX = 1024
+"""The datagram of an open invitation: with the longest names it has about 650 bytes."""
+
+INVITATION_NAME_CHARS_MAX = 60
+"""The name of the steward or of the circle in an open invitation: one line on a page."""
+
 GREETING_BYTES_MAX = 16_384
 """A TLS greeting with the headers of its records: Chromium's has up to 2,100 bytes."""
 

@@ -105,7 +105,7 @@ def test_a_bad_address_stays_in_its_step(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         answer = await site.post("/network/connect", {"address": '"><b>', "back": "/welcome"})
         assert answer.status_code == 400
-        step = answer.text.partition("Join with a link")[2]
+        step = answer.text.partition("<h1>Welcome, ")[2]
         assert 'role="alert"' in step
         assert 'value="&#34;&gt;&lt;b&gt;"' in step
 

@@ -193,7 +193,9 @@ def _poster_requests(peer: Peer, circle: Circle) -> list[ActivityItem]:
             id=f"poster {each.poster} {each.feed}",
             message=each.message,
             author=each.feed,
-            sentence=N_("Somebody asks to join by poster"),
+            sentence=N_("Somebody on your Wi-Fi asks to join")
+            if each.is_nearby
+            else N_("Somebody asks to join by poster"),
             text=f"{results.name_of(circle)}: {each.name}",
             path=f"{circle_path(circle.id)}/requests",
             at_ms=each.asked_s * 1000,

@@ -1,4 +1,4 @@
-"""Invites, friend links, posters, rooms and their aliases."""
+"""Invites, friend links, posters, open invitations, rooms and their aliases."""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Feature
@@ -12,6 +12,10 @@ FEATURE = Feature(
         N_("Ways to meet"): {
             "join": ("commands.invites", N_("Use an invite, a friend link or an alias.")),
             "invite": ("commands.invites", N_("Invite a friend with a link.")),
+            "invitation": (
+                "commands.invitations",
+                N_("Let computers on this Wi-Fi ask to join a circle."),
+            ),
             "rooms": ("commands.rooms", N_("Your rooms: who is there, aliases, sign-in.")),
         }
     },
@@ -25,6 +29,8 @@ FEATURE = Feature(
         later("lichen.features.invites.posters.helper:Helper"),
         later("lichen.features.invites.posters.applications:Applications"),
         later("lichen.features.invites.posters.admissions:Admissions"),
+        later("lichen.features.invites.nearby.steward:OpenInvitations"),
+        later("lichen.features.invites.nearby.receiver:InvitationReceiver"),
     ),
     duties=later("lichen.features.invites.approvals:duties"),
     notices=later("lichen.features.invites.friend_links:page_notices"),

@@ -290,6 +290,8 @@ class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     """They say that they were in the circle with another key. ``circles.replace`` admits them."""
     resembles: list[FeedId] = []
     """The present and former members with such a name, in whose place they could be admitted."""
+    is_nearby: bool = False
+    """It was made with an open invitation, and not with a poster."""
 
 
 class AnsweredRequests(Record, Hidden, frozen=True):
@@ -314,6 +316,8 @@ class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     ``circle``. Or the end: ``joined``, ``declined``, ``expired``, ``revoked``, ``full``, or
     ``moved`` if a deputy has continued the circle."""
     place: str = ""
+    is_nearby: bool = False
+    """It was made with an open invitation, and not with a poster."""
 
 
 class MakePoster(OwnRequest[PosterRow]):
@@ -450,6 +454,88 @@ class CancelApplication(_TextRequest[ApplicationRow]):
     POSITIONAL = ("circle",)
 
     circle: str
+
+
+# Open invitations
+
+
+class InvitationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
+    """This peer's open invitation to a circle."""
+
+    circle: MsgId
+    title: str
+    """The name of the circle, as computers nearby see it."""
+    state: str
+    """``open``, ``none``, or ``full`` after 100 attempts to ask."""
+    expires_s: Number | None
+
+
+class NearbyInvitationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
+    """An open invitation of another computer. Anybody can claim the names and the steward's id."""
+
+    id: str
+    title: str
+    """The name of the circle."""
+    steward: FeedId
+    name: str
+    """That of the steward."""
+    has_namesake: bool
+    """Another invitation has a title that looks the same."""
+
+
+class OpenInvitation(_TextRequest[InvitationRow]):
+    """Let computers on the local network ask to join a private circle, for ten minutes.
+
+    Everybody there sees the steward's name and id, and the circle's name. ``poster.requests``,
+    ``poster.admit`` and ``poster.decline`` answer the requests. An open one is not extended.
+    """
+
+    METHOD = "invitation.open"
+    POSITIONAL = ("circle",)
+
+    circle: str
+    """Its id or name."""
+
+
+class ShowInvitation(_TextRequest[InvitationRow]):
+    """Return this peer's open invitation to a circle."""
+
+    METHOD = "invitation.show"
+    POSITIONAL = ("circle",)
+
+    circle: str
+
+
+class EndInvitation(_TextRequest[InvitationRow]):
+    """End this peer's open invitation to a circle. Earlier requests can still be answered."""
+
+    METHOD = "invitation.end"
+    POSITIONAL = ("circle",)
+
+    circle: str
+
+
+class ListNearbyInvitations(OwnRequest[list[NearbyInvitationRow]]):
+    """Return the open invitations on the local network, the earliest first. This sends nothing.
+
+    Those to circles that this peer is in or waits for are left out.
+    """
+
+    METHOD = "invitation.nearby"
+
+
+class AskNearby(OwnRequest[ApplicationRow]):
+    """Ask to join the circle of an open invitation. ``poster.waiting`` then lists the request."""
+
+    METHOD = "invitation.ask"
+    POSITIONAL = ("invitation",)
+
+    invitation: str
+    """Its id or the circle's name, or the start of either."""
+    name: str = ""
+    """At most 60 characters; by default that of the profile."""
+    note: str = ""
+    """At most 200 characters."""
 
 
 # Rooms

@@ -196,11 +196,7 @@ async def ask(
     is_public = link.circle.group is None
     if is_public:
         service.public_network.require_consent()
-    name = clean_line(name, ASKED_NAME_CHARACTERS_MAX)
-    name = name or await own_name(service, is_public=is_public)
-    if not name:
-        words = N_("Give your name, so that the steward knows who asks.")
-        raise ApiError("usage", words, N_("On the command line, add: --name NAME"))
+    name = await asking_name(service, name, is_public=is_public)
     await CircleLinks.of(service).check(link.circle)
     if isinstance(short, SiteLink) and local_host(short.website):
         check_peer(service.context, room.peer)  # opening the link has checked its address
@@ -237,6 +233,16 @@ async def ask(
         return application_row(await Applications.of(service).begin(application))
 
 
+async def asking_name(service: Service, typed: str, *, is_public: bool) -> str:
+    """Return the name for a request to join: the typed one, or the owner's. Raises ApiError."""
+    name = clean_line(typed, ASKED_NAME_CHARACTERS_MAX)
+    name = name or await own_name(service, is_public=is_public)
+    if not name:
+        words = N_("Give your name, so that the steward knows who asks.")
+        raise ApiError("usage", words, N_("On the command line, add: --name NAME"))
+    return name
+
+
 def application_row(application: Application) -> ApplicationRow:
     """Return an application without its secrets."""
     circle = application.circle
@@ -249,6 +255,7 @@ def application_row(application: Application) -> ApplicationRow:
         code=circle.code,
         asked_s=circle.accepted_s,
         state="joined" if application.has_joined else circle.refusal or circle.awaits,
+        is_nearby=circle.is_nearby,
     )
 
 

@@ -9,6 +9,7 @@ from lichen.api.call import own_methods
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.friend_links import NAME_CHARACTERS_MAX, FriendLinks, IssuedLink
+from lichen.features.invites.nearby import service as nearby
 from lichen.features.invites.own_requests import own_requests
 from lichen.features.invites.posters import service as posters
 from lichen.features.invites.posters.applications import Applications
@@ -321,6 +322,11 @@ METHODS = SSB_INVITE | own_methods(
     posters.list_requests,
     posters.admit,
     posters.decline,
+    nearby.open_invitation,
+    nearby.show_invitation,
+    nearby.end_invitation,
+    nearby.list_nearby,
+    nearby.ask_nearby,
     ask_to_join,
     note_moved_out,
     list_applications,

@@ -103,6 +103,8 @@ class PosterRequest(Hidden, frozen=True, kw_only=True):
     """Who keeps their key, and so can read all that they can."""
     was_here: bool = False
     """They say that they were in the circle with another key."""
+    is_nearby: bool = False
+    """It was made with an open invitation, whose key is then ``poster``."""
 
 
 class Circles:
@@ -461,7 +463,8 @@ class Circles:
         self, circle: Circle, *, with_declined: bool = False
     ) -> list[PosterRequest]:
         """Return who has asked by poster, oldest first; nobody unless the owner is the steward."""
-        if not circle.posters or circle.steward != self._context.keyring.id:
+        # A private circle can have open invitations, which its minutes do not name.
+        if not (circle.posters or circle.group) or circle.steward != self._context.keyring.id:
             return []
         found = posters.open_requests(circle, self.forwarded(circle), time.time() * 1000)
         declined = self.declined(each.request for each in found.values())
@@ -490,6 +493,7 @@ class Circles:
                 is_declined=feed in declined,
                 host=each.host,
                 was_here=each.request.was_here,
+                is_nearby=bool(each.request.agreed_code),
             )
             for feed, each in found.items()
             if feed in names

@@ -28,6 +28,7 @@ from lichen.node.interface.released import Desk, Further
 from lichen.node.interface.replication import Replication
 from lichen.node.interface.statements import StatementIndex, Statements
 from lichen.node.interface.storage import Storage
+from lichen.node.invites.nearby import InvitationBoard, NearbyInvitation, OwnInvitation
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.old_keys import Purpose
 from lichen.node.private.facts import Facts
@@ -544,6 +545,22 @@ class Peer:
     def alerts(self) -> list[ActivityItem]:
         """Return the faults of the peer itself that Activity lists. A change sets ``growth``."""
         return [*self._service.hub.alerts.values()]
+
+    async def nearby_invitations(self) -> list[NearbyInvitation]:
+        """Return the open invitations on the local network, to circles that the owner is not in."""
+        board = InvitationBoard.of(self._service)
+        if not board.heard():
+            return []
+        joined = await asyncio.to_thread(self.circles.joined)
+        known = [(circle.steward, circle.name) for circle in joined]
+        known += [
+            (asked.inviter, asked.name) for asked in self.circles.pending() if not asked.refusal
+        ]
+        return board.offered(known)
+
+    def own_invitation(self, circle_id: MsgId) -> OwnInvitation | None:
+        """Return the owner's open invitation to a circle; None if there is none."""
+        return InvitationBoard.of(self._service).own.get(circle_id)
 
     def status(self) -> Status:
         """Return the peer's addresses and whether publishing is allowed."""

@@ -42,23 +42,27 @@ class Guests(LinkOwner):
         self.host = host
         self.helper: Host | None = None
         """Answers for posters."""
+        self.invitations: Host | None = None
+        """Answers for open invitations."""
         self._links: dict[Link, asyncio.TimerHandle] = {}
         self._uses: dict[Link, asyncio.Task[None]] = {}
 
     def expects(self, key: FeedId) -> bool:
-        """Return whether a key belongs to an invite or a poster."""
+        """Return whether a key belongs to an invite, a poster or an open invitation."""
         return self._host_of(key).expects(key)
 
     def _host_of(self, key: FeedId) -> Host:
         # An own invite comes first: a steward can name any key as that of a poster.
+        if self.invitations is not None and self.invitations.expects(key):
+            return self.invitations
         if self.helper is not None and self.helper.expects(key) and not self.host.expects(key):
             return self.helper
         return self.host
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         """Admit a guest unless too many are connected with the same invite."""
-        is_poster = self._host_of(peer) is self.helper
-        most = limits.GUESTS_PER_POSTER_MAX if is_poster else limits.GUESTS_PER_INVITE_MAX
+        is_for_many = self._host_of(peer) is not self.host
+        most = limits.GUESTS_PER_POSTER_MAX if is_for_many else limits.GUESTS_PER_INVITE_MAX
         # A guest who has hung up counts until the call is served.
         return sum(each.peer == peer for each in {*self._links, *self._uses}) < most
 

@@ -29,6 +29,19 @@ STATES = {
     "full": N_("This poster takes no more requests."),
     "moved": N_("This circle has moved since the poster was made."),
 }
+_NEARBY_STATES = {
+    "door": N_("Not delivered yet: the steward's computer does not take requests right now."),
+    "expired": N_("No answer has reached you for a week."),
+    "revoked": N_("This invitation has ended."),
+    "full": N_("This invitation takes no more requests."),
+    "moved": N_("This invitation has ended."),
+}
+
+
+def state_text(state: str, *, is_nearby: bool) -> str:
+    """Return the sentence for the state of a request by poster, or by open invitation."""
+    texts = STATES | _NEARBY_STATES if is_nearby else STATES
+    return texts.get(state, STATES["circle"])
 
 
 class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
@@ -48,11 +61,13 @@ class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
     """Why such a request has failed."""
     place: str = ""
     """The house number for the owner's profile."""
+    is_nearby: bool = False
+    """The request was made with an open invitation. It has the same states as with a poster."""
 
     @property
     def status(self) -> str:
         """A sentence on what is awaited, or why the request has failed."""
-        return STATES.get(self.refusal or self.awaits, STATES["circle"])
+        return state_text(self.refusal or self.awaits, is_nearby=self.is_nearby)
 
     def accepts(self, group: str, creator: FeedId, sender: FeedId) -> bool:
         """Return whether the peer accepts an invitation to a group without asking the owner."""
@@ -61,14 +76,17 @@ class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
 
 
 class Application(Hidden, frozen=True, kw_only=True):
-    """A request that the owner has made with a poster, and what is needed to repeat it."""
+    """A request that the owner has made with a poster, and what is needed to repeat it.
+
+    With an open invitation, ``short`` and ``tag`` are empty, and the owner waits till ``until_ms``.
+    """
 
     circle: PendingCircle
     request: SignedRequest
     short: ShortLink
     seed: bytes
     room: PeerAddress
-    """Where the helpers are asked: a room, or the host's site."""
+    """Where the helpers are asked: a room, the host's site, or the steward's own address."""
     tag: str
     until_ms: int
     doors: tuple[FeedId, ...]
@@ -80,6 +98,8 @@ class Application(Hidden, frozen=True, kw_only=True):
     has_joined: bool = False
     """Only the membership of the room is still missing."""
     is_at_site: bool = False
+    nonce: str = ""
+    """With an open invitation: the owner's part of the six digits."""
 
     @property
     def link(self) -> ShortLink:

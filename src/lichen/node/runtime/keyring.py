@@ -144,10 +144,13 @@ class Keyring:
         """Return the signature that registers an alias."""
         return encode_signature(self._identity.sign(alias_claim(room, self.id, alias)))
 
-    def sign_request(self, poster: FeedId, name: str, note: str) -> SignedRequest:
-        """Return the request to join the circle of a poster."""
-        signature = self._identity.sign(request_claim(poster, self.id, name, note))
-        return SignedRequest(poster, self.id, name, note, encode_signature(signature))
+    def sign_request(
+        self, poster: FeedId, name: str, note: str, *, agreed_code: str = ""
+    ) -> SignedRequest:
+        """Return the request to join the circle of a poster or of an open invitation."""
+        claim = request_claim(poster, self.id, name, note, agreed_code=agreed_code)
+        signature = encode_signature(self._identity.sign(claim))
+        return SignedRequest(poster, self.id, name, note, signature, agreed_code=agreed_code)
 
     def sign_for_site(self, origin: str) -> str:
         """Return the signature that shows a host's site who calls."""

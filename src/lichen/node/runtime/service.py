@@ -263,12 +263,13 @@ class Service:
         if not self.settings.hosted:
             self._monitor = NetworkMonitor(self.on_machine_event, self.shell.remote_hosts)
             self._monitor.start()
+        if self.settings.has_lan and not self.settings.hosted:
+            self.local_network = Lan(self.context, self.listeners, self._computers_to_beep_for)
         for part in list(self.parts.values()):
             await part.start()
         self.candidates.start()
         self._close_later(self.candidates.close)
-        if self.settings.has_lan and not self.settings.hosted:
-            self.local_network = Lan(self.context, self.listeners, self._computers_to_beep_for)
+        if self.local_network is not None:
             self._close_later(self.local_network.close)
             await self.local_network.apply(saved_choice(self.context))
 

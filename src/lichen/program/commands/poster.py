@@ -158,6 +158,8 @@ async def requests_command(session: Session, circle: str, *, declined: bool) -> 
 
 def _request_cells(row: api.PosterRequestRow, names: Names) -> tuple[str, ...]:
     found = [*map(WORDS.translate, wording.cautions(row))]
+    if row.is_nearby:
+        found.append(_("asks on this Wi-Fi"))
     if row.host:
         found.append(
             _("hosted by {name}, who can then read it too").format(name=names.name(row.host))
@@ -219,13 +221,16 @@ def _print_people(session: Session, answered: api.AnsweredRequests) -> None:
 @command("waiting", examples=("lichen poster waiting",))
 async def waiting_command(session: Session) -> None:
     """List the circles that you have asked to join by poster. With --json, one per line."""
-    from lichen.node.invites.pending_circles import STATES  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.invites.pending_circles import state_text  # noqa: PLC0415 (not for --help)
+
+    def cells(row: api.ApplicationRow, _names: Names) -> tuple[str, ...]:
+        return row.code, row.title, WORDS.translate(state_text(row.state, is_nearby=row.is_nearby))
 
     await print_rows(
         session,
         api.ListApplications(),
         header=(_("NUMBER"), _("CIRCLE"), _("STATE")),
-        cells=lambda row, _names: (row.code, row.title, WORDS.translate(STATES[row.state])),
+        cells=cells,
         empty=_("You wait for no circle."),
     )
 

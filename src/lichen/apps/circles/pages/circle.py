@@ -124,6 +124,7 @@ async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
     else:
         others = await switcher(visit, circle)
         data |= {"others": others, "version": _page_version(version, agenda, parts, others)}
+        data["invitation"] = peer.own_invitation(circle.id)
     return await shown(visit, "circle", data, people)
 
 

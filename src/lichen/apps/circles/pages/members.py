@@ -4,6 +4,8 @@ import asyncio
 from collections.abc import Sequence
 from unicodedata import normalize
 
+from msgspec.structs import replace
+
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, delegation, deputies, invitations, pins, results
 from lichen.apps.circles.membership.blocks import blocked_members
@@ -166,7 +168,8 @@ async def show_invite(visit: Visit) -> Answer:
         "offered": await by_name(peer, [feed for feed in reasons if not reasons[feed]]),
         "reasons": {feed: reason for feed, reason in reasons.items() if reason},
     }
-    return await shown(visit, "invite", data, reasons)
+    page = await shown(visit, "invite", data, reasons)
+    return replace(page, template_only={"invitation": peer.own_invitation(circle.id)})
 
 
 async def show_member(visit: Visit) -> Answer:

@@ -3,6 +3,8 @@
 import asyncio
 from collections.abc import Iterable
 
+from msgspec.structs import replace
+
 from lichen.apps.circles import api, lists, queries
 from lichen.apps.circles.departures import removal_of
 from lichen.apps.circles.hierarchy import nest
@@ -68,9 +70,9 @@ async def show(visit: Visit) -> Answer:
     stewards = [each.steward for each in (*joined, *others)]
     people = [*people_in([*waiting, *promises]), *stewards, *faces_in(parts)]
     people += [feed for each in first_members.values() for feed in each]
-    return await shown(
-        visit, "all", data, [*people, *awaited.values(), *(each.inviter for each in pending)]
-    )
+    people += [*awaited.values(), *(each.inviter for each in pending)]
+    page = await shown(visit, "all", data, people)
+    return replace(page, template_only={"invitations": await peer.nearby_invitations()})
 
 
 async def show_polls(visit: Visit) -> Answer:

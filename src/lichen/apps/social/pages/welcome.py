@@ -1,10 +1,12 @@
-"""The two screens of the welcome: a name, then a link or a new circle.
+"""The two screens of the welcome: a name, then a way into a circle.
 
 A link that is opened before the first screen is held, and shown in place of the second.
 """
 
 from contextlib import suppress
 from urllib.parse import urlencode
+
+from msgspec.structs import replace
 
 from lichen.appkit.forms import shown_form
 from lichen.apps.social.api import Introduce, SetName
@@ -55,7 +57,7 @@ async def show_name(visit: Visit, error: ApiError | None = None) -> Answer:
 
 
 async def show_join(visit: Visit, address: str = "", error: ApiError | None = None) -> Answer:
-    """Offer a link or a new circle, and show what came of a link."""
+    """Offer the invitations nearby, a link or a new circle, and show what came of a link."""
     peer = visit.peer
     joined = joined_in(visit.query, dict(peer.status().rooms))
     near = peer.neighbours()[-NEAR_MAX:]
@@ -67,7 +69,8 @@ async def show_join(visit: Visit, address: str = "", error: ApiError | None = No
         "version": await _version(visit),
         "faces": await peer.faces([*near, joined.peer] if joined else near),
     }
-    return shown_form(visit, "social/welcome/join.html", data, error)
+    page = shown_form(visit, "social/welcome/join.html", data, error)
+    return replace(page, template_only={"invitations": await peer.nearby_invitations()})
 
 
 async def watch_welcome(visit: Visit) -> JsonValue:

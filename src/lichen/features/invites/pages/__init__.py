@@ -1,11 +1,19 @@
 """The pages for invites, friend links, posters and joined rooms."""
 
 from lichen.appkit.catch_up import needing_circles
-from lichen.appkit.forms import form_page
-from lichen.features.invites.pages import admission, joining, links, posters, rooms, waits
+from lichen.appkit.forms import form_action, form_page
+from lichen.features.invites.pages import (
+    admission,
+    invitations,
+    joining,
+    links,
+    posters,
+    rooms,
+    waits,
+)
 from lichen.node.interface.page import Page, Watch, everyday
 
-PAGES = everyday(
+_EVERYDAY_PAGES = everyday(
     Page("/network/connect", joining.show_join),
     Page("/network/connect", joining.add_peer, "POST"),
     *form_page("/network/invite", links.show_inviting, links.invite_friend),
@@ -25,13 +33,28 @@ PAGES = everyday(
         ),
     ),
 )
+PAGES = (
+    *_EVERYDAY_PAGES,
+    # A paired phone may be elsewhere, so it cannot know which Wi-Fi these are about.
+    *form_page("/network/invitations", invitations.show_nearby, invitations.ask_nearby),
+    *needing_circles(
+        form_action(
+            "/circles/{circle}/invitation", admission.show_requests, invitations.change_invitation
+        )
+    ),
+)
 PRIVATE_PAGES = tuple(page.path for page in PAGES if not page.path.startswith("/network/room/"))
 """They can show a link, or the name of a private circle."""
-WATCHES = everyday(
+_EVERYDAY_WATCHES = everyday(
     Watch("web.waiting", waits.watch_wait),
     Watch("web.admission", admission.watch_requests),
     Watch("web.invite", links.watch_link),
     Watch("web.requests", links.watch_requests),
     Watch("web.asking", links.watch_asking, ignores_chat=True),
     Watch("web.room", rooms.watch_room),
+)
+WATCHES = (
+    *_EVERYDAY_WATCHES,
+    Watch("web.invitation", invitations.watch_own, is_polled=True),
+    Watch("web.nearby", invitations.watch_nearby, is_polled=True),
 )

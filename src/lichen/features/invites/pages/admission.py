@@ -1,4 +1,4 @@
-"""The page on which a steward admits or declines those who have asked by poster.
+"""The page on which a steward admits or declines those who have asked by poster or nearby.
 
 The list never changes while it is shown, so that nobody is admitted unseen.
 """
@@ -6,6 +6,8 @@ The list never changes while it is shown, so that nobody is admitted unseen.
 import asyncio
 from functools import partial
 from urllib.parse import urlencode
+
+from msgspec.structs import replace
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
@@ -57,7 +59,12 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "admitted_count": int(admitted) if admitted.isdecimal() and not visit.form else 0,
         "version": digest_of([row.code for row in waiting]),
     }
-    return shown_form(visit, "web/invites/admission.html", data, error)
+    page = shown_form(visit, "web/invites/admission.html", data, error)
+    nearby = {
+        "invitation": visit.peer.own_invitation(circle.id),
+        "is_hidden": not visit.service.lan.allows_beeps,
+    }
+    return replace(page, template_only=nearby)
 
 
 def _ticked_among(visit: OwnVisit, shown: list[api.PosterRequestRow]) -> set[str]:

@@ -53,7 +53,8 @@ async def add_peer(visit: OwnVisit) -> Answer:
     if circle := circle_named(visit):
         if visit.form.get("act") != "edit":
             return await stop_waiting(visit, circle)
-        if asked := Applications.of(visit.service).get(circle):
+        asked = Applications.of(visit.service).get(circle)
+        if asked and not asked.circle.is_nearby:
             return await _join(visit, asked.link.text, may_act=True)
         return Moved(waiting_path(circle))
     if "moved-out" in visit.form:

@@ -24,6 +24,7 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 ASK_AGAIN = N_("Ask a member for a new link.")
+_OPEN_AGAIN = N_("Ask the steward to open the invitation again.")
 
 
 class Wait(msgspec.Struct, frozen=True):
@@ -61,7 +62,9 @@ def _editable(visit: OwnVisit, wait: Wait) -> api.ApplicationRow | None:
     """Return the request that was made with a poster, while correcting it can help."""
     found = Applications.of(visit.service).get(wait.circle.id)
     row = application_row(found) if found and found.circle == wait.circle else None
-    return row if row and row.state in {"door", "steward", "declined"} else None
+    return (
+        row if row and not row.is_nearby and row.state in {"door", "steward", "declined"} else None
+    )
 
 
 async def watch_wait(visit: OwnVisit) -> JsonValue:
@@ -111,12 +114,16 @@ def _confirmation(visit: OwnVisit, circle: MsgId) -> list[Wait]:
 
 def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
     if pending.refusal:
-        advice = "" if pending.refusal == "declined" else ASK_AGAIN
+        ask_again = _OPEN_AGAIN if pending.is_nearby else ASK_AGAIN
+        advice = "" if pending.refusal == "declined" else ask_again
         return Wait(pending, pending.status, advice, has_failed=True)
     part = Applications.of(visit.service) if pending.code else CircleLinks.of(visit.service)
     code = pending.code if pending.awaits == "steward" else ""
     if fault := part.faults.get(pending.id):
         return Wait(pending, fault.message, fault.hint, code)
+    if pending.is_nearby:
+        advice = N_("Tell the steward this number:") if code else N_("Keep Lichen running.")
+        return Wait(pending, pending.status, advice, code)
     if visit.peer.host:
         advice = N_("You may be asked for this number:") if code else ""
         return Wait(pending, pending.status, advice, code)

@@ -5,6 +5,7 @@
     newcomer   fetches their feeds from the helper, accepts the key, and publishes ``circle-member``
 
 With the poster of a host, that host is the only helper, and is asked and dialled at its site.
+With an open invitation it is the steward, at an address on the local network.
 
 Nothing is published or fetched before admission, and nobody is followed. Every step can be
 repeated. No task runs without an application.
@@ -23,6 +24,7 @@ from msgspec.structs import replace
 from lichen.features.invites import site_calls
 from lichen.features.invites.circle_links import AWAITED_S_MAX
 from lichen.features.invites.guest_call import redeem
+from lichen.features.invites.nearby.addresses import steward_addresses
 from lichen.features.invites.posters.admissions import enter, has_entered
 from lichen.features.invites.posters.helper import RETRY_S, HelperReply
 from lichen.features.invites.posters.keys import STEWARDS_MAX
@@ -38,10 +40,10 @@ from lichen.node.first_message import require_warning
 from lichen.node.invites import websites
 from lichen.node.invites.pending_circles import (
     APPLICATIONS,
-    STATES,
     Application,
     Refusal,
     applications,
+    state_text,
 )
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
@@ -76,6 +78,11 @@ def after_replies(application: Application, replies: Replies, now_ms: float) -> 
         circle = replace(circle, awaits="steward", refusal="declined")
     elif "waiting" in states:
         circle = replace(circle, awaits="steward", refusal=None)
+    elif circle.is_nearby:  # the steward is the only helper, so their refusal is final
+        is_late = now_ms > application.until_ms
+        circle = replace(
+            circle, refusal=refusal or circle.refusal or ("expired" if is_late else None)
+        )
     elif "moved" in (refusal, circle.refusal):
         circle = replace(circle, refusal="moved")
     elif circle.awaits == "door":
@@ -212,6 +219,8 @@ class Applications(Part):
         found = self.get(key)
         if found is None or found.circle.refusal is None:
             return found
+        if found.circle.is_nearby and time.time() * 1000 > found.until_ms:
+            return None  # the steward's address is not dialled for ever
         is_recent = time.time() < found.circle.accepted_s + AWAITED_S_MAX
         return found if found.circle.refusal in ("declined", "moved") and is_recent else None
 
@@ -292,8 +301,23 @@ class Applications(Part):
         self._clear_fault(application)
         return {application.room.peer: reply} if reply else {}
 
+    async def _ask_steward(self, application: Application, wants: str) -> Replies:
+        """Ask the steward of an open invitation, and save the address that has answered."""
+        steward = application.room.peer
+        for address in steward_addresses(self._service, application.room):
+            moved = replace(application, room=PeerAddress(address, steward))
+            if (reply := await self._call(moved, steward, wants)) is None:
+                continue
+            if current := self.get(application.circle.id):
+                await self._save(current.circle.id, replace(current, room=moved.room))
+            self._clear_fault(application)
+            return {steward: reply}
+        return {}
+
     async def _ask_helpers(self, application: Application, wants: str) -> Replies:
         """Ask all helpers at once, until one has what is wanted. Raises ApiError."""
+        if application.circle.is_nearby:
+            return await self._ask_steward(application, wants)
         if isinstance(link := application.link, SiteLink):
             return await self._ask_site(application, link, wants)
         replies: dict[FeedId, HelperReply] = {}
@@ -319,8 +343,12 @@ class Applications(Part):
         self, application: Application, helper: FeedId, wants: str
     ) -> HelperReply | None:
         """Return the reply of a helper; None if it is offline, cannot publish, or is none."""
-        address = tunnel_address(application.room.peer, helper)
         options = application.request.fields()
+        if application.circle.is_nearby:
+            address = application.room.address
+            options["nonce"] = application.nonce
+        else:
+            address = tunnel_address(application.room.peer, helper)
         with suppress(ApiError, ValueError, RecursionError):
             host = PeerAddress(address, helper)
             answer = await redeem(self._context, host, application.seed, "", **options, wants=wants)
@@ -330,6 +358,14 @@ class Applications(Part):
     async def _meet(self, application: Application, helper: FeedId) -> None:
         """Become a member of the room if a helper can invite, and connect to the helper."""
         room = application.room
+        if application.circle.is_nearby:
+            # The address is not saved, since it leads to somebody else on every other network.
+            steward = (self.get(application.circle.id) or application).room
+            entry = events.Address(
+                steward.address, helper, autoconnect=False, source=events.FROM_LAN
+            )
+            self._context.shell.deliver(events.AddressAdded(entry))
+            return
         if application.is_at_site:
             site = site_calls.address_entry(self._service, room)
             self._context.shell.deliver(events.AddressAdded(site))
@@ -345,7 +381,7 @@ class Applications(Part):
 
     def _is_in_room(self, application: Application) -> bool:
         """Return whether the owner is a member of the poster's room, or needs none."""
-        if application.is_at_site:
+        if application.is_at_site or application.circle.is_nearby:
             return True
         return self._context.shell.core.room(application.room.peer).metadata.membership
 
@@ -405,5 +441,16 @@ class Applications(Part):
 
 def _raise_refusal(application: Application) -> None:
     if refusal := application.circle.refusal:
-        hint = "" if refusal == "declined" else N_("Ask a member for a new poster.")
-        raise ApiError("limit" if refusal == "full" else "refused", STATES[refusal], hint)
+        raise refusal_error(refusal, is_nearby=application.circle.is_nearby)
+
+
+def refusal_error(refusal: Refusal, *, is_nearby: bool) -> ApiError:
+    """Return the error for a refused request by poster, or by open invitation."""
+    if refusal == "declined":
+        hint = ""
+    elif is_nearby:
+        hint = N_("Ask the steward to open the invitation again.")
+    else:
+        hint = N_("Ask a member for a new poster.")
+    words = state_text(refusal, is_nearby=is_nearby)
+    return ApiError("limit" if refusal == "full" else "refused", words, hint)

@@ -67,6 +67,8 @@ class Helper(Part):
         self._held: set[asyncio.Event] = set()
         self._invites: dict[tuple[FeedId, FeedId], tuple[str, float]] = {}
         self._is_closed = False
+        self.has_invitations = False
+        """The owner has opened an invitation, and so may admit people without any poster."""
         self.rooms = RoomListings(service.context)
         self._return = RoomReturn(service)
         FriendLinks.of(service).guests.helper = self
@@ -90,7 +92,7 @@ class Helper(Part):
         feeds = self._service.circle_feeds
         while True:
             changed = feeds.next_change()
-            is_idle = not feeds.needs.has_posters and not self._circles
+            is_idle = not (feeds.needs.has_posters or self._circles or self.has_invitations)
             is_done = is_idle or await self._try_steps()
             await wait_at_most(None if is_done else RETRY_S, changed.wait())
 
@@ -219,6 +221,17 @@ class Helper(Part):
             is_at_site or await asyncio.to_thread(self._are_all_full, circle)
         ):
             raise _failure()  # the newcomer keeps trying, since another helper may take it
+        return await self._finish_reply(circle, request, state, wants)
+
+    async def report(self, circle: Circle, request: SignedRequest, *, waits: bool) -> HelperReply:
+        """Answer for a request that the steward has already. ``waits``: for a decision."""
+        circle = await self._catch_up(circle, request.feed)
+        state = await asyncio.to_thread(self._verdict, circle, request) or "waiting"
+        return await self._finish_reply(circle, request, state, "news" if waits else "")
+
+    async def _finish_reply(
+        self, circle: Circle, request: SignedRequest, state: State, wants: object
+    ) -> HelperReply:
         if state == "waiting" and wants == "news" and len(self._held) < HELD_MAX:
             state = await self._hold(circle.id, request)
         if state != "admitted":

@@ -58,7 +58,7 @@ _IN_PLACE_HINT = N_("So that they count once, add --in-place-of WHO. If they are
 async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRow:
     """Name a new poster in the minutes. With a host, it needs no link in a room."""
     rendezvous.check_days(request.days)
-    circle = await _stewarded(service, request.circle)
+    circle = await stewarded_circle(service, request.circle)
     await asyncio.to_thread(service.peer_for("").circles.check_poster_keys, circle)
     token = token_hex(16) if circle.group else ""  # public minutes keep no secret
     last_day = moment_at(time.time() + request.days * DAY_S)
@@ -238,7 +238,7 @@ def _can_be_found(service: Service, poster: Poster, helper: FeedId) -> bool:
 
 async def revoke_poster(service: Service, request: api.RevokePoster) -> api.PosterRow:
     """Revoke the poster of a circle, if it has one."""
-    circle = await _stewarded(service, request.circle)
+    circle = await stewarded_circle(service, request.circle)
     return await _record(service, circle.id, {"poster": None} if circle.poster else {})
 
 
@@ -272,7 +272,7 @@ async def _join_room(service: Service, circle: Circle, poster: Poster) -> None:
 
 async def choose_helpers(service: Service, request: api.ChooseHelpers) -> api.PosterRow:
     """Choose the helpers among the volunteers."""
-    circle = await _stewarded(service, request.circle)
+    circle = await stewarded_circle(service, request.circle)
     people = [each for each in dict.fromkeys(request.people or ()) if each != circle.steward]
     if len(people) >= HELPERS_MAX or not set(people).issubset(circle.volunteers()):
         raise ApiError("usage", N_("Choose at most two of the members who have agreed."))
@@ -305,6 +305,7 @@ async def list_requests(
             was_removed=each.was_removed,
             is_declined=each.is_declined,
             was_here=each.was_here,
+            is_nearby=each.is_nearby,
             resembles=[
                 feed
                 for feed in earlier
@@ -319,7 +320,7 @@ async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredReq
     """Add people to the minutes, and send them the keys."""
     circles = service.peer_for("").circles
     async with circles.lock:
-        circle = await _stewarded(service, request.circle)
+        circle = await stewarded_circle(service, request.circle)
         chosen = await asyncio.to_thread(circles.choose_requests, circle, request.people)
         if circle.group is not None and not request.share_history:
             raise ApiError("refused", HISTORY_WARNING, N_("If you want that, add --share-history."))
@@ -353,7 +354,7 @@ async def decline(service: Service, request: api.DeclineRequests) -> api.Answere
     """Hide requests. Their senders learn it when they next reach this peer, or from their host."""
     circles = service.peer_for("").circles
     async with circles.lock:
-        circle = await _stewarded(service, request.circle)
+        circle = await stewarded_circle(service, request.circle)
         chosen = await asyncio.to_thread(circles.choose_requests, circle, request.people)
         await _mark(service, chosen, is_declined=True)
     Helper.of(service).release()
@@ -378,7 +379,7 @@ async def _save_declined(service: Service, marks: Sequence[str]) -> None:
     service.hub.notify("invite")
 
 
-async def _stewarded(service: Service, text: str) -> Circle:
+async def stewarded_circle(service: Service, text: str) -> Circle:
     """Return a circle with its newest minutes. Raises ApiError unless the owner is its steward."""
     circles = service.peer_for("").circles
     own = service.keyring.id
@@ -395,7 +396,7 @@ async def _stewarded(service: Service, text: str) -> Circle:
 async def _record(service: Service, key: MsgId, changes: Mapping[str, JsonValue]) -> api.PosterRow:
     circles = service.peer_for("").circles
     async with circles.lock:
-        circle = await _stewarded(service, key)
+        circle = await stewarded_circle(service, key)
         if changes:
             await circles.publish(encode_entry(key, circle.last, changes), circle)
     return await _after_change(service, key)

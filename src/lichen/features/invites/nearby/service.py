@@ -1,0 +1,102 @@
+"""The methods for open invitations. Those of posters list and answer the requests."""
+
+import asyncio
+
+from lichen.features.invites import api, join
+from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.nearby import newcomer
+from lichen.features.invites.nearby.steward import OpenInvitations
+from lichen.features.invites.posters.service import stewarded_circle
+from lichen.feed.circles import Circle
+from lichen.node.errors import ApiError
+from lichen.node.first_message import require_warning
+from lichen.node.invites.nearby import HeardInvitation, InvitationBoard, shown_name
+from lichen.node.net.connect import require_running
+from lichen.node.runtime.service import Service
+from lichen.node.signing.rules import CERTAIN
+from lichen.node.values import finish
+from lichen.words import N_
+
+
+async def open_invitation(service: Service, request: api.OpenInvitation) -> api.InvitationRow:
+    """Let the computers on the local networks ask to join a private circle."""
+    require_running(service.context)
+    circle = await stewarded_circle(service, request.circle)
+    if circle.group is None:
+        words = N_("Only a private circle can have an open invitation.")
+        raise ApiError("refused", words, N_("Make a poster or a link instead."))
+    if service.gate.reason() in CERTAIN:
+        raise ApiError("refused", N_("You cannot publish yet, so you could not admit anybody."))
+    require_warning(service.store)
+    await asyncio.to_thread(service.peer_for("").circles.check_poster_keys, circle)
+    linked = await CircleLinks.of(service).describe(circle.id)
+    await OpenInvitations.of(service).open(linked, await join.own_name(service))
+    return _row_of(service, await service.peer_for("").circles.find(linked.id))
+
+
+async def show_invitation(service: Service, request: api.ShowInvitation) -> api.InvitationRow:
+    """Return whether the owner's invitation to a circle is open."""
+    return _row_of(service, await service.peer_for("").circles.find(request.circle))
+
+
+async def end_invitation(service: Service, request: api.EndInvitation) -> api.InvitationRow:
+    """End the owner's invitation to a circle, if one is open."""
+    circle = await service.peer_for("").circles.find(request.circle)
+    OpenInvitations.of(service).end(circle.id)
+    return _row_of(service, circle)
+
+
+def _row_of(service: Service, circle: Circle) -> api.InvitationRow:
+    title = shown_name(circle.name)
+    invitation = OpenInvitations.of(service).get(circle.id)
+    if invitation is None:
+        return api.InvitationRow(circle=circle.id, title=title, state="none", expires_s=None)
+    state = "full" if invitation.is_full else "open"
+    return api.InvitationRow(
+        circle=circle.id, title=title, state=state, expires_s=invitation.until_s
+    )
+
+
+async def list_nearby(
+    service: Service, _request: api.ListNearbyInvitations
+) -> list[api.NearbyInvitationRow]:
+    """Return the invitations of other computers."""
+    return [
+        api.NearbyInvitationRow(
+            id=invitation.id,
+            title=invitation.title,
+            steward=invitation.steward,
+            name=invitation.name,
+            has_namesake=invitation.has_namesake,
+        )
+        for invitation in await service.peer_for("").nearby_invitations()
+    ]
+
+
+async def ask_nearby(service: Service, request: api.AskNearby) -> api.ApplicationRow:
+    """Ask to join the circle of an invitation. This goes on even if the caller leaves."""
+    require_running(service.context)
+    heard = _find_heard(service, request.invitation.strip())
+    return await finish(newcomer.ask(service, heard, request.name, request.note))
+
+
+def _find_heard(service: Service, text: str) -> HeardInvitation:
+    """Return the only invitation whose id or title begins with a text. Raises ApiError."""
+    heard_by_id = InvitationBoard.of(service).heard()
+    beginning = text.casefold()
+    matches = [
+        heard
+        for invitation_id, heard in heard_by_id.items()
+        if invitation_id.startswith(beginning)
+        or shown_name(heard.invitation.title).casefold().startswith(beginning)
+    ]
+    # A whole id comes first, since a faked invitation could take it as its title.
+    if text in heard_by_id:
+        return heard_by_id[text]
+    if not (text and matches):
+        hint = N_("Ask the steward to open the invitation again.")
+        raise ApiError("not-found", N_("No such invitation is open on this Wi-Fi."), hint)
+    if len(matches) > 1:
+        hint = N_("Choose one by its id: lichen invitation list")
+        raise ApiError("usage", N_("Several invitations have this name."), hint)
+    return matches[0]

@@ -1,0 +1,271 @@
+"""The steward's side of open invitations: broadcasts them, and takes their requests.
+
+An invitation is open only in memory, and only on the networks on which the owner opened it. So it
+ends with a restart or a move to another Wi-Fi. Its key is saved, so that a newcomer who has asked
+in time can fetch the answer later.
+"""
+
+import asyncio
+import os
+import time
+from contextlib import suppress
+from dataclasses import dataclass, field
+from secrets import token_hex
+
+import msgspec
+
+from lichen.features.invites.friend_links import REFUSALS, FriendLinks
+from lichen.features.invites.nearby.exchange import Offer
+from lichen.features.invites.posters.helper import Helper, HelperReply
+from lichen.feed import posters
+from lichen.feed.circles import MEMBERS_MAX, Circle
+from lichen.feed.invites import LinkedCircle
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posters import SignedRequest
+from lichen.feed.short_links import code_of, commitment_to
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.invites.guests import Options
+from lichen.node.invites.nearby import InvitationBoard, shown_name
+from lichen.node.invites.pending_circles import Refusal
+from lichen.node.net.lan import OFF
+from lichen.node.net.monitor import Network
+from lichen.node.runtime.automatic import automatic
+from lichen.node.runtime.feature import Part
+from lichen.node.runtime.service import Service
+from lichen.wire.invitations import SEED_BYTES, Invitation, encode_invitation
+from lichen.words import N_
+
+OPEN_S = 600.0
+REPEAT_S = 2.0
+"""Between two broadcasts of an invitation."""
+ATTEMPTS_MAX = 100
+"""Commitments to one invitation. Each is one guess at the digits, and one request at most."""
+KEYS_SETTING = "invitation-keys"
+KEYS_MAX = 100
+"""The latest invitations whose newcomers can still fetch their answer."""
+_COMMITMENT_CHARACTERS = 64
+
+
+@dataclass(kw_only=True, repr=False)
+class OpenInvitation:
+    """An invitation that is being broadcast."""
+
+    key: FeedId
+    """The public key of its seed."""
+    circle: LinkedCircle
+    datagram: bytes
+    networks: list[Network]
+    until_s: float
+    """Its end in Unix time. That clock goes on while the computer sleeps."""
+    monotonic_until_s: float
+    """Its end on the monotonic clock, which nobody can set back."""
+    nonces: dict[tuple[FeedId, str], str] = field(default_factory=dict[tuple[FeedId, str], str])
+    """The own nonce for each feed and commitment; empty once its request is recorded.
+
+    The digits depend on the feed, so a newcomer who could change that later could choose them.
+    """
+
+    @property
+    def is_full(self) -> bool:
+        """Whether it takes no further commitment."""
+        return len(self.nonces) >= ATTEMPTS_MAX
+
+    @property
+    def is_over(self) -> bool:
+        """Whether its time has passed."""
+        return time.time() >= self.until_s or time.monotonic() >= self.monotonic_until_s
+
+
+class OpenInvitations(Part):
+    """The owner's invitations, at most one for each circle (``guests.Host``)."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__(service)
+        self._service = service
+        self._peer = service.peer_for("")
+        self._helper = Helper.of(service)
+        self._open: dict[MsgId, OpenInvitation] = {}
+        InvitationBoard.of(service).own = self._open
+        self._circle_ids: dict[FeedId, MsgId] = {}
+        """The circle of each open or ended invitation, by its key."""
+        with suppress(msgspec.ValidationError):  # never set
+            saved = self._context.store.local.setting(KEYS_SETTING)
+            self._circle_ids = msgspec.convert(saved, dict[FeedId, MsgId])
+        self._helper.has_invitations = bool(self._circle_ids)
+        FriendLinks.of(service).guests.invitations = self
+
+    # The owner
+
+    def get(self, circle_id: MsgId) -> OpenInvitation | None:
+        """Return the open invitation to a circle, if there is one."""
+        invitation = self._open.get(circle_id)
+        return None if invitation is None or invitation.is_over else invitation
+
+    async def open(self, circle: LinkedCircle, name: str) -> None:
+        """Broadcast an invitation, unless one is open and takes requests. Raises ApiError."""
+        async with self._context.lock(KEYS_SETTING):
+            networks = self._require_networks()
+            present = self.get(circle.id)
+            if present is not None and not present.is_full and present.networks == networks:
+                return
+            seed = os.urandom(SEED_BYTES)
+            key = self._context.keyring.for_invite(seed).id
+            await self._save_key(key, circle.id)
+            self._context.shell.automatic.allow_link(key)
+            port = self._context.port
+            claim = Invitation(self._peer.id, port, seed, shown_name(name), shown_name(circle.name))
+            invitation = OpenInvitation(
+                key=key,
+                circle=circle,
+                datagram=encode_invitation(claim),
+                networks=networks,
+                until_s=time.time() + OPEN_S,
+                monotonic_until_s=time.monotonic() + OPEN_S,
+            )
+            if not self._send(invitation, networks):
+                raise self._cannot_send()
+            self._open[circle.id] = invitation
+        self.keep_running("open-invitations", N_("Invitations"), self._repeat)
+
+    def end(self, circle_id: MsgId) -> None:
+        """Stop broadcasting and taking requests. Those that have arrived stay."""
+        self._open.pop(circle_id, None)
+
+    def _require_networks(self) -> list[Network]:
+        """Return the networks to broadcast on. Raises ApiError with the reason if there are none.
+
+        Being hidden is no reason, since the owner asks for this broadcast.
+        """
+        lan = self._service.local_network
+        if lan is None:
+            words = N_("Lichen was started without the local network.")
+            raise ApiError("refused", words, N_("Start it again without --no-lan."))
+        if self._context.route.proxy is not None:
+            words = N_("While a proxy is set, Lichen does not join through the local network.")
+            raise ApiError("refused", words, N_("Check the proxy: lichen proxy"))
+        if self._service.lan.choice == OFF:
+            words = N_("The local network is turned off.")
+            raise ApiError(
+                "refused", words, N_("Turn it on in Settings, or with: lichen lan circles")
+            )
+        if not lan.circle_port.is_open:
+            raise self._cannot_send()
+        if networks := lan.networks():
+            return networks
+        hint = N_("Connect to the Wi-Fi that your neighbours will use. It needs no internet.")
+        raise ApiError("unreachable", N_("Your Lichen cannot be reached on a local network."), hint)
+
+    def _cannot_send(self) -> ApiError:
+        problem = next(iter(self._service.lan.problems), "")
+        return ApiError("unreachable", N_("The invitation could not be sent."), problem)
+
+    async def _save_key(self, key: FeedId, circle_id: MsgId) -> None:
+        circle_ids = dict([*self._circle_ids.items(), (key, circle_id)][-KEYS_MAX:])
+        with store_errors():
+            value = msgspec.to_builtins(circle_ids)
+            saved = self._context.store.local.set_setting(KEYS_SETTING, value, is_durable=True)
+            await asyncio.wrap_future(saved)
+        self._circle_ids = circle_ids
+        self._helper.has_invitations = True
+
+    async def _repeat(self) -> None:
+        while self._open:
+            await asyncio.sleep(REPEAT_S)
+            await self.broadcast()
+
+    async def broadcast(self) -> None:
+        """Send each invitation once more, and end those that the owner's consent does not cover."""
+        for circle_id in [*self._open]:
+            circle = await asyncio.to_thread(self._peer.circles.get, circle_id)
+            invitation = self.get(circle_id)
+            networks = self._remaining_networks(invitation) if invitation else []
+            if invitation and networks and circle and circle.steward == self._peer.id:
+                self._send(invitation, networks)
+            else:
+                self.end(circle_id)
+
+    def _remaining_networks(self, invitation: OpenInvitation) -> list[Network]:
+        with suppress(ApiError):
+            return [each for each in self._require_networks() if each in invitation.networks]
+        return []
+
+    def _send(self, invitation: OpenInvitation, networks: list[Network]) -> bool:
+        """Broadcast once, and return whether that has worked on some network."""
+        lan = self._service.local_network
+        assert lan is not None, "only a peer with a local network has networks"
+        were_sent = [lan.circle_port.broadcast(invitation.datagram, each) for each in networks]
+        return any(were_sent)
+
+    # Guests
+
+    def expects(self, key: FeedId) -> bool:
+        """Return whether a key is that of an open or ended invitation."""
+        return key in self._circle_ids
+
+    async def use(self, key: FeedId, feed: FeedId, options: Options) -> bytes:
+        """Answer a commitment with an ``Offer``, and a request with its state."""
+        if "signature" not in options:
+            return msgspec.json.encode(self._offer(key, feed, options.get("commitment")))
+        request = posters.parse_nearby_request(key, options)
+        if request is None:
+            raise ApiError("refused", REFUSALS["refused"])
+        try:
+            with store_errors(), automatic(key):
+                return msgspec.json.encode(await self._reply(request, options))
+        except ApiError as error:  # its text is only for the owner
+            raise ApiError("failed", REFUSALS["failed"]) from error
+
+    def _with_key(self, key: FeedId) -> OpenInvitation | None:
+        """Return the invitation with a key, if it is still open."""
+        invitations = (each for each in self._open.values() if not each.is_over)
+        return next((invitation for invitation in invitations if invitation.key == key), None)
+
+    def _offer(self, key: FeedId, feed: FeedId, commitment: object) -> Offer:
+        if not isinstance(commitment, str) or len(commitment) != _COMMITMENT_CHARACTERS:
+            raise ApiError("refused", REFUSALS["refused"])
+        invitation = self._with_key(key)
+        if invitation is None:
+            return Offer(refusal="revoked")
+        if invitation.is_full:
+            return Offer(refusal="full")
+        return Offer(
+            invitation.nonces.setdefault((feed, commitment), token_hex(16)), invitation.circle
+        )
+
+    async def _reply(self, request: SignedRequest, options: Options) -> HelperReply:
+        circles = self._peer.circles
+        async with self._context.lock("helper"):
+            await circles.folded()
+            circle_id = self._circle_ids.get(request.poster, "")
+            circle = await asyncio.to_thread(circles.get, circle_id)
+            if circle is None or not await asyncio.to_thread(circles.has_feed, self._peer.id):
+                raise ApiError("failed", REFUSALS["failed"])
+            is_known = await asyncio.to_thread(self._is_known, circle, request)
+            if not is_known and (
+                refusal := await self._take(circle, request, options.get("nonce"))
+            ):
+                return HelperReply(refusal)
+        return await self._helper.report(circle, request, waits=options.get("wants") == "news")
+
+    def _is_known(self, circle: Circle, request: SignedRequest) -> bool:
+        """Return whether a request is in the owner's list, or needs no decision. Blocks."""
+        circles = self._peer.circles
+        if request.feed in circle.members or circles.is_barred(circle, request.feed):
+            return True
+        waiting = posters.open_requests(circle, circles.forwarded(circle), time.time() * 1000)
+        return request.feed in waiting and waiting[request.feed].request == request
+
+    async def _take(self, circle: Circle, request: SignedRequest, nonce: object) -> Refusal | None:
+        """Record a request whose digits come from a commitment; or return why it is refused."""
+        invitation = self._with_key(request.poster)
+        if invitation is None or circle.steward != self._peer.id or not isinstance(nonce, str):
+            return "revoked"
+        attempt = request.feed, commitment_to(nonce)
+        own_nonce = invitation.nonces.get(attempt)
+        if not own_nonce or request.code != code_of(self._peer.id, request.feed, own_nonce, nonce):
+            return "revoked"
+        if len(circle.members) >= MEMBERS_MAX:
+            return "full"
+        await self._peer.private.publish(posters.encode_forwarded(request, circle), [self._peer.id])
+        invitation.nonces[attempt] = ""
+        return None
