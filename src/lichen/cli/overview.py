@@ -18,8 +18,8 @@ EVERYDAY = (
 """The commands that ``lichen --help`` explains."""
 OTHER_GROUPS = (
     *("article", "blob", "bookmark", "bundle", "config", "desktop", "devices", "gathering", "git"),
-    *("group", "host", "identity", "lab", "market", "mirror", "moves", "poster", "pub", "radio"),
-    *("reach", "room", "rooms", "service", "shares", "tag", "token"),
+    *("group", "host", "identity", "invitation", "lab", "market", "mirror", "moves", "poster"),
+    *("pub", "radio", "reach", "room", "rooms", "service", "shares", "tag", "token"),
 )
 """The other commands with subcommands, which it names."""
 SUMMARY_CHARACTERS_MAX = 200

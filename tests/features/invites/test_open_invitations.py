@@ -12,6 +12,7 @@ from hosts import own_browser, text_of
 from pretend_wifi import PretendWifi
 
 from lichen.api.client import OfflineClient
+from lichen.apps.circles.api import HandOver
 from lichen.features.invites.nearby import steward
 from lichen.features.invites.nearby.addresses import steward_addresses
 from lichen.features.invites.nearby.steward import OpenInvitations
@@ -136,7 +137,7 @@ async def test_two_join_in_three_steps_and_nothing_is_public(room: Room, until: 
     log = ana.service.store.log
     assert len(ana.circle(room.circle).members) == 3
     for computer in room.computers:
-        messages = log.at_numbers(range(1, 200))
+        messages = log.at_numbers([*range(1, 200)])
         own = [content_of(stored) for stored in messages if stored.author == computer.id]
         assert {type(content) for content in own} == {str}
     # Released peers know every field of these minutes, and see no poster that nobody can use.
@@ -214,6 +215,32 @@ async def test_a_decline_reaches_the_newcomer(room: Room, until: Any) -> None:
         return await ben.states() == ["declined"]
 
     await until(is_declined)
+
+
+async def test_a_hand_over_ends_the_invitation_and_its_requests(room: Room, until: Any) -> None:
+    ben = await room.start("Ben")
+    cy = await room.start("Cy")
+    await room.admit(await room.ask(ben))
+    await room.until_joined(ben)
+    await room.ask(cy)
+    await HandOver(room.circle, ben.id).call(OfflineClient(room.ana.service))
+    await room.ana.service.peer_for("").circles.folded()
+    await OpenInvitations.of(room.ana.service).broadcast()
+    assert (await room.ana.call("invitation.show", room.circle))["state"] == "none"
+    await Applications.of(cy.service).on_sync()
+    assert await cy.states() == ["revoked"]
+
+
+async def test_a_request_has_the_typed_name_and_note(room: Room) -> None:
+    ben = await room.start("Ben")
+    assert (await room.ana.call("invitation.open", "mill"))["state"] == "open"
+    [row] = await ben.call("invitation.nearby")
+    assert (row["title"], row["name"], row["steward"]) == ("Mill Lane", "Ana", room.ana.id)
+    asked = await ben.call("invitation.ask", row["id"], {"name": "Benedict", "note": "No. 7"})
+    await room.codes()
+    [request] = await room.ana.call("poster.requests", "mill")
+    assert (request["name"], request["note"]) == ("Benedict", "No. 7")
+    assert (request["code"], request["is_nearby"]) == (asked["code"], True)
 
 
 async def test_a_poster_stays_as_it_is(room: Room) -> None:
@@ -308,7 +335,7 @@ async def test_guesses_are_limited_until_the_steward_opens_it_again(room: Room) 
     ("settings", "reason"),
     [
         ({"lan": "off"}, "turned off"),
-        ({"has_lan": False}, "without the local network"),
+        ({"has_lan": False}, "does not use the local network"),
         ({"proxy": "socks5://127.0.0.1:1"}, "While a proxy is set"),
     ],
 )

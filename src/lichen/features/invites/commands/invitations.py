@@ -108,5 +108,6 @@ invitation_command = command_group(
     ask_command,
     show_command,
     remove_command,
+    default="list",
     synonyms={"open": "create", "end": "remove", "delete": "remove", "revoke": "remove"},
 )

@@ -138,8 +138,7 @@ class OpenInvitations(Part):
         """
         lan = self._service.local_network
         if lan is None:
-            words = N_("Lichen was started without the local network.")
-            raise ApiError("refused", words, N_("Start it again without --no-lan."))
+            raise ApiError("refused", N_("This Lichen does not use the local network."))
         if self._context.route.proxy is not None:
             words = N_("While a proxy is set, Lichen does not join through the local network.")
             raise ApiError("refused", words, N_("Check the proxy: lichen proxy"))

@@ -44,7 +44,8 @@ async def ask_nearby(visit: OwnVisit) -> Answer:
     request = read_form(visit, api.AskNearby, "invitation", "name")
     asked = await request.call(OfflineClient(visit.service))
     network = visit.peer.public_network
-    if not (network.is_on() or await asyncio.to_thread(visit.peer.circles.joined)):
+    joined = await asyncio.to_thread(visit.peer.circles.joined)
+    if not (network.is_on() or joined):
         await network.keep_name(asked.name)
     return Moved(waiting_path(asked.circle))
 

@@ -121,7 +121,10 @@ async def _room_for(service: Service, circle: Circle, name: str) -> JoinedRoom:
         hint = N_("Join the room first, with an invite.")
         if circle.group is None or name:
             raise ApiError("unreachable", N_("A poster needs a room."), hint)
-        hint = N_("For phones on this Wi-Fi, add --wifi. For more ways: lichen host setup")
+        hint = N_(
+            "For phones on this Wi-Fi, add --wifi. For more ways: lichen host setup. "
+            "Computers on this Wi-Fi need no poster: lichen invitation create CIRCLE"
+        )
         raise ApiError("unreachable", NOWHERE, hint)
     rooms = [service.rooms.find(name)] if name else rendezvous.best_rooms(service)
     room = next((each for each in rooms if service.rooms.stores_links(each.id)), rooms[0])
