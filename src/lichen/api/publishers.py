@@ -34,6 +34,7 @@ _BY_PREFIX = {
     "git.issues": "comment create edit react",
     "groups": "accept acceptCircle create decline invite leave write",
     "host": "takeOver",
+    "invitation": "ask open",
     "invite": "confirm friend",
     "lichen": "allowRadio claimMove drill join move publishMany pushBlob",
     "market": "accept add pay renew step withdraw",

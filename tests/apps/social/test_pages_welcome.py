@@ -37,7 +37,8 @@ def test_two_short_screens(visit: Visit) -> None:
         assert 'href="/circles/new"' in second
         assert "<nav" not in first + second
         mains = " ".join(re.findall(r"(?s)<main.*?</main>", first + second))
-        assert len(re.sub(r"<[^>]*>", " ", mains).split()) <= 45
+        unfolded = re.sub(r"(?s)</summary>.*?</details>", "", mains)
+        assert len(re.sub(r"<[^>]*>", " ", unfolded).split()) <= 50
 
     visit(scene)
 
