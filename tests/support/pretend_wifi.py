@@ -32,6 +32,8 @@ class PretendWifi:
         monkeypatch.setattr(UdpPort, "open", open_port)
         monkeypatch.setattr(UdpPort, "send", lambda _port, data, _host: self._on_sent(data))
         monkeypatch.setattr(Lan, "networks", networks)
+        # On a slow machine, an invitation must not leave the list between two steps of a test.
+        monkeypatch.setattr("lichen.node.invites.nearby.HEARD_S_MAX", 3_600)
 
     def _on_sent(self, data: bytes) -> None:
         if data.startswith(PREFIX):

@@ -23,7 +23,6 @@ from lichen.feed.posters import NEARBY_REQUEST_MS, open_requests, parse_request
 from lichen.feed.short_links import code_of, commitment_to
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
-from lichen.node.invites.nearby import InvitationBoard
 from lichen.node.net.monitor import Network
 from lichen.sdk import content_of
 from lichen.wire.invitations import encode_invitation, parse_invitation
@@ -382,5 +381,5 @@ async def test_an_invitation_leads_only_to_its_sender_on_a_home_network(room: Ro
     assert await ben.call("invitation.nearby") == []
 
     room.wifi.deliver(datagram.replace(b'{"', b'{"host":"10.0.0.7","address":"10.0.0.7","'))
-    [heard] = InvitationBoard.of(ben.service).heard().values()
+    [heard] = ben.service.invitation_board.heard().values()
     assert heard.address.startswith("net:127.0.0.1:")

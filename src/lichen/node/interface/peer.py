@@ -28,7 +28,7 @@ from lichen.node.interface.released import Desk, Further
 from lichen.node.interface.replication import Replication
 from lichen.node.interface.statements import StatementIndex, Statements
 from lichen.node.interface.storage import Storage
-from lichen.node.invites.nearby import InvitationBoard, NearbyInvitation, OwnInvitation
+from lichen.node.invites.nearby import NearbyInvitation, OwnInvitation
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.old_keys import Purpose
 from lichen.node.private.facts import Facts
@@ -548,7 +548,7 @@ class Peer:
 
     async def nearby_invitations(self) -> list[NearbyInvitation]:
         """Return the open invitations on the local network, to circles that the owner is not in."""
-        board = InvitationBoard.of(self._service)
+        board = self._service.invitation_board
         if not board.heard():
             return []
         joined = await asyncio.to_thread(self.circles.joined)
@@ -560,7 +560,7 @@ class Peer:
 
     def own_invitation(self, circle_id: MsgId) -> OwnInvitation | None:
         """Return the owner's open invitation to a circle; None if there is none."""
-        return InvitationBoard.of(self._service).own.get(circle_id)
+        return self._service.invitation_board.own.get(circle_id)
 
     def status(self) -> Status:
         """Return the peer's addresses and whether publishing is allowed."""

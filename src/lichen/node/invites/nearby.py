@@ -12,19 +12,16 @@ from collections import Counter
 from collections.abc import Collection, Mapping
 from hashlib import sha256
 from random import Random, SystemRandom
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.runtime.feature import Part
+from lichen.node.runtime.context import Context
 from lichen.people.confusables import shapes_of
 from lichen.text.lines import clean_line
 from lichen.wire.invitations import Invitation, encode_invitation
 from lichen.wire.limits import INVITATION_NAME_CHARS_MAX
-
-if TYPE_CHECKING:
-    from lichen.node.runtime.service import Service
 
 HEARD_MAX = 64
 """Invitations in the list. One room has a few."""
@@ -100,11 +97,11 @@ class HeardInvitations:
         }
 
 
-class InvitationBoard(Part):
+class InvitationBoard:
     """What one peer knows of open invitations. Nothing of it is saved."""
 
-    def __init__(self, service: "Service") -> None:
-        super().__init__(service)
+    def __init__(self, context: Context) -> None:
+        self._context = context
         self._list = HeardInvitations(SystemRandom())
         self.own: Mapping[MsgId, OwnInvitation] = {}
         """The owner's open invitation to each circle."""

@@ -27,6 +27,7 @@ from lichen.node.first_message import require_warning
 from lichen.node.interface.app import App, Method, is_built_in, private_views_of, views_of
 from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.peer import Peer
+from lichen.node.invites.nearby import InvitationBoard
 from lichen.node.invites.rooms import Rooms
 from lichen.node.items import Item, noting_obstacle, pending_item
 from lichen.node.later import later
@@ -144,6 +145,7 @@ class Service:
         self.features = api.features
         self.parts: dict[type[Part], Part] = {}
         """The running parts of the features, in the order of their creation."""
+        self.invitation_board = InvitationBoard(self.context)
         self.listeners: Listeners | None = None
         self.local_network: Lan | None = None
         """None unless this peer listens, and was started to take part in the local network."""

@@ -2,7 +2,6 @@
 
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.invites import PeerAddress
-from lichen.node.invites.nearby import InvitationBoard
 from lichen.node.runtime.service import Service
 
 ANNOUNCED_MAX = 3
@@ -17,7 +16,7 @@ def steward_addresses(service: Service, last_known: PeerAddress) -> list[str]:
     """
     announced = [
         heard.address
-        for heard in InvitationBoard.of(service).heard().values()
+        for heard in service.invitation_board.heard().values()
         if heard.invitation.steward == last_known.peer
     ]
     if last_known.address in announced:

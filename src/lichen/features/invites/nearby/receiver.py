@@ -1,6 +1,5 @@
 """Lists the open invitations that arrive on the local network. It never answers one."""
 
-from lichen.node.invites.nearby import InvitationBoard
 from lichen.node.net.http import is_wifi_host
 from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service
@@ -13,7 +12,7 @@ class InvitationReceiver(Part):
     def __init__(self, service: Service) -> None:
         super().__init__(service)
         self._service = service
-        self._board = InvitationBoard.of(service)
+        self._board = service.invitation_board
 
     async def start(self) -> None:
         """Begin to listen, unless this peer uses no local network."""

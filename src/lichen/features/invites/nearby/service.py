@@ -10,7 +10,7 @@ from lichen.features.invites.posters.service import stewarded_circle
 from lichen.feed.circles import Circle
 from lichen.node.errors import ApiError
 from lichen.node.first_message import require_warning
-from lichen.node.invites.nearby import HeardInvitation, InvitationBoard, shown_name
+from lichen.node.invites.nearby import HeardInvitation, shown_name
 from lichen.node.net.connect import require_running
 from lichen.node.runtime.service import Service
 from lichen.node.signing.rules import CERTAIN
@@ -82,7 +82,7 @@ async def ask_nearby(service: Service, request: api.AskNearby) -> api.Applicatio
 
 def _find_heard(service: Service, text: str) -> HeardInvitation:
     """Return the only invitation whose id or title begins with a text. Raises ApiError."""
-    heard_by_id = InvitationBoard.of(service).heard()
+    heard_by_id = service.invitation_board.heard()
     beginning = text.casefold()
     matches = [
         heard

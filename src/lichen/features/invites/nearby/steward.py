@@ -25,7 +25,7 @@ from lichen.feed.posters import SignedRequest
 from lichen.feed.short_links import code_of, commitment_to
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites.guests import Options
-from lichen.node.invites.nearby import InvitationBoard, shown_name
+from lichen.node.invites.nearby import shown_name
 from lichen.node.invites.pending_circles import Refusal
 from lichen.node.net.lan import OFF
 from lichen.node.net.monitor import Network
@@ -85,7 +85,7 @@ class OpenInvitations(Part):
         self._peer = service.peer_for("")
         self._helper = Helper.of(service)
         self._open: dict[MsgId, OpenInvitation] = {}
-        InvitationBoard.of(service).own = self._open
+        service.invitation_board.own = self._open
         self._circle_ids: dict[FeedId, MsgId] = {}
         """The circle of each open or ended invitation, by its key."""
         with suppress(msgspec.ValidationError):  # never set
