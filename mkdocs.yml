@@ -111,6 +111,7 @@ nav:
           - reference/commands/group.md
           - reference/commands/host.md
           - reference/commands/identity.md
+          - reference/commands/invitation.md
           - reference/commands/invite.md
           - reference/commands/lab.md
           - reference/commands/market.md

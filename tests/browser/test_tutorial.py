@@ -27,7 +27,7 @@ PHONE = {"width": 360, "height": 638}
 
 def test_the_readme_names_steps_of_the_tutorial_in_their_order(tmp_path: Path) -> None:
     readme = (DOCS.parent / "README.md").read_text("utf-8")
-    section = readme.partition("\n## Start your street")[2].partition("\n## ")[0]
+    section = readme.partition("\n## Phones, through a host")[2].partition("\n## ")[0]
     named = re.findall(r"\*\*(.+?)\*\*", section)
     remaining = iter(Steps(DOCS / TUTORIAL, tmp_path).labels)
     assert named

@@ -55,7 +55,7 @@ class Needs(msgspec.Struct, frozen=True):
     feeds: dict[FeedId, bool] = {}
     fellows: dict[FeedId, bool] = {}
     has_posters: bool = False
-    """A circle that the owner is or was in has ever had a poster."""
+    """A circle that the owner is or was in has ever had a poster, or admitted somebody nearby."""
     hosts: dict[FeedId, FeedId] = {}
     """The host of each hosted fellow."""
     named_hosts: dict[FeedId, FeedId] = {}
@@ -207,7 +207,7 @@ class CircleFeeds:
     def _read(self) -> Needs:
         own = self._context.keyring.id
         joined = self._circles.joined()
-        needs = Needs(has_posters=any(each.posters for each in self._circles.of(own)))
+        needs = Needs(has_posters=any(map(_takes_requests, self._circles.of(own))))
 
         def add(feeds: Sequence[FeedId], fellows: Sequence[FeedId], *, is_public: bool) -> None:
             for found, more in (needs.feeds, feeds), (needs.fellows, fellows):
@@ -293,7 +293,7 @@ class CircleFeeds:
 
         They may follow nobody, so nothing else connects them once their membership has ended.
         """
-        if not (circle.group and circle.posters and self._circles.is_open(circle)):
+        if not (circle.group and _takes_requests(circle) and self._circles.is_open(circle)):
             return []
         group = GroupId(circle.group)
         is_left = self._groups.memberships.is_left
@@ -327,6 +327,11 @@ class CircleFeeds:
             hosts.add(last_host)
         sites = needs.sites if self._is_online else {}
         return SitesChanged(sites, frozenset(hosts), frozenset(needs.computers))
+
+
+def _takes_requests(circle: Circle) -> bool:
+    """Return whether a circle has had a poster, or has admitted somebody by open invitation."""
+    return bool(circle.posters or circle.names)
 
 
 def _fellows_changed(needs: Needs) -> FellowsChanged:
