@@ -169,6 +169,38 @@ def test_a_terminal_previews_dates(ana: Person, monkeypatch: pytest.MonkeyPatch)
     assert ana.json("poll", "show", night)[0]["options"][0]["endMs"]
 
 
+def test_a_terminal_is_asked_who_reads_a_new_circle(
+    ana: Person, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def readers(*flags: str, typed: str = "") -> str:
+        """Found a circle. A question that finds nothing typed would end the command."""
+        circle_id = ana("circle", "create", "Lane", *flags, stdin=typed)
+        return "private" if ana.json("circle", "show", circle_id)[0]["group"] else "public"
+
+    assert readers() == "public", "a script is not asked"
+    house = ana("circle", "create", "House", "--private")
+    square = ana("circle", "create", "Square")
+    monkeypatch.setattr("commanding.IS_FULL", False)  # another process would lack the patch
+    monkeypatch.setattr(Output, "can_ask", lambda out: not out.is_json)
+    assert readers(typed="\n") == "private"
+    assert readers(typed="y\n") == "public"
+    assert readers("--continues", square, typed="n\n") == "private"
+    assert readers("--public") == "public"
+    assert readers("--private") == "private"
+    assert readers("--group", "House") == "private"
+    assert readers("--continues", house) == "private"
+    (founded,) = ana.json("circle", "create", "Lane")
+    assert not ana.json("circle", "show", founded["id"])[0]["group"]
+
+
+def test_public_is_refused_beside_whatever_makes_a_circle_private(ana: Person) -> None:
+    house = ana("circle", "create", "House", "--private")
+    before = ana("export")
+    for flags in ["--private"], ["--group", "House"], ["--continues", house]:
+        ana("circle", "create", "Lane", "--public", *flags, code=Exit.USAGE)
+    assert ana("export") == before
+
+
 def test_a_terminal_is_asked_first(ana: Person, monkeypatch: pytest.MonkeyPatch) -> None:
     key = ana("poll", "new", "sign-up", "Water", "--slot", "Saturday: 2")
     proposal = ana("poll", "new", "proposal", "A ladder")

@@ -69,6 +69,10 @@ _FOR_GOOD = _(
     "Their new messages are hidden, and the circle gets a new key. They keep what was written "
     "before, and can never return."
 )
+_ASK_PUBLIC = _(
+    "The circle will be private, for people whom you invite. "
+    "Should everybody be able to read it instead, for good?"
+)
 _STOPS_REQUEST = frozenset({"steward-blocks-you", "you-block-steward"})
 _SEAT_MOVES = frozenset({"seat-moves", "seat-returns"})
 _circle = click.argument("circle", metavar="CIRCLE")
@@ -190,13 +194,16 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
 @command(
     "create",
     examples=(
-        'lichen circle create "Mill Lane" --pass two-thirds --quorum 50',
         'lichen circle create "Our house" --private --invite ana --invite ben',
+        'lichen circle create "Mill Lane" --public --pass two-thirds --quorum 50',
     ),
     exits=PUBLISHES,
 )
 @click.argument("name")
 @click.option("--private", is_flag=True, help=_("Only people who are invited."))
+@click.option(
+    "--public", is_flag=True, help=_("Everybody, for good: its members, questions and answers.")
+)
 @click.option("--group", metavar="GROUP", help=_("Found it in this private group."))
 @click.option(
     "--continues",
@@ -217,6 +224,7 @@ async def create_command(
     session: Session,
     name: str,
     private: bool,
+    public: bool,
     group: str | None,
     continues: str | None,
     people: Sequence[str],
@@ -225,14 +233,23 @@ async def create_command(
 ) -> None:
     """Found a circle and print its id. You are its steward.
 
-    It is public unless you give --private or --group, or continue a private circle. Everybody can
-    read the members, questions and answers of a public circle.
+    It is private if you give --private or --group, or continue a private circle. Otherwise you are
+    asked, unless you give --public. Without a terminal, or with --json, it is then public.
+    Everybody can read the members, questions and answers of a public circle, for good.
     """
+    if public and (private or group is not None):
+        raise usage_error(_("--public cannot be combined with --private or --group."))
     async with session.client() as client:
         place = await resolve_group_id(client, group)
         feeds = await resolve_people(client, people)
         if continues is not None:  # an empty name must not give a public circle
-            continues = (await api.GetCircle(continues).call(client)).id
+            old_circle = await api.GetCircle(continues).call(client)
+            if public and old_circle.group:
+                raise usage_error(_("A private circle cannot be continued in public."))
+            continues = old_circle.id
+            private = private or bool(old_circle.group)
+        if not (private or public or place) and session.out.can_ask():
+            private = not session.out.confirm(_ASK_PUBLIC)
         if place and feeds:
             _warn_of_history(session.out, is_sure=False)
         request = api.Create(
