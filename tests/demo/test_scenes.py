@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from demo_tours import run_tour
 
-from lichen.api.requests.connections import Connect, Disconnect
+from lichen.api.requests.connections import Connect, Disconnect, ExplainPeers
 from lichen.apps.circles.api import Leave
 from lichen.apps.moderation.api import Block
 from lichen.demo import script
@@ -108,6 +108,31 @@ def test_each_obstacle_is_named_and_mended(tmp_path: Path, monkeypatch: pytest.M
         await see_a_tunnel(tour)
 
     monkeypatch.setenv("PATH", str(tmp_path))
+    run_tour(tmp_path, visit)
+
+
+def test_the_visitors_peer_chooses_a_neighbour_also_after_a_cut(tmp_path: Path) -> None:
+    async def visit(tour: Tour) -> None:
+        peers = tour.peers
+        link = script.CHOSEN_LINK
+
+        async def reason_for_link() -> str:
+            await peers.changes.until(lambda: link in peers.links.connections())
+            explained = await peers.act(VISITOR, ExplainPeers())
+            return {choice.peer: choice.why for choice in explained.links}[peers[link[1]].feed]
+
+        async def mend_once_broken() -> None:
+            await peers.changes.until(lambda: link not in peers.links.connections())
+            await tour.perform("mend", *link)
+
+        assert await reason_for_link() in {"covers", "spare"}
+        await tour.perform("cut", *link)
+        await mend_once_broken()
+        assert await reason_for_link() in {"covers", "spare"}
+        await peers.act(VISITOR, Disconnect(peers[link[1]].feed))
+        await mend_once_broken()
+        assert await reason_for_link() == "asked"
+
     run_tour(tmp_path, visit)
 
 

@@ -12,7 +12,7 @@ from demo_tours import run_tour
 
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import api
-from lichen.demo import script
+from lichen.demo import circles, script
 from lichen.demo.tour import Tour
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
@@ -57,8 +57,45 @@ def test_neighbours_fill_the_pages_write_and_answer(tmp_path: Path) -> None:
         await read_the_pages(tour)
         await talk(tour)
         await take_part_in_circles(tour.peers.visitor)
+        await see_totals_go_up(tour)
 
     run_tour(tmp_path, visit)
+
+
+def test_the_wider_circle_asks_anew_if_an_answer_is_late(tmp_path: Path) -> None:
+    async def visit(tour: Tour) -> None:
+        peers = tour.peers
+        act = peers.act
+
+        async def answer_late_once(name: str, request: Any, *heard: str) -> Any:
+            if name == "Lobaria" and isinstance(request, api.AnswerPoll):
+                peers.act = act
+                await asyncio.sleep(circles.ANSWER_S)
+            return await act(name, request, *heard)
+
+        peers.act = answer_late_once
+        await tour.player.opening.result()
+        await see_totals_go_up(tour)
+        pledges = api.ListPolls(circle=script.WIDER_CIRCLE).stream(OfflineClient(peers.visitor))
+        assert len([pledge async for pledge in pledges]) > 1
+
+    run_tour(tmp_path, visit)
+
+
+async def see_totals_go_up(tour: Tour) -> None:
+    """Check on the visitor's peer that the wider circle's pledge is met by reports of two each."""
+    peers = tour.peers
+    get_wider = api.GetCircle(script.WIDER_CIRCLE)
+    await peers.ask_until(script.VISITOR, get_wider, lambda circle: circle.pin)
+    wider = await peers.act(script.VISITOR, get_wider, *script.CIRCLES)
+    polls = api.ListPolls(circle=wider.id, limit=1).stream(OfflineClient(peers.visitor))
+    (newest,) = [poll async for poll in polls]
+    pledge = await peers.act(script.VISITOR, api.GetPoll(newest.id))
+    assert pledge.verdict
+    assert pledge.options[0].total == 4
+    assert {answer.author for answer in pledge.answers} == {
+        peers[steward].feed for steward in script.CIRCLES
+    }
 
 
 async def read_the_pages(tour: Tour) -> None:

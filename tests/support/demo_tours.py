@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from lichen.demo import links, player
+from lichen.demo import circles, links, player
 from lichen.demo.app import open_demo
 from lichen.demo.tour import Tour
 from lichen.program.web_server import open_web
@@ -26,6 +26,7 @@ def run_tour(folder: Path, visit: Callable[[Tour], Awaitable[None]]) -> None:
     try:
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(links, "DELAY_S", 0)
+            patch.setattr(circles, "ANSWER_S", 1)
             patch.setattr(player, "PACE_S", 2 * PATIENCE_S)
             asyncio.run(run())
     finally:

@@ -12,10 +12,14 @@ from lichen.demo.jobs import Changes, Job, Jobs
 from lichen.demo.relay import LOOPBACK, Relay
 from lichen.feed.addresses import encode_address, make_net_address
 from lichen.feed.rooms import room_of
+from lichen.gossip.events import NetworkChanged
 from lichen.node.errors import ApiError
+from lichen.node.runtime.service import Service
 
 DELAY_S = 0.4
 """The delay of each link. Without it, a post would reach everybody too fast to watch."""
+POLL_S = 0.02
+"""The pause between two looks at a peer, for changes of which it sends no notice."""
 
 Pair = tuple[str, str]
 
@@ -37,18 +41,23 @@ class Links:
         self._dials: dict[Pair, Job] = {}
 
     async def open(self) -> None:
-        """Start the relays, and connect the peers."""
+        """Start the relays, and connect all links but ``script.CHOSEN_LINK``."""
         for pair in script.LINKS:
             relay = Relay(self._computers[pair[1]].port)
             await relay.open()
             self._relays[pair] = relay
-            self._dial(pair)
+            if pair != script.CHOSEN_LINK:
+                self._dial(pair)
         await asyncio.gather(*(dial.result() for dial in self._dials.values()))
 
     async def close(self) -> None:
         """Stop the relays."""
         for relay in self._relays.values():
             await relay.close()
+
+    def relay_port(self, pair: Pair) -> int:
+        """Return the port at which the first peer of a link reaches the second."""
+        return self._relays[pair].port
 
     def slow_down(self) -> None:
         """Delay every link from now on."""
@@ -112,7 +121,23 @@ class Links:
         if self._computers[pair[1]].service is None:
             return
         with self._computers[pair[0]].in_use() as service:
+            if pair == script.CHOSEN_LINK and await self._dials_by_itself(service, pair):
+                return
             await Connect(self._address(pair)).call(OfflineClient(service))
+
+    async def _dials_by_itself(self, service: Service, pair: Pair) -> bool:
+        """Tell a peer that its network is back, and return whether it then connects a link.
+
+        It does not if the visitor has disconnected that neighbour or turned public servers off.
+        """
+        address = self._address(pair)
+        service.shell.deliver(NetworkChanged(is_online=True))
+        while True:
+            choices = service.shell.core.choices(asyncio.get_running_loop().time())
+            reasons = {choice.why for choice in choices.candidates if choice.address == address}
+            if "dialling" not in reasons:
+                return any(link.address == address for link in choices.links)
+            await asyncio.sleep(POLL_S)
 
     def _address(self, pair: Pair) -> str:
         feed = self._computers[pair[1]].feed

@@ -11,14 +11,17 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from lichen.api.client import OfflineClient
 from lichen.apps.circles.membership.actions import STILL_INDEXING
 from lichen.demo import script
 from lichen.demo.arrivals import Arrivals, Item
 from lichen.demo.computer import Computer, OpenWeb
 from lichen.demo.jobs import Changes, Jobs, Need, Obstacle, waiting_for
-from lichen.demo.links import Links
+from lichen.demo.links import POLL_S, Links
 from lichen.demo.relay import LOOPBACK
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.gossip.events import BlobStored
 from lichen.node.errors import ApiError
@@ -40,9 +43,13 @@ class Neighbourhood:
 
     def __init__(self, folder: Path, apps: Sequence[App], open_web: OpenWeb) -> None:
         settings = Settings(port=0, host=LOOPBACK, network_key=os.urandom(32), lan="off")
+        # Only the visitor reads announced addresses, or everybody would dial the one that there is.
+        own_settings = {script.VISITOR: replace(settings, has_pubs=True, allows_loopback=True)}
         self._apps = apps
         self._computers = {
-            name: Computer(name, Home(folder / name.lower()), settings, open_web)
+            name: Computer(
+                name, Home(folder / name.lower()), own_settings.get(name, settings), open_web
+            )
             for name in script.EVERYBODY
         }
         self._names: dict[FeedId | None, str] = {}
@@ -77,6 +84,7 @@ class Neighbourhood:
                 await self.switch_on(name)
             await asyncio.gather(*map(self._introduce, script.EVERYBODY))
             await self.links.open()
+            await self._announce_chosen_link()
             yield
 
     async def _introduce(self, name: str) -> None:
@@ -86,6 +94,21 @@ class Neighbourhood:
         follows = [encode_follow(self[each].feed) for each in followed]
         async with self.use(name) as service:
             await service.publish([encode_profile(self[name].feed, {**about}), *follows])
+
+    async def _announce_chosen_link(self) -> None:
+        """Publish the address of ``CHOSEN_LINK``, and wait until the visitor's peer has used it."""
+        reader, announcer = script.CHOSEN_LINK
+        port = self.links.relay_port(script.CHOSEN_LINK)
+        address: JsonValue = {"host": LOOPBACK, "port": port, "key": self[announcer].feed}
+        async with self.use(announcer) as service:
+            await service.publish([{"type": "pub", "address": address}])
+        await self.catch_up(reader, announcer)
+        async with self.use(reader) as service:
+            # By itself, a peer looks for new addresses only every few seconds.
+            while not service.candidates.offered:
+                await asyncio.sleep(POLL_S)
+                await service.candidates.scan()
+        await self.changes.until(lambda: script.CHOSEN_LINK in self.links.connections())
 
     # Switching
 

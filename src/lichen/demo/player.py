@@ -17,7 +17,7 @@ from lichen.apps.social.api import Follow, PublishPost, React, SetName, Subscrib
 from lichen.apps.social.content import Post, Vote, encode_post, encode_vote, mentions_in
 from lichen.demo import script
 from lichen.demo.arrivals import Item
-from lichen.demo.circles import form_public_circles
+from lichen.demo.circles import ask_everybody, form_public_circles, send_totals_up
 from lichen.demo.neighbourhood import Neighbourhood
 from lichen.demo.script import SELLER, VISITOR
 from lichen.demo.street import Street
@@ -54,6 +54,10 @@ class ScriptPlayer:
         await self._peers.act(script.KEEPER, script.ARTICLE)
         for name, offer in script.MARKET:
             await self._peers.act(name, offer)
+        # These come before the posts, which they would push from the first page of Home.
+        wider_id = await form_public_circles(self._peers)
+        pledge = await ask_everybody(self._peers, wider_id)
+        self._peers.jobs.start(send_totals_up(self._peers, pledge))
         for line in script.OPENING:
             await self._post(line)
             # The home page lists posts in the order of receipt.
@@ -68,7 +72,6 @@ class ScriptPlayer:
             await peers.act(name, SetName(peers[named].feed, nickname))
         for name, mirrored in script.MIRRORS.items():
             await peers.act(name, mirror.Add([peers[mirrored].feed]))
-        await form_public_circles(peers)
         await self._open_account()
         await peers.act(script.KEEPER, mirror.Publish())
         await peers.catch_up(VISITOR, *script.NEIGHBOURS)

@@ -67,6 +67,9 @@ LINKS = (
     (STRANGER, VISITOR),
 )
 """The connections; the first dials the second. They form two rings, which survive any one cut."""
+CHOSEN_LINK = (VISITOR, "Usnea")
+"""The link that the demo does not ask for: the second announces its address in a message, and the
+first one's peer decides to dial it."""
 
 
 class Line(msgspec.Struct, frozen=True):
@@ -194,6 +197,14 @@ CIRCLES = {
 """For each steward of a public circle, its name and other members."""
 WIDER_CIRCLE = "The valley"
 """The circle in which both have a seat."""
+WIDER_PLEDGE = Ask(
+    "pledge",
+    "Cover the new boulder",
+    "It takes four of us. Neither the meadow nor the wood has that many.",
+    ["4"],
+    count_people=True,
+)
+WIDER_NOTICE = "[{title}]({id}): the meadow and the wood have sent their totals, {count} in all."
 MARKET = (
     ("Usnea", AddOffer(title="An acorn cup", way="lend", kind="tools", area="Oak")),
     ("Parmelia", AddOffer(side="need", title="A dry stone", text="The gate will be painted.")),
