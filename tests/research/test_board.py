@@ -1,6 +1,7 @@
 """``lichen lab failures``: the board as text, as JSON and as pictures."""
 
 import json
+import re
 from collections.abc import Callable
 from math import inf, nan
 from pathlib import Path
@@ -11,7 +12,7 @@ import pytest
 
 from lichen.lab.acceptance.harness import Figure
 from lichen.lab.failures import NAMES, board
-from lichen.lab.failures.scenario import Chart, Result
+from lichen.lab.failures.scenario import Chart, Defaults, Result
 from lichen.lab.labels import spell_out
 from lichen.research import parallel
 
@@ -89,6 +90,30 @@ def test_a_small_board_skips_only_the_bounds_that_cannot_hold(
     assert (saved["passes"], saved["is_applicable"]) == ((None, False) if flags else (False, True))
     assert (saved["name"], saved["at_least"]) == (readers.name, 15)
     assert row["chart"]["x"] == ["rows, inside"]
+
+
+def test_the_default_settings_lead_and_are_in_fields_of_their_own(
+    lichen: Lichen, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def chart(curve: str) -> Chart:
+        return Chart("x", "y", [1.0, 2.0], {curve: [1, 2]})
+
+    defaults = Defaults("As installed", [Figure("members", "%", 40, at_least=50)], chart("beeps"))
+    result = Result([Figure("readers", "%", 99)], chart("announced"), "All visible", defaults)
+    monkeypatch.setattr(parallel, "perform_here", lambda *_: [(0, result)])
+    ended = lichen("lab", "failures", "outage", "--seeds", "1", "--out", tmp_path)
+    assert ended.code == 1, "a bound of the defaults counts"
+    assert re.search("(?s)As installed.*members.*FAIL.*All visible.*readers", ended.out)
+    picture = (tmp_path / "outage.svg").read_text()
+    assert re.search("(?s)As installed.*beeps.*All visible.*announced", picture)
+    (row,) = json.loads((tmp_path / "board.json").read_text())
+    for part, conditions, figure, curve in (
+        (row, "All visible", "readers", "announced"),
+        (row["defaults"], "As installed", "members", "beeps"),
+    ):
+        assert part["conditions"] == conditions
+        assert [saved["name"] for saved in part["figures"]] == [figure]
+        assert list(part["chart"]["series"]) == [curve]
 
 
 @pytest.mark.campaign

@@ -1,14 +1,20 @@
-"""The outage: its model of walks, and that messages travel only if nearby peers are dialled."""
+"""The outage: its model of walks, and that messages travel only if peers find each other."""
 
 from itertools import combinations, pairwise
 
 import pytest
 
 from lichen.gossip.connections.nearby import Nearby
-from lichen.lab.failures import outage, walks
-from lichen.lab.failures.outage import SCENARIO, Town
+from lichen.lab.failures import beeping_town, town, walks
+from lichen.lab.failures.beeping_town import BeepingTown
+from lichen.lab.failures.outage import SCENARIO
+from lichen.lab.failures.town import Town
 from lichen.lab.world.rng import Rng
 from lichen.node.runtime.limits import LAN_ANNOUNCE_S
+from lichen.wire import beeps
+
+ONE_ROOM_KM2 = 0.01
+"""At this density, five people are always within reach of each other."""
 
 
 def test_a_hamlet_is_reached_but_saves_no_bytes() -> None:
@@ -26,14 +32,51 @@ def test_a_hamlet_is_reached_but_saves_no_bytes() -> None:
         pairs = zip(series[area], series[f"{area}, flooding"], strict=True)
         assert all(ours <= flooding for ours, flooding in pairs)
     assert sum(series["4 km² with radio"]) > sum(series["4 km²"])
-    assert outage.ANNOUNCE_S == LAN_ANNOUNCE_S
+    assert town.ANNOUNCE_S == LAN_ANNOUNCE_S
+    members = result.figure("members reached in 8 hours")
+    assert members == result.all_figures[0]
+    assert (members.ours, members.rivals["without beeps"]) == (100, 0)
+    assert members.assumed == (), "the control is a run of its own"
+
+
+@pytest.fixture
+def short_outage(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Shorten the outage to an hour, because people who live side by side beep all the time."""
+    monkeypatch.setattr(town, "OUTAGE_S", 3600)
+    for module in (town, beeping_town):
+        monkeypatch.setattr(module, "HOURS", (0.0, 0.5))
+
+
+@pytest.mark.usefixtures("short_outage")
+def test_beeps_reach_the_circle_and_nobody_else(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(beeping_town, "CIRCLE_SIZE", 3)
+    hall = BeepingTown(1, 5, ONE_ROOM_KM2).run_outage()
+    assert hall.reach_of_members() == [0, 100], "also in the last circle, which has only two"
+    assert 0 < hall.reach()[-1] == hall.followers_in_circle() < 100
+    assert hall.reach("flooding")[-1] == hall.followers_in_circle()
+
+
+@pytest.mark.usefixtures("short_outage")
+@pytest.mark.parametrize("broken_part", ["packet", "proof", "core"])
+def test_nothing_travels_if_beeps_are_broken(
+    broken_part: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if broken_part == "packet":
+        monkeypatch.setattr(beeps, "parse_beep", lambda _data: None)
+    elif broken_part == "proof":
+        monkeypatch.setattr(beeps, "compare_digest", lambda _expected, _received: False)
+    else:
+        monkeypatch.setattr(Nearby, "on_fellow_heard", lambda *_: None)
+    hall = BeepingTown(1, 5, ONE_ROOM_KM2).run_outage()
+    assert hall.reach_of_members()[-1] == hall.reach()[-1] == 0
+    assert hall.reach_of_members("flooding")[-1] == 100
 
 
 def test_nothing_travels_unless_nearby_peers_are_dialled(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Nearby, "_add", lambda *_: False)
-    town = Town(1, SCENARIO.small_size, 1).run_outage()
-    assert town.reach()[-1] == town.spread()[0] == 0
-    assert town.reach("flooding")[-1] > 90
+    hamlet = Town(1, SCENARIO.small_size, 1).run_outage()
+    assert hamlet.reach()[-1] == hamlet.spread()[0] == 0
+    assert hamlet.reach("flooding")[-1] > 90
 
 
 def test_people_walk_their_share_of_the_time() -> None:

@@ -1,6 +1,6 @@
 """The board: each scenario over several seeds, as one row."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from importlib import import_module
 from typing import NamedTuple
@@ -9,7 +9,7 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from lichen.lab.acceptance.summaries import Summary, mean, summarise
-from lichen.lab.failures.scenario import Chart, Result, Scenario
+from lichen.lab.failures.scenario import Chart, Defaults, Result, Scenario
 from lichen.lab.labels import spell_out
 from lichen.lab.world.tuning import rare_collections
 
@@ -42,6 +42,15 @@ class BoardFigure(Summary, frozen=True):
     """
 
 
+class Part(msgspec.Struct, frozen=True):
+    """The figures and the chart that a scenario gives under one choice of settings."""
+
+    conditions: str
+    """These settings in words; empty if the scenario has only the default ones."""
+    figures: list[BoardFigure]
+    chart: Chart
+
+
 class Row(msgspec.Struct, frozen=True):
     """A scenario's figures over all seeds, and the mean of its charts."""
 
@@ -52,6 +61,10 @@ class Row(msgspec.Struct, frozen=True):
     passes: bool
     figures: list[BoardFigure]
     chart: Chart
+    conditions: str = ""
+    """The settings under which ``figures`` and ``chart`` hold; empty for the defaults."""
+    defaults: Part | None = None
+    """If these are other settings: what the default ones give. Its bounds count for ``passes``."""
 
 
 def load(name: str) -> Scenario:
@@ -69,25 +82,36 @@ def perform(task: Task) -> Result:
 def make_row(tasks: Sequence[Task], results: Sequence[Result]) -> Row:
     """Combine the results of the tasks of one scenario."""
     first = tasks[0]
-    chart = results[0].chart
-    series: dict[str, Sequence[float]] = {
-        name: list(map(mean, zip(*(each.chart.series[name] for each in results), strict=True)))
-        for name in chart.series
-    }
-    summaries = summarise([each.figures for each in results])
-    figures = [
-        _board_figure(summary, figure.reason, first)
-        for summary, figure in zip(summaries, results[0].figures, strict=True)
-    ]
+    main = _combine(results, first)
+    runs_with_defaults = [result.defaults for result in results if result.defaults]
+    defaults = _combine(runs_with_defaults, first) if runs_with_defaults else None
+    judged = [*main.figures, *(defaults.figures if defaults else ())]
     return Row(
         name=first.name,
         title=load(first.name).title,
         size=first.size,
         seeds=[task.seed for task in tasks],
-        passes=all(figure.passes is not False for figure in figures),
-        figures=figures,
-        chart=replace(chart, series=series),
+        passes=all(figure.passes is not False for figure in judged),
+        figures=main.figures,
+        chart=main.chart,
+        conditions=main.conditions,
+        defaults=defaults,
     )
+
+
+def _combine(runs: Sequence[Result | Defaults], task: Task) -> Part:
+    """Return the summary of each figure over runs with different seeds, and their mean chart."""
+    chart = runs[0].chart
+    series: dict[str, Sequence[float]] = {
+        name: list(map(mean, zip(*(run.chart.series[name] for run in runs), strict=True)))
+        for name in chart.series
+    }
+    summaries = summarise([run.figures for run in runs])
+    figures = [
+        _board_figure(summary, figure.reason, task)
+        for summary, figure in zip(summaries, runs[0].figures, strict=True)
+    ]
+    return Part(runs[0].conditions, figures, replace(chart, series=series))
 
 
 def _board_figure(summary: Summary, known_miss: str, task: Task) -> BoardFigure:
@@ -98,9 +122,18 @@ def _board_figure(summary: Summary, known_miss: str, task: Task) -> BoardFigure:
     return replace(figure, known_miss=known_miss) if task.is_small and figure.passes else figure
 
 
-def in_words(row: Row) -> Row:
-    """Return a row for people to read, in which descriptions replace the names of its JSON."""
-    words = partial(spell_out, terms=load(row.name).terms)
+def parts_in_words(row: Row) -> list[Part]:
+    """Return a row for people to read, beginning with what the default settings give.
+
+    Descriptions replace the names of its JSON.
+    """
+    main = Part(row.conditions, row.figures, row.chart)
+    parts = [row.defaults, main] if row.defaults else [main]
+    return [_in_words(part, load(row.name).terms) for part in parts]
+
+
+def _in_words(part: Part, terms: Mapping[str, str]) -> Part:
+    words = partial(spell_out, terms=terms)
     figures = [
         replace(
             figure,
@@ -108,14 +141,14 @@ def in_words(row: Row) -> Row:
             baselines={words(name): value for name, value in figure.baselines.items()},
             assumed=tuple(map(words, figure.assumed)),
         )
-        for figure in row.figures
+        for figure in part.figures
     ]
     chart = replace(
-        row.chart,
-        x_label=words(row.chart.x_label),
-        y_label=words(row.chart.y_label),
-        x=[words(each) if isinstance(each, str) else each for each in row.chart.x],
-        series={words(name): values for name, values in row.chart.series.items()},
-        assumed=tuple(map(words, row.chart.assumed)),
+        part.chart,
+        x_label=words(part.chart.x_label),
+        y_label=words(part.chart.y_label),
+        x=[words(each) if isinstance(each, str) else each for each in part.chart.x],
+        series={words(name): values for name, values in part.chart.series.items()},
+        assumed=tuple(map(words, part.chart.assumed)),
     )
-    return replace(row, figures=figures, chart=chart)
+    return replace(part, figures=figures, chart=chart)

@@ -99,7 +99,7 @@ def _compute(out: Output, groups: "Sequence[Sequence[Task]]", jobs: int) -> "Ite
 
 
 def _show(out: Output, row: "Row") -> None:
-    from lichen.lab.failures.board import in_words  # noqa: PLC0415 (slow)
+    from lichen.lab.failures.board import parts_in_words  # noqa: PLC0415 (slow)
 
     if out.is_json:
         out.line_of_json(row)
@@ -109,10 +109,13 @@ def _show(out: Output, row: "Row") -> None:
         )
         out.text(out.style(words, "bold"))
         header = [_("figure"), _("bound"), "Lichen", _("baseline"), _("pass")]
-        out.table(header, [[*each.cells(), _verdict(each)] for each in in_words(row).figures])
-        for note in dict.fromkeys(_notes(row.figures)):
-            out.text(note)
-        out.text("")
+        for part in parts_in_words(row):
+            if part.conditions:
+                out.text(part.conditions)
+            out.table(header, [[*figure.cells(), _verdict(figure)] for figure in part.figures])
+            for note in dict.fromkeys(_notes(part.figures)):
+                out.text(note)
+            out.text("")
     out.flush()
 
 
@@ -139,14 +142,14 @@ def _notes(figures: "Sequence[BoardFigure]") -> Iterator[str]:
 
 def _save(folder: Path, rows: "Sequence[Row]") -> None:
     """Write the board so far, and the picture of its last row. Raises ApiError."""
-    from lichen.lab.failures.board import in_words  # noqa: PLC0415 (slow)
-    from lichen.research.report.plots import draw_chart  # noqa: PLC0415 (slow)
+    from lichen.lab.failures.board import parts_in_words  # noqa: PLC0415 (slow)
+    from lichen.research.report.plots import draw_row  # noqa: PLC0415 (slow)
 
     try:
         folder.mkdir(parents=True, exist_ok=True)
         for row in rows[-1:]:
             (folder / "board.json").write_bytes(msgspec.json.format(msgspec.json.encode(rows)))
-            picture = draw_chart(row.title, in_words(row).chart)
+            picture = draw_row(row.title, parts_in_words(row))
             (folder / f"{row.name}.svg").write_text(picture, "utf-8")
     except OSError as error:
         raise cannot_write(folder, error) from error

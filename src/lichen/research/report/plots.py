@@ -16,6 +16,7 @@ mpl.use("svg")
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
+from lichen.lab.failures.board import Part
 from lichen.lab.failures.scenario import Chart
 from lichen.research.experiments.experiment import Run
 from lichen.research.experiments.topology import NETS
@@ -56,15 +57,22 @@ def draw(runs: Sequence[Run], words: Words) -> str:
     return sheet_of(runs, words).html()
 
 
-def draw_chart(title: str, chart: Chart) -> str:
-    """Plot a row of the failure board. Like the names of its figures, it is not translated."""
+def draw_row(title: str, parts: Sequence[Part]) -> str:
+    """Plot a row of the failure board, with the chart of each part below that of the one before.
+
+    Like the names of the figures, the picture is not translated.
+    """
 
     def plot(figure: Figure) -> None:
-        axes = figure.subplots()
-        (_bars if isinstance(chart.x[0], str) else _lines)(axes, chart)
-        axes.set_title(title)
-        columns = max(2, len(chart.series) // 2)
-        figure.legend(loc="outside lower center", ncols=columns, frameon=False)
+        figure.set_figheight(figure.get_figheight() * len(parts))
+        panels = figure.subfigures(len(parts), squeeze=False)[:, 0]
+        for panel, part in zip(panels, parts, strict=True):
+            chart = part.chart
+            axes = panel.subplots()
+            (_bars if isinstance(chart.x[0], str) else _lines)(axes, chart)
+            axes.set_title(f"{title}. {part.conditions}" if part.conditions else title)
+            columns = max(2, len(chart.series) // 2)
+            panel.legend(loc="outside lower center", ncols=columns, frameon=False)
 
     return _svg(plot)
 
