@@ -70,7 +70,7 @@ def test_the_wider_circle_asks_anew_if_an_answer_is_late(tmp_path: Path) -> None
         async def answer_late_once(name: str, request: Any, *heard: str) -> Any:
             if name == "Lobaria" and isinstance(request, api.AnswerPoll):
                 peers.act = act
-                await asyncio.sleep(circles.ANSWER_S)
+                await asyncio.sleep(circles.ANSWER_S + 1)  # past the deadline, which is rounded up
             return await act(name, request, *heard)
 
         peers.act = answer_late_once

@@ -5,6 +5,7 @@ that copy. When a copy has ended, its totals go up, and the wider circle's resul
 """
 
 import asyncio
+import math
 import time
 
 from msgspec import Struct
@@ -32,7 +33,7 @@ class AnsweredPledge(Struct, frozen=True):
     id: MsgId
     copy_ids: dict[str, MsgId]
     """By the name of the steward who has passed the pledge down."""
-    copies_end_s: float
+    copies_end_s: int
 
 
 async def form_public_circles(peers: Neighbourhood) -> MsgId:
@@ -58,7 +59,7 @@ async def ask_everybody(peers: Neighbourhood, wider_id: MsgId) -> AnsweredPledge
     """Ask the wider circle for a pledge, and let its circles answer in time. Raises ApiError."""
     answer_s = ANSWER_S
     while True:
-        copies_end_s = time.time() + answer_s
+        copies_end_s = math.ceil(time.time() + answer_s)  # a signed deadline has whole seconds
         pledge_id = await _publish_pledge(peers, wider_id, copies_end_s)
         try:
             copy_ids = {
@@ -93,12 +94,12 @@ async def send_totals_up(peers: Neighbourhood, pledge: AnsweredPledge) -> None:
     await peers.act(script.HOST, api.Pin(pledge.circle_id, text=notice))
 
 
-async def _publish_pledge(peers: Neighbourhood, wider_id: MsgId, copies_end_s: float) -> MsgId:
+async def _publish_pledge(peers: Neighbourhood, wider_id: MsgId, copies_end_s: int) -> MsgId:
     """Sign the pledge directly, because ``Ask`` refuses a deadline that leaves so little time."""
     pledge = replace(
         parse_new_poll(script.WIDER_PLEDGE, 1000 * time.time()),
         circle=wider_id,
-        deadline_ms=int(1000 * copies_end_s) + HEAD_START_MS,
+        deadline_ms=1000 * copies_end_s + HEAD_START_MS,
     )
     async with peers.use(script.HOST) as service:
         circles = service.peer_for("circles").circles
