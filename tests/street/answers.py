@@ -113,14 +113,16 @@ async def _check_newest(street: Street, person: Person, peer: Service) -> None:
 
 
 async def _awaits_first_call(street: Street, peer: Service) -> bool:
-    """Return whether the page names computers that are on, and none has been heard from."""
+    """Return whether computers are on that the page asks to wait for, and none was heard from."""
     unheard = (await read_returned(peer, decrypts=True)).unheard
     if not (unheard and unheard.has_duties):
         return False
     named = [e.computer for e in street.people.values() if e.feed in unheard.computers]
     if any(each and not each.service for each in named):
         raise Refused("they wait for the computers that the page names")
-    return unheard.is_alone and any(named)
+    # A page that names nobody asks to wait for any neighbour who has a computer.
+    others = [each for each in street.running() if peer not in each.peers()]
+    return unheard.is_alone and any(named if unheard.computers else others)
 
 
 async def _answer_on_phone(

@@ -86,12 +86,12 @@ async def note_deadline(street: Street, peer: Service) -> None:
     street.model.deadlines_s[poll["id"]] = poll["deadlineMs"] / 1000
 
 
-async def vote(street: Street, person: Person) -> None:
-    """Vote, or change the vote. Every third person begins by disagreeing."""
+async def vote(street: Street, person: Person, choice: str = "") -> None:
+    """Vote, or change the vote. Without a choice, every third person begins by disagreeing."""
     peer = await ready(street, person)
     first = "disagree" if [*street.people].index(person.name) % 3 == 2 else "agree"
     other = {"agree": "disagree", "disagree": "agree"}
-    choice = other.get(street.model.votes().get(person.name, ""), first)
+    choice = choice or other.get(street.model.votes().get(person.name, ""), first)
     await call(peer, "polls.answer", id=street.model.proposal(), choices=[choice])
     street.note("vote", peer, choice)
 
@@ -244,6 +244,21 @@ async def join(street: Street, name: str) -> None:
     street.people[name] = person
     await admit_by_poster(street, steward, person)
     street.note("admit", steward, name)
+    await await_arrival(street, person)
+
+
+async def join_with_laptop(street: Street, name: str) -> None:
+    """Have a newcomer use the poster on their own computer, which then knows only the sites."""
+    steward = await ready(street, street.steward)
+    if street.poster() is None:
+        await hang_poster(street)
+    await set_up_computer(street, name)
+    person = street.people[name]
+    await OfflineClient(person.peer).call("poster.ask", street.poster().link, {"name": name})
+    await street.settle()
+    await admit_by_poster(street, steward, person)
+    street.note("admit", steward, name)
+    await asyncio.sleep(MINUTE_S)
     await await_arrival(street, person)
 
 

@@ -56,6 +56,18 @@ REGRESSIONS = {
     ),
     "a change of host across a block": "bea_leads: block ana cy, move_out cy",
     "an answer in the old circle": "one_computer: continue bea, deadline_passes",
+    "a laptop that the backup does not know": (
+        "one_computer: unplug ana, join_with_laptop fay, restore ana"
+    ),
+    "the same, admitted by a hosted steward": (
+        "one_computer: hand_over bea, unplug ana, join_with_laptop fay, restore ana"
+    ),
+    "a stale copy that reaches the steward first": (
+        "dan_leads: join_with_laptop fay, stale_copy_comes_first fay, has_closed"
+    ),
+    "a host who has moved away": (
+        "one_computer: join_with_laptop fay, hand_over fay, host_moves_away, away fay, back fay"
+    ),
 }
 """Every life that has once failed. A failing seed prints the line to add."""
 EXAMPLES = {

@@ -99,6 +99,8 @@ class Connected(Event, frozen=True):
     is_client: bool
     address: str
     saved_clock: dict[FeedId, int]
+    calls_made: int = 0
+    """The call numbers that are used up, because the core has not had the link from its start."""
 
 
 class Disconnected(Event, frozen=True):
@@ -338,6 +340,8 @@ class FellowsChanged(Event, frozen=True):
     needed: frozenset[FeedId] = frozenset()
     minutes: tuple[SharedMinutes, ...] = ()
     hosts: Mapping[FeedId, FeedId] = {}
+    serving_hosts: frozenset[FeedId] = frozenset()
+    """The computers that run the keys of members of private circles. They are confidants."""
 
 
 class SitesChanged(Event, frozen=True):

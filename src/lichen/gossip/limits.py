@@ -333,6 +333,9 @@ GUARD_PEERS_MIN = 2
 GUARD_CLAIMS_MAX = 256
 """Peers whose claims on the own feed are kept: twice as many as can be connected."""
 
+PARTED_FELLOWS_MAX = 256
+"""Disconnected fellows whose last notes are kept: more than one circle has computers."""
+
 WITNESS_S_MAX = 24 * 3600.0
 """How long a disconnected peer counts as heard from. A host that is away longer may be behind."""
 

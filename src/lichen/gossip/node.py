@@ -301,6 +301,10 @@ class Node:
         """
         return self._calls.comparisons.unheard(feeds, since_s, now_s, stale)
 
+    def shown_by(self, peer: FeedId, feed: FeedId, since_s: float, now_s: float) -> int | None:
+        """Return how much of a feed one peer had at or after a Unix time; None if it is unknown."""
+        return self._calls.comparisons.shown_by(peer, feed, since_s, now_s)
+
     def witnesses(self, feed: FeedId, now_s: float) -> set[FeedId]:
         """Return the other computers that have some of the own or a member's feed, and no more."""
         return self._calls.witnesses.of(feed, now_s)
@@ -424,6 +428,7 @@ class Node:
     def _on_fellows_changed(self, event: events.FellowsChanged, now: float) -> None:
         state = self._state
         before = [*state.replication.minute_takers()]
+        self._lifecycle.confidants.serving_hosts = event.serving_hosts
         state.replication.set_circles(event.fellows, event.needed, event.minutes, event.hosts)
         self._update_replication(now)
         self._announce([*before, *state.replication.minute_takers()])

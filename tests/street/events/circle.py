@@ -53,6 +53,11 @@ async def join(street: Street, name: str) -> None:
     await asyncio.sleep(deeds.MINUTE_S)
 
 
+@event(_newcomers, 0, "host", "steward")
+async def join_with_laptop(street: Street, name: str) -> None:
+    await deeds.join_with_laptop(street, name)
+
+
 @event(lambda street: without_office(street, present(street)), 2)
 async def leave(street: Street, name: str) -> None:
     peer = await deeds.ready(street, street.people[name])

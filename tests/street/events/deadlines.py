@@ -1,4 +1,4 @@
-"""Deadlines that pass while hosted members cannot answer.
+"""Deadlines that pass while hosted members cannot answer, or the steward cannot hear them.
 
 They occur only in written lines, in which the missing answers could change the result.
 """
@@ -13,7 +13,7 @@ from deeds import DAY_S
 from state import Street
 
 from events import deputies, machines
-from events.registry import EVENTS, event
+from events.registry import EVENTS, event, owners
 
 
 @event(lambda _: ["starts", "is_restored"], 0, "host")
@@ -36,6 +36,32 @@ async def take_over_late(street: Street, name: str) -> None:
     await _pass_deadline(street)
     await deputies.take_over(street, name)
     await _check_open(street)
+
+
+@event(owners(lambda computer: computer.service), 0, "actor", "steward")
+async def stale_copy_comes_first(street: Street, name: str) -> None:
+    """The steward agrees and is off, like one other computer. All who have not voted disagree.
+
+    Days after the deadline, the two are the first to be on again.
+    """
+    absent = [street.steward.computer, street.computers[name]]
+    others = [computer for computer in street.running() if computer not in absent]
+    await deeds.vote(street, street.steward, "agree")
+    await street.settle()
+    for computer in absent:
+        await computer.stop()
+    for person in street.members():
+        if person.peer and person.name not in street.model.votes():
+            await deeds.vote(street, person, "disagree")
+    await street.settle()
+    for computer in others:
+        await computer.stop()
+    await machines.let_days_pass(street, (street.model.deadline_s() - time.time()) / DAY_S + 3)
+    for computer in absent:
+        await computer.start()
+    await _check_open(street)
+    for computer in others:
+        await computer.start()
 
 
 @event(lambda street: [""] if street.lost_host else [], 0, "steward")

@@ -5,6 +5,7 @@ import zipfile
 
 import answers
 import deeds
+from computers import call
 from excuses import ABSENCES, is_refused_by_host, would_lose_touch
 from state import Refused, Street
 
@@ -61,6 +62,20 @@ async def host_returns(street: Street, days: str) -> None:
     await street.host.start()
     await street.settle()
     await deeds.write_all(street, street.host)
+
+
+@event(lambda street: [] if street.steward.computer is street.host else [""], 0, "host", "steward")
+async def host_moves_away(street: Street) -> None:
+    """The host leaves circle and chat, and goes on hosting. Newcomers come to the steward."""
+    name = street.host_name
+    peer = await deeds.ready(street, street.people[name])
+    await call(peer, "circles.leave", circle=street.circle)
+    street.note("leave", peer, name)
+    await call(peer, "groups.leave", group=street.group, anyway=True)
+    await street.settle()
+    heir = street.steward.computer
+    heir.origin = await deeds.open_site(street, heir)
+    street.host_name = heir.owner
 
 
 @event(lambda street: ABSENCES if street.old_host else (), 6, "host")

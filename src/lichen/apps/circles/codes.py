@@ -38,6 +38,7 @@ Caution = Literal[
     "not-kept",
     "rule-changed",
     "unheard",
+    "unmet",
     "unreached",
     "unreported",
 ]

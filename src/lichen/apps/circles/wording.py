@@ -92,6 +92,10 @@ _CAUTIONS = {
         "Some people may not have been able to answer, because their host's computer was out of "
         "reach."
     ),
+    "unmet": N_(
+        "Some people's computers have not been in touch since the deadline, and may have an answer "
+        "that changes the result. Lichen waits two days for them."
+    ),
     "unreached": N_(
         "Some people may not have been able to answer, because your messages have split in two "
         "and no longer reach them."

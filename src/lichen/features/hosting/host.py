@@ -20,6 +20,7 @@ from lichen.features.hosting.member import Shared
 from lichen.features.hosting.pairings import Pairings
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.roster import Roster
+from lichen.features.hosting.site.unknown_callers import Places
 from lichen.features.hosting.standby.syncs import StandbySyncs
 from lichen.features.hosting.uptime import OwnUptime
 from lichen.features.https.website import Website
@@ -75,6 +76,7 @@ class Host(Part):
         )
         self.standbys = StandbySyncs(service)
         self.pairings = Pairings()
+        self.unknown_callers = Places()
         self.collector = QuietCollector()
         self._is_online = True
         service.machine_listeners.append(self._on_machine_event)

@@ -38,11 +38,17 @@ async def read_unheard(service: "Service") -> Unheard:
     joined = await asyncio.to_thread(peer.circles.joined)
     hosts = await asyncio.to_thread(peer.circles.hosts)
     here = {peer.id, *service.shell.core.own_feed.same_host}
-    # Somebody who has moved out from this host names it until their next message.
-    elsewhere = {feed: host for feed, host in hosts.items() if host not in here}
-    people = (feed for each in joined for feed in each.remaining() if feed not in here)
     heard = witnesses(service)
-    computers = {elsewhere.get(feed, feed) for feed in people if feed not in heard} - heard
+    # A host who has left a circle is still connected to its computers.
+    computers = service.circle_feeds.computers() - service.circle_feeds.needs.computers
+    for computer, members in (await asyncio.to_thread(peer.circles.computers, joined)).items():
+        unheard_members = set(members) - here - heard
+        if computer in here:
+            # Somebody who has moved out from this host names it until their next message.
+            computers |= unheard_members
+        elif unheard_members:
+            computers.add(computer)
+    computers -= here | heard
     faces = await peer.faces(computers)
     return Unheard(
         computers={feed: faces[feed].name or "" for feed in sorted(computers)},

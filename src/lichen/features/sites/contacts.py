@@ -2,6 +2,8 @@
 
 Two peers have one connection, so a site is not dialled while its owner is connected in another
 way. It could then be broken unnoticed until it is needed, or seem long dead. So it is tried too.
+
+A computer of a private circle also records when it was connected at all (``online_time``).
 """
 
 import asyncio
@@ -18,6 +20,7 @@ from lichen.gossip.connections.schedule import NO_ANSWER
 from lichen.node.neighbours import sites
 from lichen.node.runtime.feature import Part
 from lichen.node.runtime.hub import Notice
+from lichen.node.runtime.online_time import note_online
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.node.values import to_json
@@ -51,11 +54,12 @@ def saved_contacts(local: Local) -> dict[str, Contact]:
 
 
 class Contacts(Part):
-    """Keeps the saved contacts current. It is idle without a circle that has a host."""
+    """Keeps the saved contacts current. It is idle without a private circle."""
 
     def __init__(self, service: Service) -> None:
         super().__init__(service)
         self._feeds = service.circle_feeds
+        self._home = service.home
         self._connected: dict[FeedId, str] = {}
         self._tried_at: dict[str, float] = {}
         self._retry_s: dict[FeedId, float] = {}
@@ -75,7 +79,14 @@ class Contacts(Part):
             await asyncio.gather(*starmap(self._try_site, due))
             has_failure = any(self._saved(address).failure for address, _ in watched)
             pause_s = RETRY_S if has_failure else CHECK_S
-            await wait_at_most(pause_s if self._feeds.needs.streets else None, changed.wait())
+            is_idle = not (self._feeds.needs.streets or self._records_online_time())
+            await wait_at_most(None if is_idle else pause_s, changed.wait())
+
+    def _records_online_time(self) -> bool:
+        """Return whether a question may wait here. A host records it for its members."""
+        if self._context.settings.hosted:
+            return False
+        return bool(self._feeds.computers()) or self._home.is_host
 
     def _on_notice(self, notice: Notice) -> None:
         if notice.topic == "connected" and notice.peer:
@@ -89,6 +100,8 @@ class Contacts(Part):
 
     def _note_connected(self, age_s_max: float) -> None:
         needs = self._feeds.needs
+        if self._connected and self._records_online_time():
+            note_online(self._context.store.local)
         for street in needs.streets:
             # Nobody is cut off from a circle before this computer knows it.
             is_new = street.circle not in saved_contacts(self._context.store.local)

@@ -76,6 +76,8 @@ def _isolation(service: Service, street: Street, status: NodeStatus) -> Isolatio
         return None
     if "site-removed" in failed:
         return Isolation(street.circle, refusal_error("site-removed", ""), contact.at_s)
+    if "site-stranger" in failed:
+        return Isolation(street.circle, _unknown_at_site(), contact.at_s)
     is_starting = any(each.is_dialling and each.last_error is None for each in dials)
     if is_starting or time.time() - contact.at_s <= ALONE_S_MAX:
         return None
@@ -98,6 +100,12 @@ def _last_arrival_s(service: Service, street: Street) -> float:
     hosted = (feed for feed, host in service.circle_feeds.needs.hosts.items() if host in others)
     newest = filter(None, (log.at(feed, log.received(feed)) for feed in (*others, *hosted)))
     return max((each.received_ms for each in newest), default=0) / 1000
+
+
+def _unknown_at_site() -> ApiError:
+    words = N_("A site of your circle does not know this computer, and turns it away.")
+    hint = N_("Ask its host to update Lichen, or to connect to another computer of the circle.")
+    return ApiError("refused", words, hint)
 
 
 def _alone_for(seconds: float) -> ApiError:

@@ -16,19 +16,21 @@ from lichen.gossip.calls.part import CallPart
 from lichen.gossip.connections.session import Session
 from lichen.gossip.events import ComparisonsWanted
 from lichen.gossip.exchange.slots import NOT_NOTED
-from lichen.gossip.limits import IDLE_S_MAX
+from lichen.gossip.limits import IDLE_S_MAX, PARTED_FELLOWS_MAX
 from lichen.gossip.state import CoreState
 
 
 class Comparisons(CallPart):
     """Tells which feeds may have messages that no peer has offered since some time."""
 
-    __slots__ = ("_closed",)
+    __slots__ = ("_closed", "_parted")
 
     def __init__(self, state: CoreState) -> None:
         super().__init__(state)
         self._closed: dict[FeedId, tuple[float, int]] = {}
         """The time and the claim of each feed's latest comparison on a closed connection."""
+        self._parted: dict[FeedId, tuple[float, dict[FeedId, int]]] = {}
+        """When each fellow was last connected, and its claims on the feeds of fellows then."""
         self.events = {ComparisonsWanted: self._on_wanted}
 
     def _on_wanted(self, event: ComparisonsWanted, now: float) -> None:
@@ -39,10 +41,32 @@ class Comparisons(CallPart):
         if session.ebt is None or session.is_in_process:
             return
         at_s = _current_at(session, self._state.unix_s(now))
+        of_fellows = {}
         for feed in session.ebt.slots:
-            claim = self._claim(session, feed)
-            if claim is not None and at_s >= self._closed.get(feed, (-inf, 0))[0]:
+            if (claim := self._claim(session, feed)) is None:
+                continue
+            if at_s >= self._closed.get(feed, (-inf, 0))[0]:
                 self._closed[feed] = at_s, claim
+            if self._is_fellow(feed):
+                of_fellows[feed] = claim
+        if of_fellows and self._is_fellow(session.peer):
+            self._parted.pop(session.peer, None)
+            self._parted[session.peer] = at_s, of_fellows
+            if len(self._parted) > PARTED_FELLOWS_MAX:
+                del self._parted[next(iter(self._parted))]
+
+    def _is_fellow(self, feed: FeedId) -> bool:
+        """Return whether somebody is a fellow of the owner, or the contact of a hosted member."""
+        return feed in self._state.replication.fellows or feed in self._state.hosting.contacts
+
+    def shown_by(self, peer: FeedId, feed: FeedId, since_s: float, now_s: float) -> int | None:
+        """Return how much of a fellow's feed one peer had at or after ``since_s``, or None."""
+        for session in self._state.sessions.values():
+            is_current = session.peer == peer and _current_at(session, now_s) >= since_s
+            if is_current and (claim := self._claim(session, feed)) is not None:
+                return claim
+        parted_s, claims = self._parted.get(peer, (-inf, {}))
+        return claims.get(feed) if parted_s >= since_s else None
 
     def unheard(
         self, feeds: Iterable[FeedId], since_s: float, now_s: float, stale: Container[FeedId]

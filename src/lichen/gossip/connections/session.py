@@ -157,6 +157,7 @@ class Session(FlowControl):
             tested_at=now,
             trial_ends_at=now,
             _calls_at=now,
+            _call_last=event.calls_made,
         )
 
     @property

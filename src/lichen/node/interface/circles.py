@@ -336,6 +336,26 @@ class Circles:
         found = {**admitted, **said, own: terms.host if terms else None}
         return {feed: host for feed, host in found.items() if host}
 
+    def computers(self, circles: Iterable[Circle]) -> dict[FeedId, list[FeedId]]:
+        """Return ``Circle.computers`` for some circles together, with what the owner's others add.
+
+        A person runs on one computer, but tells each private circle only with their next message
+        there, and a public one never. So the host that they have named last holds everywhere, if
+        it counts in any of the owner's circles.
+        """
+        latest_hosts = self.hosts()
+        host_of = {
+            member: computer
+            for circle in self._with_predecessors(self.of(self._context.keyring.id))
+            for computer, members in circle.computers().items()
+            for member in members
+            if latest_hosts.get(member) == computer
+        }
+        members_by_computer: dict[FeedId, list[FeedId]] = {}
+        for member in dict.fromkeys(feed for circle in circles for feed in circle.remaining()):
+            members_by_computer.setdefault(host_of.get(member, member), []).append(member)
+        return members_by_computer
+
     def _with_predecessors(self, circles: Iterable[Circle]) -> list[Circle]:
         """Return circles, each after those that it continues, which a newcomer has never joined."""
         own = self._context.keyring.id

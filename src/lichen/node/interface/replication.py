@@ -17,6 +17,7 @@ from lichen.gossip.events import (
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.feed_limit import STOPPED
+from lichen.node.runtime.online_time import has_stayed
 from lichen.node.runtime.uptimes import read_uptime
 from lichen.store.pending_writes import track_writes
 
@@ -126,6 +127,40 @@ class Replication:
         # The host is always connected, so its notes count only for what it has heard itself.
         stale = shell.host.core.unheard(asked, since_s, time.time())
         return shell.core.unheard(asked, since_s, time.time(), stale)
+
+    def unmet(self, computers: Mapping[FeedId, Iterable[FeedId]], since_s: float) -> list[FeedId]:
+        """Return the people whose own computer may have messages of theirs from before a Unix time.
+
+        ``computers`` is ``Circles.computers``. Unlike in ``unheard``, a third peer's copy proves
+        nothing: the computer must itself have been connected to this one at or after ``since_s``,
+        in this run. People who run here are never returned. Call it in the event loop.
+        """
+        core = (self._context.shell.host or self._context.shell).core
+        log = self._context.store.log
+        here = self.feeds_here(only_running=True)
+        now_s = time.time()
+
+        def is_met(person: FeedId, computer: FeedId) -> bool:
+            # Somebody who has moved out names their host until their next message.
+            claims = (core.shown_by(peer, person, since_s, now_s) for peer in (person, computer))
+            claim = next((claim for claim in claims if claim is not None), None)
+            return person in here or (claim is not None and claim <= log.received(person))
+
+        return [
+            person
+            for computer, people in computers.items()
+            for person in people
+            if not is_met(person, computer)
+        ]
+
+    def has_stayed_online(self, since_s: float, for_s: float) -> bool:
+        """Return whether this computer has been in reach for ``for_s`` seconds since a Unix time.
+
+        The count begins again after more than a day without any connection. It is kept only by
+        the computers of private circles. Thread-safe.
+        """
+        shell = self._context.shell.host or self._context.shell
+        return has_stayed(shell.store.local, since_s, for_s, time.time())
 
     def clock_readings(self) -> dict[FeedId, float]:
         """Return the Unix time on the clock of each peer met in this run, when it last told it.

@@ -72,6 +72,8 @@ class Needs(msgspec.Struct, frozen=True):
     """The other computers of the owner's private circles, and of the stewards who have yet to learn
     that the owner has left. For a hosted owner, only of the circles that the host serves.
     """
+    serving_hosts: set[FeedId] = set()
+    """As ``FellowsChanged.serving_hosts``."""
 
 
 class CircleFeeds:
@@ -226,6 +228,7 @@ class CircleFeeds:
             fellows = [*circle.remaining(), circle.steward]  # one who has left can hand it back
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
             add_computers(circle, fellows)
+            needs.serving_hosts.update(circle.hosts_in_use())
             needs.minutes.append(_shared_minutes(circle, fellows))
             old = self._circles.get(circle.continues) if circle.continues else None
             if old and old.is_continued_by_deputy(circle, own):
@@ -335,8 +338,13 @@ def _takes_requests(circle: Circle) -> bool:
 
 
 def _fellows_changed(needs: Needs) -> FellowsChanged:
-    minutes = tuple(needs.minutes)
-    return FellowsChanged(needs.fellows, frozenset(needs.feeds), minutes, needs.named_hosts)
+    return FellowsChanged(
+        fellows=needs.fellows,
+        needed=frozenset(needs.feeds),
+        minutes=tuple(needs.minutes),
+        hosts=needs.named_hosts,
+        serving_hosts=frozenset(needs.serving_hosts),
+    )
 
 
 def _shared_minutes(circle: Circle, readers: Sequence[FeedId]) -> SharedMinutes:

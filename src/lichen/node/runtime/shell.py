@@ -299,8 +299,11 @@ class Shell:
             return True
         return self.core.may_connect(peer) and self.relays.admits(link, peer)
 
-    def ready(self, link: Link) -> None:
-        """Pass a peer to the core, or a program with the own key to the local API."""
+    def ready(self, link: Link, *, calls_made: int = 0) -> None:
+        """Pass a peer to the core, or a program with the own key to the local API.
+
+        ``calls_made`` is the number of the last call that an earlier owner of the link has made.
+        """
         assert link.peer is not None, "a handshake ends with a peer"
         self.handshakes.complete(link)
         if link.peer == self.keyring.id:
@@ -329,6 +332,7 @@ class Shell:
                 is_client=link.is_client,
                 address=link.address,
                 saved_clock=self.store.local.load_clock(link.peer),
+                calls_made=calls_made,
             )
         )
         self.deliver(events.ReceiptRecalled(connection, self.copies.recall(link.peer)))

@@ -148,7 +148,8 @@ def _has_doubts(peer: Peer, tally: Tally, old: FeedId) -> bool:
     reasons = [
         e for e in closes.reasons_to_wait(peer, tally, now_ms()) if e.code != "deputy-unheard"
     ]
-    return any((each.code, each.people) != ("unheard", [old]) for each in reasons)
+    silences = ("unheard", [old]), ("unmet", [old])
+    return any((reason.code, reason.people) not in silences for reason in reasons)
 
 
 async def _close_overdue(peer: Peer, circle: Circle, old: FeedId, *, anyway: bool) -> list[MsgId]:

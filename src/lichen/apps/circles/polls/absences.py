@@ -1,6 +1,7 @@
-"""Whose answers a poll lacks through no choice of theirs, and whether that matters. Thread-safe.
+"""Whose answers a poll lacks through no choice of theirs, and whether that matters.
 
-This decides when a close is signed. It plays no part in checking one.
+This decides when a close is signed. It plays no part in checking one. All but ``unmet`` is
+thread-safe.
 """
 
 from collections.abc import Collection, Mapping
@@ -21,6 +22,8 @@ from lichen.sdk import Peer
 
 LAST_DAYS_MS = 2 * DAY_MS
 """The time before a deadline that people need to answer after their host has returned."""
+UNMET_WAIT_S = 2 * DAY_MS / 1000
+"""How long a closer waits for other computers, from the deadline or from its own return."""
 
 
 def missing(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
@@ -34,8 +37,27 @@ def missing(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
     return [each for each in found if each.people]
 
 
+def unmet(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
+    """Return whose timely answer may still lie on their own computer, if it could matter.
+
+    Another peer's copy of a feed may be older than the answer, or than a change of it. So a private
+    circle waits until each computer has itself connected since the deadline, or for
+    ``UNMET_WAIT_S``. Call it in the event loop.
+    """
+    circle = tally.circle
+    deadline_ms = tally.poll.deadline_ms
+    if not (circle and circle.group and deadline_ms and queries.is_overdue(tally.poll, now_ms)):
+        return []
+    deadline_s = deadline_ms / 1000
+    if peer.replication.has_stayed_online(deadline_s, UNMET_WAIT_S):
+        return []
+    unmet_members = peer.replication.unmet(peer.circles.computers([circle]), deadline_s)
+    people = sorted(set(unmet_members).intersection(queries.electors(tally)))
+    return [Note("unmet", people)] if could_change(tally, people) else []
+
+
 def could_change(tally: Tally, people: Collection[FeedId]) -> bool:
-    """Return whether the answers of some more people could give another verdict.
+    """Return whether new answers of some people, in place of any they gave, could turn the verdict.
 
     They have the most effect if all choose the same option, so only those cases are counted.
     """
@@ -50,9 +72,10 @@ def could_change(tally: Tally, people: Collection[FeedId]) -> bool:
         members = dict.fromkeys((*electorate.members, *people))
         electorate = replace(electorate, members=tuple(members))
     statements = [replace(poll.statement, author=feed) for feed in people]
+    others = [answer for answer in tally.count.answers if answer.author not in people]
     for option in range(len(poll.options)):
         vote = Vote((option,), amount=NUMBER_MAX if poll.unit else 1)
-        answers = [*tally.count.answers, *(SignedAnswer(each, vote) for each in statements)]
+        answers = [*others, *(SignedAnswer(each, vote) for each in statements)]
         if rules.count_of(poll, electorate, answers).verdict != tally.count.verdict:
             return True
     return False

@@ -54,6 +54,7 @@ async def _check_doubts(peer: Peer, tally: Tally, request: api.ClosePoll) -> Non
     doubts = cautions(peer, tally, now_ms())
     if doubts or request.await_absent:
         doubts += await asyncio.to_thread(absences.missing, peer, tally, now_ms())
+        doubts += _unmet_besides(doubts, peer, tally, now_ms())
     if doubts or request.strict:
         doubts = await asyncio.to_thread(with_remarks, peer, tally, doubts)
     if doubts:
@@ -140,7 +141,14 @@ def reasons_to_wait(peer: Peer, tally: Tally, now: float) -> list[Note]:
     is_said = Note("clock") in found or Note("not-due") in found
     if not is_said and not deadlines.is_confirmed(peer, tally):
         found.append(Note("clock"))
-    return found + absences.missing(peer, tally, now)
+    found += absences.missing(peer, tally, now)
+    return found + _unmet_besides(found, peer, tally, now)
+
+
+def _unmet_besides(doubts: list[Note], peer: Peer, tally: Tally, now: float) -> list[Note]:
+    """Return the note on computers that are awaited, unless other doubts name all their people."""
+    named = {feed for doubt in doubts for feed in doubt.people}
+    return [note for note in absences.unmet(peer, tally, now) if not named.issuperset(note.people)]
 
 
 async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
