@@ -24,7 +24,9 @@ async def hand_over_and_move_away(ana: Street, heir: Street) -> None:
     await ana.call("circles.handOver", {"circle": ana.circle, "to": feed_of(heir)})
     await ana.call("circles.leave", ana.circle)
     await ana.call("groups.leave", {"group": circle_at(ana).group, "anyway": True})
-    await ana.until(lambda: feed_of(ana) not in circle_at(heir).members)
+    await ana.until(lambda: circle_at(heir).has_left(feed_of(ana)))
+    await heir.call("circles.remove", ana.circle, [feed_of(ana)])
+    await ana.until(lambda: has_all_of(ana, heir))
 
 
 async def test_a_member_cannot_let_a_stranger_in_by_naming_them_as_host(

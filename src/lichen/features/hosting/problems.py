@@ -74,9 +74,9 @@ def _problems(host: Host) -> Iterator[Problem]:
         error = ApiError("invalid", words, N_("Check the date and time on this computer."))
         yield Problem.of("clock", error, is_failure=False)
     yield from _newcomer_problems(host)
-    # A host who has left a circle still lets its computers in.
-    is_cut_off = host.admission.is_outside and not host.service.circle_feeds.computers()
-    if is_cut_off and host.terms.ends_s is None:
+    # A host who has left a circle still lets its computers in, but only updated ones dial it.
+    is_reached = any(map(host.service.shell.core.is_reached, host.service.circle_feeds.computers()))
+    if host.admission.is_outside and not is_reached and host.terms.ends_s is None:
         words = N_("You are in no circle with your members, so their messages may not get out.")
         error = ApiError("refused", words, N_("Ask a member for an invitation."))
         yield Problem.of("members", error, is_failure=False)

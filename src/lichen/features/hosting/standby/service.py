@@ -40,7 +40,7 @@ async def _plan(service: Service, circle: Circle) -> api.TakeOverPlan:
     if status.ends_at is not None:
         raise ApiError("refused", N_("You have announced the end of hosting. Cancel that first."))
     is_deputy = circle.steward != own
-    hosts_nobody = circle.steward not in circle.hosted.values()
+    hosts_nobody = circle.steward not in circle.hosts_in_use()
     return api.TakeOverPlan(
         circle=circle.id,
         name=clean_line(circle.name, ASKED_NAME_CHARACTERS_MAX),
