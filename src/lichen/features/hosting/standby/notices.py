@@ -233,7 +233,7 @@ def _absent_hosts(visit: OwnVisit, circle: Circle) -> list[FeedId]:
 def _heard_s(visit: OwnVisit, circle: Circle, host: FeedId) -> float:
     """Return when the last message from a host's computer arrived, or 0."""
     log = visit.peer.log
-    feeds = [host, *(feed for feed, its_host in circle.hosted.items() if its_host == host)]
+    feeds = [host, *circle.computers().get(host, ())]
     newest = filter(None, (log.at(feed, log.received(feed)) for feed in feeds))
     return max((each.received_ms for each in newest), default=0) / 1000
 
