@@ -177,10 +177,19 @@ class MemoryReplication:
     def __init__(self, own: FeedId) -> None:
         self._own = own
         self.compared_ms: dict[FeedId, float] = {own: inf}
+        self.met_ms: dict[FeedId, float] = {own: inf}
         self.clocks_s: dict[FeedId, float] = {}
 
     def unheard(self, feeds: Iterable[FeedId], since_s: float) -> list[FeedId]:
         return [feed for feed in feeds if self.compared_ms.get(feed, 0) < since_s * 1000]
+
+    def unmet(self, computers: dict[FeedId, list[FeedId]], since_s: float) -> list[FeedId]:
+        """Return the computers themselves, since nobody is hosted here."""
+        return [feed for feed in computers if self.met_ms.get(feed, 0) < since_s * 1000]
+
+    def has_stayed_online(self, since_s: float, for_s: float) -> bool:
+        """Go by the latest clock of a neighbour, and overlook absences."""
+        return max(self.clocks_s.values(), default=0) >= since_s + for_s
 
     def stopped_by_fork(self, _feeds: Iterable[FeedId]) -> list[FeedId]:
         return []
@@ -292,6 +301,7 @@ class MemoryPeer:
         before = len(self.received_ms)
         for other in self.neighbours():
             self.replication.clocks_s[other.id] = other.now_ms / 1000
+            self.replication.met_ms[other.id] = self.now_ms
             for feed in sorted(self.wanted() & other.wanted()):
                 self.fetch(feed, other)
         basis = len(self.received_ms), self.now_ms // 1000, len(self.replication.compared_ms)
