@@ -16,7 +16,7 @@ unanswered, so that replication can begin on the same connection if they turn ou
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import msgspec
 
@@ -125,8 +125,9 @@ class UnknownCaller:
             batch, self._batch = self._batch, []
             if not (batch and await self._store(batch)):
                 self._exhausted.add(feed)
-        if (feed_to_ask := await asyncio.to_thread(self._next_feed)) is not None:
-            self._ask(feed_to_ask)
+        with suppress(StoreError):  # the views may be rebuilt just now; the next step tries again
+            if (feed_to_ask := await asyncio.to_thread(self._next_feed)) is not None:
+                self._ask(feed_to_ask)
 
     async def _store(self, batch: list[RawMessage]) -> bool:
         """Verify and store messages; return whether any was new."""
