@@ -2,12 +2,13 @@
 
 import random
 
+import msgspec
 from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.gossip.exchange.quotas import HeldBlob, choose_evicted
-from lichen.gossip.limits import BLOB_FRESH_S
+from lichen.gossip.limits import BLOB_AHEAD_S_MAX, BLOB_FRESH_S
 
 NOW_S = 1_000_000.0
 
@@ -31,6 +32,15 @@ def test_the_farthest_go_first_and_of_these_the_oldest() -> None:
     assert choose_evicted(shuffled, 1000, NOW_S) == order
     assert choose_evicted(shuffled, 25, NOW_S) == order[:3]
     assert choose_evicted(shuffled, 0, NOW_S) == []
+
+
+def test_an_unlinked_blob_goes_last_only_while_its_message_may_be_on_its_way() -> None:
+    overdue = msgspec.structs.replace(held(1, None, BLOB_AHEAD_S_MAX + 1), is_linked=False)
+    of_stranger = held(2, None, age_s=1)
+    of_friend = held(3, 1, age_s=1)
+    ahead = msgspec.structs.replace(held(4, None, BLOB_AHEAD_S_MAX - 1), is_linked=False)
+    order = [overdue, of_stranger, of_friend, ahead]
+    assert choose_evicted(reversed(order), 1000, NOW_S) == [entry.blob for entry in order]
 
 
 @given(

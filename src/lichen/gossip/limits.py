@@ -464,6 +464,9 @@ BLOB_RETRY_S = 60.0
 BLOB_FRESH_S = 3_600.0
 """A blob that arrived within this time is evicted last: it may be on an open page."""
 
+BLOB_AHEAD_S_MAX = 300.0
+"""How long a pushed blob can be ahead of its message, without counting as one of a stranger."""
+
 # Rooms
 
 ATTENDANTS_MAX = 20_000

@@ -1,7 +1,9 @@
 """The blob quota in a running peer: distant blobs are evicted, own ones never."""
 
 import asyncio
+import os
 import random
+import time
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 from typing import Any
@@ -71,6 +73,10 @@ def test_blobs_of_others_are_evicted_and_own_ones_never(
                 theirs[0]: "pinned",
                 **dict.fromkeys(theirs[1:], "followed"),
             }
+            # The times of files advance in steps of milliseconds, so the next could equal these.
+            earlier_s = time.time() - 10
+            for blob in theirs:
+                os.utime(bert.store.blobs.file(blob), (earlier_s, earlier_s))
             # Another one arrives, and the quota fits five.
             bert.store.local.set_setting("blob_quota", 5 * SIZE + 1000)
             theirs.append(await post(anna))
@@ -83,6 +89,33 @@ def test_blobs_of_others_are_evicted_and_own_ones_never(
             await bert.blob_quota.change(1)
             assert set(bert.store.blobs.sizes()) == {own, private, added, theirs[0]}
             assert await bert.blob_quota.evict() == 0
+
+    asyncio.run(run())
+
+
+def test_a_file_that_arrives_before_its_message_is_not_evicted_first(
+    open_peer: OpenPeer, link_up: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(blob_quota, "FREED_SHARE", 0.0)
+
+    async def run() -> None:
+        async with open_peer("anna") as anna, open_peer("bert") as bert:
+            await bert.publish([{"type": "contact", "contact": anna.keyring.id, "following": True}])
+            await link_up(bert, anna)
+            earlier = await post(anna)
+            await until(lambda: bert.store.log.received(anna.keyring.id) == 1)
+            await bert.blobs.wait(earlier)
+            bert.store.local.set_setting("blob_quota", SIZE + 1000)
+
+            pushed = await anna.blobs.add(chance.randbytes(SIZE))
+            await bert.blobs.wait(pushed)
+            await bert.blob_quota.evict()
+            assert set(bert.store.blobs.sizes()) == {pushed}
+
+            await anna.publish([{"type": "post", "text": "Look", "mentions": [{"link": pushed}]}])
+            await until(lambda: bert.store.log.received(anna.keyring.id) == 2)
+            await settled(bert)
+            assert kinds_of(bert) == {pushed: "followed"}
 
     asyncio.run(run())
 

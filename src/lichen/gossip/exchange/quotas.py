@@ -15,7 +15,7 @@ import msgspec
 from lichen.feed.message import BlobId, FeedId, RawMessage
 from lichen.gossip.events import BlobsSought, FeedsSought
 from lichen.gossip.exchange.suppliers import Download
-from lichen.gossip.limits import BLOB_BYTES_MAX, BLOB_FRESH_S
+from lichen.gossip.limits import BLOB_AHEAD_S_MAX, BLOB_BYTES_MAX, BLOB_FRESH_S
 
 
 class _Grant(msgspec.Struct):
@@ -113,13 +113,15 @@ class HeldBlob(msgspec.Struct, frozen=True):
     size: int
     arrived_s: float
     hops: float | None
+    is_linked: bool = True
+    """Whether any stored message links the blob, even one from outside the follow graph."""
 
 
 def choose_evicted(held: Iterable[HeldBlob], excess: int, now_s: float) -> list[BlobId]:
     """Return the blobs to evict to free ``excess`` bytes, or all if they do not suffice.
 
     Blobs of the most distant feeds go first, and of those the oldest. Recent blobs go last, because
-    the user is probably looking at them.
+    the user is probably looking at them. The very last are those whose message may be on its way.
     """
     chosen: list[BlobId] = []
     for each in sorted(held, key=lambda each: _rank(each, now_s)):
@@ -130,7 +132,10 @@ def choose_evicted(held: Iterable[HeldBlob], excess: int, now_s: float) -> list[
     return chosen
 
 
-def _rank(held: HeldBlob, now_s: float) -> tuple[bool, float, float]:
-    is_fresh = now_s - BLOB_FRESH_S < held.arrived_s <= now_s
+def _rank(held: HeldBlob, now_s: float) -> tuple[bool, bool, float, float]:
+    age_s = now_s - held.arrived_s
+    is_fresh = 0 <= age_s < BLOB_FRESH_S
+    # A pushed blob can overtake its message. Its sender counts us as a holder, and may go offline.
+    awaits_message = not held.is_linked and 0 <= age_s < BLOB_AHEAD_S_MAX
     distance = float("inf") if held.hops is None or held.hops < 0 else held.hops
-    return is_fresh, -distance, held.arrived_s
+    return awaits_message, is_fresh, -distance, held.arrived_s

@@ -247,7 +247,8 @@ def survey(context: Context) -> list[BlobUse]:
             kind = "own"
         elif blob in held or (mark == HOSTED and is_host):
             kind = "pinned"
-        uses.append(BlobUse(kind, HeldBlob(blob, size, arrived_s, nearest)))
+        is_linked = bool(links or senders)
+        uses.append(BlobUse(kind, HeldBlob(blob, size, arrived_s, nearest, is_linked=is_linked)))
     return uses
 
 
