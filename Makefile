@@ -344,6 +344,15 @@ campaign-%: export LICHEN_SLICE ?= $(shell date +%s)
 campaign-full: ## `make test` and `make test-systems` at the full size, with real starts
 	LICHEN_FULL_SIZE=1 $(MAKE) --jobs 1 test test-systems
 
+DELAY_SEEDS = $(or $(SEED),$(shell $(PYTHON) -c 'import random; print(*random.sample(range(1, 10**6), 5))'))
+
+# The cases are those of `make test`, so that the seed alone repeats a run.
+campaign-delays: needs-quick ## the tests of `make test` with delays in the threads, for five seeds; SEED=... for one again
+	@for seed in $(DELAY_SEEDS); do \
+		echo "Delays with SEED=$$seed"; \
+		LICHEN_SLICE=0 TESTS_DELAY_SEED=$$seed $(BIN)/pytest $(PARALLEL) --suite quick || exit; \
+	done
+
 campaign-namespaces: setup ## Dire Wolf at 1,200 bit/s, routers of every kind, a private Tor network; needs root
 	$(BIN)/pytest --numprocesses 4 -m campaign --timeout 0 tests/namespaces
 

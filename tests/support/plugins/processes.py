@@ -1,4 +1,4 @@
-"""Prepares this process and its children: the guard, raised timeouts, reused work and forking."""
+"""Prepares this process and its children: the guard, timeouts, delays, reused work, forking."""
 
 import os
 import subprocess
@@ -9,6 +9,7 @@ from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 
+import delays
 import pytest
 import timeouts
 from forking.client import Server
@@ -71,6 +72,12 @@ def real_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
         import_module(module)
     for name, value in timeouts.REAL.items():
         monkeypatch.setattr(name, value)
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Say how to get the same delays again."""
+    if delays.SEED:
+        terminalreporter.line(f"To repeat these delays, set {delays.SEED_VARIABLE}={delays.SEED}")
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -3,6 +3,7 @@
 import os
 import sys
 
+import delays  # noqa: F401
 import guard  # noqa: F401
 import timeouts  # noqa: F401
 from import_hooks import AfterImport
