@@ -220,8 +220,8 @@ class SaveClaims(Effect, frozen=True):
     """Save the last own sequence of each peer that the publishing guard has asked."""
 
     claims: dict[FeedId, int]
-    through_sites: tuple[FeedId, ...] = ()
-    """Those of them that were found only through a site."""
+    unasked: tuple[FeedId, ...] = ()
+    """Those of them to which only a site or the local network has led."""
 
 
 class ReadBlob(Effect, frozen=True):

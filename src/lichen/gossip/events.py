@@ -83,7 +83,7 @@ class Started(Event, frozen=True):
     """Only blobs smaller than this are fetched."""
     own_claims: tuple[tuple[FeedId, int], ...] = ()
     """As in the last ``SaveClaims`` under the same guard."""
-    through_sites: tuple[FeedId, ...] = ()
+    unasked: tuple[FeedId, ...] = ()
     """Likewise."""
 
 

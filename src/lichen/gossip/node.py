@@ -412,7 +412,7 @@ class Node:
         state.distrusted = dict.fromkeys(event.distrusted)
         state.own_feed.start(event.is_guarded, event.asked_peers, now)
         if event.is_guarded:
-            state.own_feed.through_sites = dict.fromkeys(event.through_sites)
+            state.own_feed.unasked = dict.fromkeys(event.unasked)
             state.own_feed.recall(event.own_claims, state.log.received(state.own), now)
         state.sync_guard()
         self._lifecycle.start(event.addresses, now)

@@ -153,7 +153,7 @@ class CoreState:
     def record_own_claim(self, session: Session, claim: int, now: float) -> None:
         """Report to the guard how much of the own feed a peer claims."""
         if claim >= 0 and not session.is_own_refuted:
-            self.own_feed.note_way(session.peer, is_through_site=session.is_through_site)
+            self.own_feed.note_way(session.peer, is_unasked=session.is_unasked)
             self.own_feed.answered(session.peer, claim, self.log.received(self.own), now)
 
     def sync_guard(self) -> None:
@@ -162,7 +162,7 @@ class CoreState:
         self.ebt.is_guarded = guard.is_guarded
         if guard.has_new_claims:
             guard.has_new_claims = False
-            self.out.append(SaveClaims(dict(guard.claims), tuple(guard.through_sites)))
+            self.out.append(SaveClaims(dict(guard.claims), tuple(guard.unasked)))
         if guard.is_news:
             guard.is_news = False
             self.out.append(SaveGuard(guard.is_guarded, tuple(guard.asked)))

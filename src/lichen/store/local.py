@@ -103,7 +103,7 @@ class LogEnd(msgspec.Struct, frozen=True):
 _decode_clock = msgspec.json.Decoder(dict[FeedId, int]).decode
 _decode_peers = msgspec.json.Decoder(tuple[FeedId, ...]).decode
 _SET_GUARD = "UPDATE guard SET is_guarded = ?, asked_peers = ?"
-_THROUGH_SITES = "own-claims-through-sites"
+_UNASKED_CLAIMANTS = "own-claims-through-sites"
 _CLAIMS = "guard-claims"
 _EPOCH = "outbox-epoch"
 BEEPS_BY_DEFAULT = "beeps-by-default"
@@ -305,16 +305,16 @@ class Local:
                 return msgspec.convert(self.setting(_CLAIMS), dict[FeedId, int])
         return {}
 
-    def claimed_through_sites(self) -> tuple[FeedId, ...]:
-        """Return the peers in ``own_claims`` that were found only through a site."""
-        return msgspec.convert(self.setting(_THROUGH_SITES) or (), tuple[FeedId, ...])
+    def unasked_claimants(self) -> tuple[FeedId, ...]:
+        """Return the peers in ``own_claims`` to which only a site or the local network has led."""
+        return msgspec.convert(self.setting(_UNASKED_CLAIMANTS) or (), tuple[FeedId, ...])
 
     def save_claims(
-        self, claims: Mapping[FeedId, int], through_sites: tuple[FeedId, ...] = ()
+        self, claims: Mapping[FeedId, int], unasked: tuple[FeedId, ...] = ()
     ) -> Future[None]:
-        """Save what ``own_claims`` and ``claimed_through_sites`` return."""
-        if through_sites != self.claimed_through_sites():  # first, or a crash could make one count
-            self.set_setting(_THROUGH_SITES, [*through_sites] or None)
+        """Save what ``own_claims`` and ``unasked_claimants`` return."""
+        if unasked != self.unasked_claimants():  # first, or a crash could make one count
+            self.set_setting(_UNASKED_CLAIMANTS, [*unasked] or None)
         return self.set_setting(_CLAIMS, msgspec.to_builtins(claims) or None)
 
     def epoch(self) -> str:

@@ -153,7 +153,7 @@ class Lifecycle:
         if event.is_client:
             self._reached(event, now)
         session.source = self._schedule.source(event.address) if event.is_client else CALLED_US
-        session.is_through_site = self._is_unasked(session)
+        session.is_unasked = self._is_unasked(session)
         reason = self._find_objection(event, now) or self._find_place(session, now)
         if reason is not None:
             state.out.append(Close(event.connection, reason))
@@ -186,8 +186,8 @@ class Lifecycle:
         state.own_feed.set_circles(event.hosts, event.computers, now)
         # After a restore, a computer may connect before its circle has been read.
         for session in state.sessions.values():
-            if not session.is_through_site and self._is_unasked(session):
-                session.is_through_site = True
+            if not session.is_unasked and self._is_unasked(session):
+                session.is_unasked = True
                 state.own_feed.doubt(session.peer)
         state.sync_guard()
 
@@ -284,9 +284,9 @@ class Lifecycle:
             session.is_pinned = True
             self._calls.whoami.test(session, now)
             self._state.timers.set("confidants", now)
-            if session.is_through_site and not self._is_unasked(session):
-                session.is_through_site = False
-                self._state.own_feed.note_way(session.peer, is_through_site=False)
+            if session.is_unasked and not self._is_unasked(session):
+                session.is_unasked = False
+                self._state.own_feed.note_way(session.peer, is_unasked=False)
                 self._state.sync_guard()
         self.dial(now)
 

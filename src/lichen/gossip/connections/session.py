@@ -110,8 +110,8 @@ class Session(FlowControl):
     is_asked_for_receipt: bool = False
     is_own_refuted: bool = False
     """The peer has sent an own message that is invalid, or of another branch."""
-    is_through_site: bool = False
-    """The peer was found only through the site of a circle: its own, or ours."""
+    is_unasked: bool = False
+    """The peer is in a circle, and only a site or the local network has led to it."""
     own_claim: int | None = None
     """The own sequence after which the peer requested a live history stream."""
     server: HistoryServer = field(default_factory=HistoryServer)

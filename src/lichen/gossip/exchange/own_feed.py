@@ -37,7 +37,7 @@ class OwnFeed:
         "has_new_claims",
         "is_guarded",
         "is_news",
-        "through_sites",
+        "unasked",
     )
 
     def __init__(self) -> None:
@@ -49,8 +49,8 @@ class OwnFeed:
         self.claims: dict[FeedId, int] = {}
         """The last own sequence that each peer has."""
         self.has_new_claims = False
-        self.through_sites: dict[FeedId, None] = {}
-        """The peers with a claim that were found only through a site."""
+        self.unasked: dict[FeedId, None] = {}
+        """The peers with a claim to which only a site or the local network has led."""
         self.circle_hosts: frozenset[FeedId] = frozenset()
         """The hosts of the owner's circles. If this peer is one, it waits for itself in vain."""
         self.circle_computers: frozenset[FeedId] = frozenset()
@@ -103,7 +103,7 @@ class OwnFeed:
         self.is_news = True
         self.has_new_claims |= bool(self.claims)
         self.claims = {}
-        self.through_sites = {}
+        self.unasked = {}
         self._gone = {}
 
     def set_circles(
@@ -117,16 +117,16 @@ class OwnFeed:
 
     def doubt(self, peer: FeedId) -> None:
         """Record that a peer which has answered turns out to be one that nobody asked for."""
-        if peer in self.claims and peer not in self.through_sites:
-            self.through_sites[peer] = None
+        if peer in self.claims and peer not in self.unasked:
+            self.unasked[peer] = None
             self.has_new_claims = True
 
-    def note_way(self, peer: FeedId, *, is_through_site: bool) -> None:
-        """Record how a peer was found, before its claim. Any other way outweighs a site."""
-        if is_through_site and self.is_guarded and peer not in self.claims:
-            self.through_sites[peer] = None
-        elif not is_through_site and peer in self.through_sites:
-            del self.through_sites[peer]
+    def note_way(self, peer: FeedId, *, is_unasked: bool) -> None:
+        """Record how a peer was found, before its claim. One chosen connection is enough to count."""
+        if is_unasked and self.is_guarded and peer not in self.claims:
+            self.unasked[peer] = None
+        elif not is_unasked and peer in self.unasked:
+            del self.unasked[peer]
             self.has_new_claims = True
 
     def answered(self, peer: FeedId, claim: int, received: int, now: float) -> None:
@@ -163,7 +163,7 @@ class OwnFeed:
         awaited = self.circle_hosts | self.circle_computers
         if awaited and all(map(self.claims.get, awaited)):
             return self.holders
-        return [peer for peer in self.holders if peer not in self.through_sites]
+        return [peer for peer in self.holders if peer not in self.unasked]
 
     @property
     def unmet(self) -> list[FeedId]:
@@ -172,7 +172,7 @@ class OwnFeed:
 
     def discredit(self, peer: FeedId) -> None:
         """Disregard the claim of a peer that did not send its messages, or sent other ones."""
-        self.through_sites.pop(peer, None)
+        self.unasked.pop(peer, None)
         if self.claims.pop(peer, None) is not None:
             self.has_new_claims = True
             self.asked.pop(peer, None)

@@ -616,7 +616,7 @@ class Service:
                 is_guarded=guard.is_guarded,
                 asked_peers=guard.asked_peers,
                 own_claims=tuple(self.store.local.own_claims().items()),
-                through_sites=self.store.local.claimed_through_sites(),
+                unasked=self.store.local.unasked_claimants(),
                 clock_ms=(time.time() - asyncio.get_running_loop().time()) * 1000,
                 forked=tuple(sorted(self.store.log.forked())),
                 pushes=tuple(self.store.local.pushes().items()),

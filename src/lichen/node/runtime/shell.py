@@ -413,7 +413,7 @@ class Shell:
             case effects.SaveGuard():
                 self._save_guard(effect)
             case effects.SaveClaims():
-                self.store.local.save_claims(effect.claims, effect.through_sites)
+                self.store.local.save_claims(effect.claims, effect.unasked)
             case (
                 effects.WriteBlob() | effects.FinishBlob() | effects.DropBlob() | effects.SavePush()
             ):

@@ -268,6 +268,9 @@ async def create_command(
                 "until you invite them."
             )
             session.out.warning(words)
+        elif private and not (continues or feeds):
+            next_command = "lichen invitation create CIRCLE"
+            session.out.info(_("Next: {command}").format(command=next_command))
 
 
 @command("change", examples=('lichen circle change mill --name "Mill Road"',), exits=PUBLISHES)
