@@ -122,7 +122,7 @@ class OwnFeed:
             self.has_new_claims = True
 
     def note_way(self, peer: FeedId, *, is_unasked: bool) -> None:
-        """Record how a peer was found, before its claim. One chosen connection is enough to count."""
+        """Record how a peer was found, before its claim. One chosen connection makes it count."""
         if is_unasked and self.is_guarded and peer not in self.claims:
             self.unasked[peer] = None
         elif not is_unasked and peer in self.unasked:
