@@ -26,7 +26,7 @@ from lichen.words.pseudo import pseudolocalize
 
 Visit = Callable[[Any], None]
 KEPT = re.compile(
-    r"Lichen|SQLite|GiB|[kMG]B|Markdown|announce, listen, off"
+    r"Lichen|SQLite|GiB|[kMG]B|Markdown|announce, circles, listen, off"
     r"|https?://\S+|net:\S+|[@%&]\S+|#\S*|lichen \S.*|127\.0\.0\.1\S*"
     r"|(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)[a-z]*, )?"
     r"(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[a-z]* \d.*"
