@@ -23,6 +23,10 @@ COMMANDS_LEFT_OUT = {
         for name in ("degree", "election", "flood", "gossip", "joining", "topology")
     },
 }
+LATER_COMMANDS_LEFT_OUT = {
+    f"lichen lab sweep {name}": "as for the other sweeps" for name in ("ants", "slime")
+}
+"""The same, since f7ebb7a9."""
 TWINS_LEFT_OUT = {
     "/{:path}.json": "it stands for the pages that do not exist",
     "/write/held/{}.json": "a twin sees no held posts",
@@ -73,7 +77,8 @@ def test_commands(release: Release) -> None:
     begun = {" ".join(line.split()[:count]) for line in lines for count in range(5)}
     synonyms = release.load("interface").get("synonyms", {})
     asked = {synonyms.get(each, each) for each in begun}
-    assert commands.keys() - groups - synonyms.keys() - asked == {*COMMANDS_LEFT_OUT}
+    later = LATER_COMMANDS_LEFT_OUT if release in since("f7ebb7a9") else {}
+    assert commands.keys() - groups - synonyms.keys() - asked == {*COMMANDS_LEFT_OUT, *later}
 
 
 def test_json_twins(release: Release) -> None:

@@ -183,7 +183,8 @@ def test_a_team_changes_and_no_work_is_undone(release: Release, tmp_path: Path) 
         assert {each["type"] for each in public if isinstance(each, dict)} == {"contact"}
 
 
-@pytest.mark.parametrize("release", since("a7f43747"), ids=str)
+# Later releases fetch the hidden pack, so the conflict of this test does not arise with them.
+@pytest.mark.parametrize("release", [Release("a7f43747")], ids=str)
 def test_work_on_a_hidden_push_outlasts_a_removal_for_good(
     release: Release, tmp_path: Path
 ) -> None:

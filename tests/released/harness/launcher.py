@@ -42,11 +42,15 @@ def replace_port(saved: int, port: int) -> None:
     socket.socket.bind = bind
 
 
-def use_loopback_as_wifi() -> None:
+def use_loopback_as_wifi(*, is_router_known: bool) -> None:
     """Give the computer one local network, on which its address is that of loopback."""
     from lichen.features.hosting import networks  # noqa: PLC0415 (since a7f43747)
 
-    networks.find_networks = lambda: [networks.LocalNetwork("127.0.0.1", "aa:aa:aa:aa:aa:01")]
+    if is_router_known:
+        wifi = networks.LocalNetwork("127.0.0.1", "aa:aa:aa:aa:aa:01")
+    else:
+        wifi = networks.LocalNetwork("127.0.0.1", "", route="lo 127.0.0.0/8 127.0.0.2")
+    networks.find_networks = lambda: [wifi]
 
 
 def resolve_local_names() -> None:
@@ -162,7 +166,7 @@ if __name__ == "__main__":
     if "RELEASED_SITE_PORT" in os.environ:
         replace_port(SITE_PORT, int(os.environ["RELEASED_SITE_PORT"]))
     if "RELEASED_WIFI" in os.environ:
-        use_loopback_as_wifi()
+        use_loopback_as_wifi(is_router_known=os.environ["RELEASED_WIFI"] != "unknown router")
     if "RELEASED_LOCAL_NAMES" in os.environ:
         resolve_local_names()
     if "RELEASED_NO_REPOSITORIES" in os.environ:

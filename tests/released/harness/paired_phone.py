@@ -8,10 +8,21 @@ HOST = "anna.example"
 
 def request(peer: Peer, path: str, cookie: str = "", **form: str) -> httpx.Response:
     """Open a page, or send a form."""
+    return fetch(peer, cookie, path, form=form)
+
+
+def fetch(
+    peer: Peer,
+    cookie: str,
+    path: str,
+    headers: dict[str, str] | None = None,
+    form: dict[str, str] | None = None,
+) -> httpx.Response:
+    """Send one request with further headers, as a page's script does."""
     status = peer.call("web.deviceStatus")
     assert status["isOpen"], status
     port = status["listener"]["port"]
-    headers = {"host": HOST, "origin": f"https://{HOST}", "cookie": cookie}
+    headers = {"host": HOST, "origin": f"https://{HOST}", "cookie": cookie} | (headers or {})
     with browser_at(f"https://127.0.0.1:{port}") as browser:
         return browser.request("POST" if form else "GET", path, headers=headers, data=form)
 

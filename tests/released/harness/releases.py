@@ -58,7 +58,13 @@ class Release:
         return label
 
 
-RELEASES = (Release("385b0c59"), Release("d883760c"), Release("b76538dc"), Release("a7f43747"))
+RELEASES = (
+    Release("385b0c59"),
+    Release("d883760c"),
+    Release("b76538dc"),
+    Release("a7f43747"),
+    Release("f7ebb7a9"),
+)
 """The oldest is first."""
 
 

@@ -458,3 +458,52 @@ def take_over(t: Transcript) -> None:
     t.call(anna, "host.takeOver", {"circle": t.ids["yard"]})
     Path(t.path("disk")).mkdir()
     t.run("anna", "host move disk --yes")
+
+
+@story_since("f7ebb7a9")
+def sites_of_a_host(t: Transcript) -> None:
+    hana = hosted_phone.start_host(t.machine, "hana")
+    t.call(hana, "lichen.circleSites", {"circle": t.ids["street"]})
+    t.run("hana", "host sites {street}")
+    hana.sign_in()
+    note_twin(t, hana, "/circles/{street}/sites.json", street=t.ids["street"])
+
+
+@story_since("f7ebb7a9")
+def moving_away_on_a_trusted_wifi(t: Transcript) -> None:
+    """The host cannot identify its router. Pia joins there, and asks twice to move away."""
+    t.machine.environment["RELEASED_WIFI"] = "unknown router"
+    hosted_phone.reserve_site_port(t.machine)
+    port = t.machine.enter_context(reserve_port())
+    host = t.start("new")
+    setup = "host setup --my-name Ola --save-words new-words.txt --no-backups --circle Close --yes"
+    t.run("new", setup + " --wifi --listen-port {port}", port=str(port))
+    t.run("new", "host trust-wifi --yes")
+    route = t.run("new", "host trust-wifi --withdraw")["routeToTrust"]
+    (poster,) = t.call(host, "lichen.trustWifi", {"route": route})["posters"]
+
+    phone = hosted_phone.Phone(t.machine, wifi_port=port)
+    phone.ask_to_join(poster["link"], "Pia")
+    code = hosted_phone.request_of(host, poster["circle"], "Pia")["code"]
+    host.call("poster.admit", poster["circle"], [code], {"shareHistory": True})
+
+    def ask_to_move_away() -> None:
+        path = "/circles/moving-away"
+        (terms,) = until(lambda: re.findall(r'name="sure" value="([^"]+)"', phone.open(path).text))
+        phone.read(path, {"act": "begin", "posts": "on", "sure": terms})
+
+    until(lambda: host.call("lichen.hostedMembers")[0]["state"] == "active")
+    (group,) = host.call("groups.list")
+    phone.wait_for(f"/groups/{segment_of(group['root'])}", 'name="text"')
+    ask_to_move_away()
+    t.call(host, "lichen.confirmDeleting", {"member": "Pia", "agrees": False})
+    ask_to_move_away()
+    t.run("new", "host confirm-deleting Pia --yes")
+    until(lambda: host.call("lichen.hostedMembers")[0]["state"] == "left")
+
+
+@story_since("f7ebb7a9")
+def nature_in_the_lab(t: Transcript) -> None:
+    t.run("lab", "lab run ants --senders 4")
+    t.run("lab", "lab run slime --points 200")
+    t.run("lab", "lab show")
