@@ -13,7 +13,11 @@ from installation import GIT, WAIT_S_MAX, Computer
 from ports import HOST, reserve_port
 from public_sites import AUTHORITY, own_address
 
-HOSTS = {"0.3.0": f"lichen[hosting] @ {GIT}@b76538dc", "0.4.0": f"lichen[hosting] @ {GIT}@a7f43747"}
+HOSTS = {
+    "0.3.0": f"lichen[hosting] @ {GIT}@b76538dc",
+    "0.4.0": f"lichen[hosting] @ {GIT}@a7f43747",
+    "0.5.0": f"lichen[hosting] @ {GIT}@f7ebb7a9",
+}
 """The releases that can host, and what installs each."""
 DOMAIN = "street.example"
 

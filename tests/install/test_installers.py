@@ -19,6 +19,7 @@ RELEASES = {
     "d883760c": "0.2.0",
     "b76538dc": "0.3.0",
     "a7f43747": "0.4.0",
+    "f7ebb7a9": "0.5.0",
 }
 WRITTEN = {
     "73e2bf9": [("post TEXT", "log")],
@@ -36,6 +37,7 @@ WRITTEN = {
         ("circle profile Before --text TEXT", "circle people Before"),
         ("market have TEXT --way lend --circle Before", "market nearby --circle Before"),
     ],
+    "f7ebb7a9": [("git create TEXT --circle Before", "git list")],
 }
 """For what each release added, a command that stores a text and one that shows it.
 
