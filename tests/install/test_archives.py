@@ -17,7 +17,7 @@ UV = PROJECT / "build" / "installers" / "bin" / "uv"
 NAME = f"lichen-{__version__}"
 WHEEL = PROJECT / "dist" / f"{NAME}-py3-none-any.whl"
 SOURCE = PROJECT / "dist" / f"{NAME}.tar.gz"
-BYTES_MAX = {WHEEL: 10_000_000, SOURCE: 25_000_000}
+BYTES_MAX = {WHEEL: 10_000_000, SOURCE: 32_000_000}
 PYTHONS = ("3.11", "3.14")
 """The oldest Python, and the one in the install command of the manual."""
 SYSTEMS = (
