@@ -27,6 +27,8 @@ def writes() -> list[list[Any]]:
         *forms(split, "people id", amount="9 EUR", note="Nails", account=account, dryRun=True),
         *once(split, amount="8", note="Glue", account=account, people=["$ben"], withoutOwner=True),
         *once(split, amount="30 EUR", note="Seeds", circle="$yard", limit="100 EUR"),
+        # Anna now shares two accounts with Ben, so the earlier question without one is refused.
+        *once("market.pay", id="$unpaid", account="$account"),
         *once("git.create", name="minutes", circle="$workshop"),
         *forms("git.releases.create", "text files", repo="$plans", tag="v1", title="First"),
         *once("git.who", repo="$plans", remove=["$ben"], dryRun=True),
@@ -47,6 +49,7 @@ WRITE_COMMANDS = """
 market account repay $workshop_account 2 Cash --with $ben
 market account split '30 EUR' Paint --circle $workshop --id paint-1
 market account split 12 Screws $cleo --account $workshop_account --without-me
+market pay $unpaid --account $account
 git create minutes --circle $workshop; git who $plans --remove-checker $cleo --add-checker $ben
 git release create $plans v1 --title First --message Again --attach picture.png
 git hand-over $plans $ben --leave --yes; poll change $jobs --rename-slot Gate Door --yes
