@@ -68,6 +68,7 @@ class Machine(ExitStack):
             "GIT_CONFIG_NOSYSTEM": "1",
         }
         self.set_clock(later_s)
+        self._repo_with_proposal: str | None = None
 
     def set_clock(self, later_s: float) -> None:
         """Set the clock of the processes that start from now on."""
@@ -78,7 +79,9 @@ class Machine(ExitStack):
         for origin in release.unpack("data", self.folder).glob("**/origin"):
             mark_as_original(origin.parent)
         self.environment["RELEASED_ANY_PORT"] = "1"
-        if release not in since("a7f43747")[1:]:
+        if release in since("f7ebb7a9"):
+            self._repo_with_proposal = release.ids["almanac"]
+        else:
             self.environment["RELEASED_NO_REPOSITORIES"] = "1"
         if release not in since("a7f43747"):
             self.environment["RELEASED_NO_ADDITIONS"] = "1"
@@ -167,6 +170,10 @@ class Machine(ExitStack):
             peer.wait_for_views()
             peer.call("groups.list")  # waits for the keys of groups, with which views fold again
             peer.wait_for_views()
+            # Activity lists a proposal once its repository is open. Left to itself, the peer would
+            # open it some seconds after the start, between two questions.
+            if home == "anna" and self._repo_with_proposal:
+                peer.call("git.who", {"repo": self._repo_with_proposal})
             yield peer
 
 
