@@ -44,9 +44,31 @@ def test_a_stale_copy_hides_neither_an_answer_nor_a_change_of_one(
         for key in new, changed:
             assert WAITS in reasons(ana, key)
             assert (poll(ana, key).state, poll(ana, key).unheard) == ("open", [cy.id])
+        for path in "/", poll_path(new):
+            assert "Answers may still be on their way from" in text_of(ana.get(path)), path
+        assert "to close it" not in text_of(ana.get(poll_path(new)))
         with refused(WAITS):
             ana.call(api.ClosePoll(new, await_absent=True))
     assert [verdict(ana, key)[0] for key in (new, changed)] == ["rejected", "rejected"]
+
+
+def test_somebody_who_is_admitted_after_the_deadline_is_not_awaited(
+    trio: list[RunningPeer], skip_days: Callable[[float], None]
+) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, is_private=True)
+    key = ask(ana, circle, "proposal", until="1d")
+    answer(ana, key, "agree")
+    group = ana.call(api.GetCircle(circle)).group
+    ana.call("groups.invite", {"group": group, "people": [cy.id], "shareHistory": True})
+    cy.call("groups.accept", {"group": group})
+    cy.call(api.Join(circle))
+    with cy.offline():
+        skip_days(1.1)
+        ana.call(api.Admit(circle, everybody=True))
+        assert cy.id in ana.call(api.GetCircle(circle)).members
+        skip_days(1)
+        assert verdict(ana, key)[0] == "passed"
 
 
 def test_a_computer_counts_after_it_has_left_again(

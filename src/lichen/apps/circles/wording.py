@@ -94,7 +94,7 @@ _CAUTIONS = {
     ),
     "unmet": N_(
         "Some people's computers have not been in touch since the deadline, and may have an answer "
-        "that changes the result. Lichen waits two days for them."
+        "that changes the result. Lichen waits two days, from the deadline or from your return."
     ),
     "unreached": N_(
         "Some people may not have been able to answer, because your messages have split in two "

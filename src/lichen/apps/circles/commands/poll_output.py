@@ -139,6 +139,8 @@ def next_commands(poll: api.PollDetails) -> list[str]:
         return ["gathering create --poll ID"]
     if poll.duty == "close" and missing_answers(poll):
         return ["poll change ID --until 3d", "poll close ID"]
+    if poll.duty == "close" and poll.unheard:
+        return []  # waiting is the next step
     if poll.duty in ("close", "pass-down", "take-over"):
         return [f"poll {poll.duty} ID"]
     if poll.replaced_by:

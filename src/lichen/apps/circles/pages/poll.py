@@ -196,6 +196,9 @@ def _reasons_to_wait(
     if details.duty != queries.CLOSE:
         return []
     reasons = closes.reasons_to_wait(peer, tally, now_ms)
+    # A computer that has heard from nobody cannot have its clock confirmed, and need not check it.
+    if not peer.neighbours() and any(reason.code == "unheard" for reason in reasons):
+        reasons = [reason for reason in reasons if reason.code != "clock"]
     return [caution(each) for each in reasons if each not in details.notes]  # those are shown too
 
 

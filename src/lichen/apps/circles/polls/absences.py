@@ -52,7 +52,12 @@ def unmet(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
     if peer.replication.has_stayed_online(deadline_s, UNMET_WAIT_S):
         return []
     unmet_members = peer.replication.unmet(peer.circles.computers([circle]), deadline_s)
-    people = sorted(set(unmet_members).intersection(queries.electors(tally)))
+    # Somebody who was admitted after the deadline cannot have answered in time.
+    timely_entries = (
+        entry for entry in circle.minutes if not is_after(entry.statement, deadline_ms)
+    )
+    could_answer = {member for entry in timely_entries for member in entry.state.members}
+    people = sorted(could_answer.intersection(unmet_members, queries.electors(tally)))
     return [Note("unmet", people)] if could_change(tally, people) else []
 
 

@@ -180,7 +180,7 @@ async def with_unheard(peer: Peer, card: Card, now_ms: float) -> Card:
         return card
     if (tally := await asyncio.to_thread(queries.tally_of, peer, card.poll.id)) is None:
         return card
-    people = closes.unheard_from(peer, tally, now_ms).people
+    people = closes.awaited_people(peer, tally, now_ms)
     unheard = [feed for feed in people if feed not in card.missing]
     names = await asyncio.to_thread(member_names, peer, {*card.names, *unheard}, tally.circle)
     return replace(card, unheard=unheard, names=names)

@@ -128,6 +128,12 @@ def unheard_from(peer: Peer, tally: Tally, now: float) -> Note:
     return Note("unheard", list(peer.replication.unheard(people, since_ms / 1000)), len(people))
 
 
+def awaited_people(peer: Peer, tally: Tally, now: float) -> list[FeedId]:
+    """Return everybody whose answer may not have arrived yet. Call it in the event loop."""
+    silences = unheard_from(peer, tally, now), *absences.unmet(peer, tally, now)
+    return list(dict.fromkeys(feed for note in silences for feed in note.people))
+
+
 def with_remarks(peer: Peer, tally: Tally, doubts: list[Note]) -> list[Note]:
     """Add whose answers a close may miss, even if the peer would not wait for them."""
     blockers = withholding(peer, queries.electors(tally))

@@ -42,9 +42,8 @@ async def _get_poll(peer: Peer, request: api.GetPoll) -> api.PollDetails:
         return details
     absent = await asyncio.to_thread(absences.missing, peer, tally, now_ms)
     missing = [feed for each in absent for feed in each.people]
-    silences = closes.unheard_from(peer, tally, now_ms), *absences.unmet(peer, tally, now_ms)
-    unheard = dict.fromkeys(feed for note in silences for feed in note.people)
-    return replace(details, missing=missing, unheard=[e for e in unheard if e not in missing])
+    unheard = [feed for feed in closes.awaited_people(peer, tally, now_ms) if feed not in missing]
+    return replace(details, missing=missing, unheard=unheard)
 
 
 METHODS = method_table(
