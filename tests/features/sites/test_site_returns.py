@@ -11,6 +11,7 @@ from hosts import text_of
 from laptops import Laptops, circle_at, failures, feed_of, has_all_of, is_connected
 
 from lichen.apps.circles import api as circles
+from lichen.features.recovery import unheard
 from lichen.feed.sites import site_address
 from lichen.node.errors import ApiError
 from lichen.node.signing.status import publishing_of
@@ -92,7 +93,11 @@ async def test_whoever_moved_out_needs_only_their_backup(
     await until(lambda: has_all_of(phone, dan) and has_all_of(dan, phone))
     assert not phone.service.store.local.addresses()
     words = await phone.words()
+    beas_feed = phone.service.keyring.id
+    await until(lambda: beas_feed in dan.service._computers_to_beep_for())
+    assert beas_feed not in ana.service._computers_to_beep_for(), "she runs there"
     await phone.move_out()
+    await until(lambda: beas_feed in ana.service._computers_to_beep_for())
     download = await phone.http.get("/account/backup.zip")
     zipfile.ZipFile(io.BytesIO(download.content)).extractall(tmp_path / "download")
     await laptops.stop(ana)
@@ -118,3 +123,13 @@ async def test_the_host_that_accepts_a_key_shows_that_it_has_moved_out(
     bea = await laptops.start("Bea", phone.member.identity())
     assert (await bea.call("lichen.join", ana.link))["kind"] == "site"
     await until(lambda: is_connected(bea, dan))
+
+
+async def test_a_steward_is_asked_about_newcomers_although_every_known_computer_has_answered(
+    laptops: Laptops, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ana = laptops.ana
+    dan = await laptops.join("Dan")
+    monkeypatch.setattr(unheard, "witnesses", lambda _service: {feed_of(ana), feed_of(dan)})
+    assert "Did you admit somebody" in " ".join(await unheard.first_warning(ana.service))
+    assert await unheard.first_warning(dan.service) == []

@@ -54,6 +54,9 @@ async def read_unheard(service: "Service") -> Unheard:
         computers={feed: faces[feed].name or "" for feed in sorted(computers)},
         once_hosted=tuple(feed for feed in sorted(computers) if hosts.get(feed) in here),
         is_alone=not heard,
+        # A hosted steward's messages reach no newcomer without their host.
+        may_have_admitted=not peer.host
+        and any(circle.group and circle.steward == peer.id for circle in joined),
         has_duties=(
             any(_has_office(each, peer.id) for each in circles)
             or _may_have_switched(joined, peer.id)

@@ -25,10 +25,17 @@ def last_backup(time_s: float, now_s: float, moment: Callable[[float], str]) -> 
     return N_("Last automatic backup: {time}.", time=moment(time_s))
 
 
+UNKNOWN_NEWCOMER = N_(
+    "Did you admit somebody who is missing from your circle here? Then first choose “Visible” in "
+    "Settings, and wait for their computer on the same Wi-Fi."
+)
+
+
 def unheard_phrases(unheard: "Unheard") -> list[str]:
     """Return phrases that say where messages may be that the owner does not know of."""
+    about_newcomers = [UNKNOWN_NEWCOMER] if unheard.may_have_admitted else []
     if not (unheard.computers or (unheard.has_duties and unheard.is_alone)):
-        return []
+        return about_newcomers
     if unheard.has_duties:
         lines: list[str] = [
             N_("Lichen may have published more for you, without showing it."),
@@ -48,7 +55,8 @@ def unheard_phrases(unheard: "Unheard") -> list[str]:
             Phrase("  {names}", {"names": ", ".join(awaited)}),
             N_("If you can, wait until they have been on and connected."),
         ]
-    return [*lines, *(_once_hosted(names[feed]) for feed in unheard.once_hosted)]
+    lines += [_once_hosted(names[feed]) for feed in unheard.once_hosted]
+    return lines + about_newcomers
 
 
 def _with_id(feed: str, name: str) -> str:

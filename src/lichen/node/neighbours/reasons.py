@@ -143,8 +143,8 @@ def circle_advice(
             "if you choose “Only my circles” in Settings."
         )
     return N_(
-        "No other computer of your circle is within reach. Join the same Wi-Fi as one of them: "
-        "it must run Lichen, and not be hidden."
+        "No other computer of your circle is within reach. Join the same Wi-Fi as one of them. "
+        "Both need a current Lichen, and neither may be hidden or block the other."
     )
 
 

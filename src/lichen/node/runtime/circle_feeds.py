@@ -72,6 +72,8 @@ class Needs(msgspec.Struct, frozen=True):
     """The other computers of the owner's private circles, and of the stewards who have yet to learn
     that the owner has left. For a hosted owner, only of the circles that the host serves.
     """
+    hosted_members: set[FeedId] = set()
+    """The members of those circles who are listed at a host, even if they have moved out."""
     serving_hosts: set[FeedId] = set()
     """As ``FellowsChanged.serving_hosts``."""
 
@@ -228,6 +230,8 @@ class CircleFeeds:
             fellows = [*circle.remaining(), circle.steward]  # one who has left can hand it back
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
             add_computers(circle, fellows)
+            if circle.group is not None:
+                needs.hosted_members.update(circle.hosted.keys() & circle.remaining())
             needs.serving_hosts.update(circle.hosts_in_use())
             needs.minutes.append(_shared_minutes(circle, fellows))
             old = self._circles.get(circle.continues) if circle.continues else None

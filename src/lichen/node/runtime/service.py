@@ -278,7 +278,10 @@ class Service:
     def _computers_to_beep_for(self) -> list[FeedId]:
         """Return who may recognise this computer nearby. A block ends that, also a private one."""
         graph = self.shell.core.graph
-        computers = self.circle_feeds.computers()
+        # Somebody who moves out is listed at their host until they can publish, and for that they
+        # must first meet the circle's computers.
+        here = {self.keyring.id, *self.shell.core.own_feed.same_host}
+        computers = self.circle_feeds.computers() | (self.circle_feeds.needs.hosted_members - here)
         return [feed for feed in computers if graph.value(self.keyring.id, feed) != BLOCK]
 
     async def close(self) -> None:

@@ -269,7 +269,7 @@ async def create_command(
             )
             session.out.warning(words)
         elif private and not (continues or feeds):
-            next_command = "lichen invitation create CIRCLE"
+            next_command = f"lichen invitation create {done.id[:9]}"
             session.out.info(_("Next: {command}").format(command=next_command))
 
 

@@ -32,6 +32,10 @@ class Unheard(Record, Hidden, frozen=True):
     """The peer may have signed by itself: for a role of the owner, or as an earlier release."""
     once_hosted: tuple[FeedId, ...] = ()
     """Those in ``computers`` who were last hosted on this computer, but have no account here."""
+    may_have_admitted: bool = False
+    """The owner is the steward of a private circle. Its list of computers is in their own feed,
+    and so lacks whoever the missing messages have admitted.
+    """
 
 
 class IdentityStatus(Record, frozen=True):
