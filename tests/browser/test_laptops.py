@@ -20,6 +20,7 @@ sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 
 from hosted_street import launch, sees
 from networks import INTERFACE, Machine, ip, network
+from peers import wait_until
 
 pytestmark = pytest.mark.needs("root", "whole-chromium")
 
@@ -44,8 +45,9 @@ class Laptop:
         self.page = new_context(own_browser).new_page()
         self.main = self.page.get_by_role("main")
         self.page.goto(self.peer.link())
-        self.page.get_by_label("What is your name?").fill(name)
-        self.press("Continue")
+        if name:
+            self.page.get_by_label("What is your name?").fill(name)
+            self.press("Continue")
 
     def find(self, label: str) -> Locator:
         name = re.compile(rf"^\s*{re.escape(label)}(?!\w)")
@@ -140,3 +142,26 @@ def test_three_laptops_form_a_circle_and_two_go_on_alone(laptops: list[Laptop]) 
         own = laptop.peer.messages(laptop.peer.feed)
         assert own
         assert all('"content":"' in text for _key, text in own), "something is public"
+
+
+def test_a_nameless_newcomer_on_a_phone_screen_asks_and_stops(
+    browser: Browser, tmp_path: Path
+) -> None:
+    with ExitStack() as stack:
+        anas, bens = stack.enter_context(network(2))
+        ana = Laptop("Ana", anas, browser, tmp_path / "ana", stack)
+        ana.peer.command("circle create", "Mill Lane", "--private")
+        ana.peer.call("invitation.open", "mill")
+        ben = Laptop("", bens, browser, tmp_path / "ben", stack)
+        ben.page.set_viewport_size({"width": 360, "height": 740})
+        ben.page.goto(f"{ben.peer.origin}/circles")
+        title = ben.main.get_by_text("Mill Lane").bounding_box()
+        assert title is not None
+        assert title["width"] > 2 * title["height"], "the title is on one line"
+
+        ben.page.get_by_label("Your name").fill("Ben")
+        ben.press("Ask to join")
+        audit_page(ben.page)
+        ben.press("Stop waiting")
+        expect(ben.page).to_have_url(f"{ben.peer.origin}/circles")
+        wait_until(lambda: not ana.peer.call("poster.requests", "mill"))

@@ -1,15 +1,17 @@
 """The computers of a private circle on a network of their own, with real broadcasts.
 
-Each circle is formed on loopback, so no computer knows an address of another on the network.
+Most circles are formed on loopback, so no computer knows an address of another on the network.
 ``tests/browser/test_laptops.py`` forms one there, as people do.
 """
 
 import base64
+import json
 import os
 import socket
+import sqlite3
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
@@ -18,6 +20,7 @@ from lichen_peer import LichenPeer
 from networks import INTERFACE, Machine, ip, network
 from peers import wait_until
 
+from lichen.node.invites.pending_circles import APPLICATIONS
 from lichen.wire.beeps import BEEP_BYTES, PORT
 
 sys.path.append(str(Path(__file__).parent.parent / "released" / "harness"))
@@ -214,3 +217,41 @@ def test_a_released_member_loses_nothing_and_a_removed_one_finds_nobody(laptops:
         wait_for_beeps(packets, cleo, 4)
         assert cleo.call("lichen.nearby") == cleo.connected() == []
         assert not [sent for sent in packets if sent.receiver == cleo.host]
+
+
+def backdate_request(laptop: Laptop, days: int) -> None:
+    """Make the only request of a stopped laptop older."""
+    [file] = laptop.home.rglob("local.db")
+    with closing(sqlite3.connect(file)) as db, db:
+        [[text]] = db.execute("SELECT value FROM settings WHERE name = ?", (APPLICATIONS,))
+        [saved] = json.loads(text)
+        saved["circle"]["accepted_s"] -= days * 86_400
+        saved["until_ms"] -= days * 86_400_000
+        db.execute(
+            "UPDATE settings SET value = ? WHERE name = ?", (json.dumps([saved]), APPLICATIONS)
+        )
+
+
+def test_admitted_newcomers_find_a_steward_who_has_moved(laptops: Laptops) -> None:
+    anas, eves, guses, new_place = laptops.stack.enter_context(network(4))
+    ana = laptops.make("ana").start_on(anas, *DEFAULTS)
+    ana.command("circle create", "Mill Lane", "--private")
+    ana.call("invitation.open", "mill")
+    newcomers = {eves: laptops.make("eve"), guses: laptops.make("gus")}
+    codes = []
+    for machine, newcomer in newcomers.items():
+        newcomer.start_on(machine, *DEFAULTS)
+        wait_until(lambda newcomer=newcomer: newcomer.call("invitation.nearby"))
+        codes.append(newcomer.call("invitation.ask", "mill", {"name": newcomer.home.name})["code"])
+        newcomer.stop()
+    backdate_request(newcomers[guses], days=8)
+
+    ana.start_on(new_place, *DEFAULTS)
+    ana.command("poster admit", "mill", *codes, "--share-history")
+    ana.say("Welcome")
+    # One at a time, so that neither gets the circle from the other.
+    for machine, newcomer in newcomers.items():
+        newcomer.start_on(machine, *DEFAULTS)
+        wait_until(lambda newcomer=newcomer: not newcomer.call("poster.waiting"))
+        wait_until(lambda newcomer=newcomer: newcomer.has_read("Welcome"))
+        newcomer.stop()

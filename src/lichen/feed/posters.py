@@ -34,7 +34,7 @@ NOTE_CHARACTERS_MAX: Final = 200
 GRACE_MS: Final = 30 * 86_400_000
 """How long a request outlasts its poster's expiry: as long as the room keeps the link."""
 NEARBY_REQUEST_MS: Final = 7 * 86_400_000
-"""How long a request counts that was made with an open invitation. Its sender asks as long."""
+"""How long a request counts that was made with an open invitation."""
 
 _match_code = re.compile(r"[0-9]{3}-[0-9]{3}").fullmatch
 
@@ -159,6 +159,11 @@ def encode_forwarded(request: SignedRequest, circle: Circle) -> dict[str, JsonVa
     }
 
 
+def encode_withdrawn(request: SignedRequest, circle: Circle) -> dict[str, JsonValue]:
+    """Return the steward's record that a request by open invitation was taken back."""
+    return {**encode_forwarded(request, circle), "withdrawn": True}
+
+
 def encode_declined(requests: Iterable[SignedRequest], circle: Circle) -> dict[str, JsonValue]:
     """Return the steward's message to a host, whose newcomers cannot ask the steward's peer."""
     return {"type": REQUEST, "circle": circle.id, "declined": [e.signature for e in requests]}
@@ -226,7 +231,7 @@ def is_full(circle: Circle, statements: Iterable[Statement]) -> bool:
 def open_requests(
     circle: Circle, statements: Sequence[Statement], now_ms: float
 ) -> dict[FeedId, Forwarded]:
-    """Return each person's latest request, oldest first, unless they were admitted since.
+    """Return each person's latest request, oldest first, unless it was granted or withdrawn.
 
     A request whose key its host has deleted is among them, so that the steward can be told why.
     """
@@ -240,7 +245,9 @@ def open_requests(
         if request is None or _is_settled(circle, request.feed, each.content.get("after")):
             continue
         known = found.get(request.feed)
-        if known is None or _replaces(each, known.statement, circle.steward):
+        if request.agreed_code and each.content.get("withdrawn") is True:
+            found.pop(request.feed, None)
+        elif known is None or _replaces(each, known.statement, circle.steward):
             is_deleted = (each.author, request.feed) in deleted
             found[request.feed] = Forwarded(request, each, is_deleted)
     return found

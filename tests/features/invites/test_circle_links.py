@@ -349,7 +349,7 @@ def test_commands_and_pages_ask_first(monkeypatch: pytest.MonkeyPatch) -> None:
         waiting = f"/network/connect?circle={segment}"
         assert "Waiting for the circle" in cy.get(waiting).text
         cy.post("/network/connect", {"circle": segment})
-        assert cy.get(waiting).path == f"/circles/{segment}"
+        assert cy.get(waiting).path == "/circles"
 
 
 def test_a_link_in_place_of_a_member_admits_nobody_besides_them(peer: Any, until: Any) -> None:

@@ -1,5 +1,7 @@
 """Computers on one Wi-Fi join a private circle by an open invitation, with no host or link."""
 
+import asyncio
+import json
 import re
 import time
 from collections.abc import AsyncIterator, Callable
@@ -8,15 +10,18 @@ from typing import Any
 
 import msgspec
 import pytest
+from commanding import run_command
 from hosts import own_browser, text_of
 from pretend_wifi import PretendWifi
 
 from lichen.api.client import OfflineClient
-from lichen.apps.circles.api import HandOver
+from lichen.apps.circles.api import HandOver, RemoveForGood
+from lichen.cli.exits import Exit
 from lichen.features.invites.nearby import steward
 from lichen.features.invites.nearby.addresses import steward_addresses
 from lichen.features.invites.nearby.steward import OpenInvitations
 from lichen.features.invites.posters.applications import Applications, after_replies
+from lichen.features.invites.posters.helper import Helper
 from lichen.feed.circles import encode_entry
 from lichen.feed.identity import generate_identity
 from lichen.feed.posters import NEARBY_REQUEST_MS, open_requests, parse_request
@@ -24,6 +29,7 @@ from lichen.feed.short_links import code_of, commitment_to
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.node.net.monitor import Network
+from lichen.people.namesakes import short_id
 from lichen.sdk import content_of
 from lichen.wire.invitations import encode_invitation, parse_invitation
 
@@ -188,18 +194,55 @@ async def test_nothing_is_sent_or_dialled_on_another_network(room: Room) -> None
     assert (await room.ana.call("invitation.show", room.circle))["state"] == "none"
 
     await ben.start()
-    last_known = Applications.of(ben.service).get(room.circle).room
-    assert steward_addresses(ben.service, last_known) == []
+    application = Applications.of(ben.service).get(room.circle)
+    assert steward_addresses(ben.service, application) == []
     room.wifi.networks = home_networks
-    assert steward_addresses(ben.service, last_known) == [last_known.address]
+    assert steward_addresses(ben.service, application) == [application.room.address]
 
 
-async def test_both_sides_give_a_request_up_after_a_week(room: Room) -> None:
+async def test_an_invitation_outlasts_only_a_short_loss_of_its_network(
+    room: Room, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    invitations = OpenInvitations.of(room.ana.service)
+    home_networks = room.wifi.networks
+    clock_s = [0.0]
+    monkeypatch.setattr(steward, "since_boot_s", lambda: clock_s[0])
+
+    async def is_sent_after(gap_s: float, meanwhile: list[Network]) -> bool:
+        await room.ana.call("invitation.open", room.circle)
+        room.wifi.networks = meanwhile
+        room.wifi.sent.clear()
+        await invitations.broadcast()
+        assert room.wifi.sent == []
+        clock_s[0] += gap_s
+        room.wifi.networks = home_networks
+        await invitations.broadcast()
+        assert bool(room.wifi.sent) == (invitations.get(room.circle) is not None)
+        return bool(room.wifi.sent)
+
+    assert await is_sent_after(steward.GAP_S_MAX - 1, [])
+    assert not await is_sent_after(steward.GAP_S_MAX + 1, [])
+    assert not await is_sent_after(1, [OTHER_NETWORK])
+
+
+async def test_asking_an_absent_steward_first_advises_trying_again(room: Room) -> None:
+    ben = await room.start("Ben")
+    await room.ana.call("invitation.open", room.circle)
+    await room.ana.stop()
+    with pytest.raises(ApiError) as raised:
+        await ben.call("invitation.ask", "mill")
+    assert raised.value.hint.startswith("Try again.")
+
+
+async def test_a_request_counts_for_a_week_and_its_answer_is_awaited_for_90_days(
+    room: Room,
+) -> None:
     ben = await room.start("Ben")
     await room.ask(ben)
     later_ms = time.time() * 1000 + NEARBY_REQUEST_MS + 1
     application = Applications.of(ben.service).get(room.circle)
-    assert after_replies(application, {}, later_ms).circle.refusal == "expired"
+    assert after_replies(application, {}, later_ms).circle.refusal is None
+    assert after_replies(application, {}, later_ms + 83 * 86_400_000).circle.refusal == "expired"
     assert await room.codes()
     circle = room.ana.circle(room.circle)
     recorded = room.ana.service.peer_for("").circles.forwarded(circle)
@@ -214,6 +257,118 @@ async def test_a_decline_reaches_the_newcomer(room: Room, until: Any) -> None:
         return await ben.states() == ["declined"]
 
     await until(is_declined)
+    assert not ben.service.local_network.beeps.stewards()
+
+
+async def test_stopping_to_wait_withdraws_the_request(room: Room) -> None:
+    ben = await room.start("Ben")
+    beeps = ben.service.local_network.beeps
+    code = await room.ask(ben)
+    assert beeps.stewards() == [room.ana.id]
+    async with own_browser(ben.service) as browser:
+        await browser.post("/network/connect", data={"circle": segment_of(room.circle)})
+        reloaded = await browser.get(f"/network/connect?circle={segment_of(room.circle)}")
+    assert reloaded.url.path == "/circles"
+    assert not beeps.stewards()
+    assert await room.codes() == []
+    with pytest.raises(ApiError, match="No request has this number"):
+        await room.admit(code)
+
+    await room.admit(await room.ask(ben))
+    await room.until_joined(ben)
+
+
+async def test_one_can_stop_waiting_for_an_absent_steward(room: Room) -> None:
+    ben = await room.start("Ben")
+    await room.ask(ben)
+    await ben.stop()
+    await room.ana.stop()
+    await ben.start()
+    await ben.call("poster.cancel", "mill")
+    assert await ben.states() == []
+
+
+@pytest.mark.parametrize("has_public_network", [False, True])
+async def test_home_shows_an_open_invitation(room: Room, has_public_network: bool) -> None:
+    ben = await room.start("Ben")
+    await room.admit(await room.ask(ben))
+    await room.until_joined(ben)
+    await room.ana.service.public_network.switch(is_on=has_public_network)
+    async with own_browser(room.ana.service) as browser:
+        assert text_of(await browser.get("/")).count("can ask until") == 1
+        await room.ana.call("invitation.end", room.circle)
+        assert "can ask until" not in text_of(await browser.get("/"))
+
+
+async def test_the_list_of_requests_says_only_what_matters(room: Room) -> None:
+    ben = await room.start("Ben")
+    await room.admit(await room.ask(ben))
+    await room.until_joined(ben)
+    path = f"/circles/{segment_of(room.circle)}/requests"
+    async with own_browser(room.ana.service) as browser:
+        assert "Join or start a circle" in text_of(await browser.get(path))
+        await room.ask(await room.start("Cy"))
+        await room.codes()
+        text = text_of(await browser.get(path))
+    assert "Were they a member before?" in text
+    assert f"id: {short_id(room.ana.id)}" in text
+    assert "asks on this Wi-Fi" not in text
+    assert "Poster" not in text
+
+
+async def test_a_removed_member_is_offered_the_circle_once_or_never(room: Room, until: Any) -> None:
+    ben = await room.start("Ben")
+    await room.admit(await room.ask(ben))
+    await room.until_joined(ben)
+    await room.ana.call("circles.remove", room.circle, [ben.id])
+    await until(lambda: ben.id not in ben.circle(room.circle).members)
+    async with own_browser(ben.service) as browser:
+        text = text_of(await browser.get("/circles"))
+        assert "Ask to join" in text
+        assert text.count("Mill Lane") == 1
+        code = await room.ask(ben)
+        assert text_of(await browser.get("/circles")).count("Mill Lane") == 1
+    await room.admit(code)
+    await until(lambda: ben.circle(room.circle).has_joined(ben.id))
+    await room.until_joined(ben)
+
+    await RemoveForGood(room.circle, [ben.id]).call(OfflineClient(room.ana.service))
+    await until(lambda: ben.id in ben.circle(room.circle).removals.excluded)
+    assert ben.service.invitation_board.heard()
+    assert await ben.call("invitation.nearby") == []
+
+
+async def test_the_commands_open_list_ask_and_end(room: Room) -> None:
+    ana = room.ana
+    ben = await room.start("Ben")
+
+    async def lichen(computer: Computer, *arguments: str) -> Any:
+        folder = computer.service.home.directory
+        return await asyncio.to_thread(run_command, folder, *arguments)
+
+    async def json_of(computer: Computer, *arguments: str) -> Any:
+        return json.loads((await lichen(computer, "invitation", *arguments, "--json")).stdout)
+
+    created = await lichen(ana, "invitation", "create", "Mill Lane")
+    assert "can ask until" in created.stdout
+    assert "lichen poster requests 'Mill Lane'" in created.stderr
+    assert ana.id in created.stderr
+    assert (await json_of(ana, "show", "mill"))["state"] == "open"
+
+    listed = await lichen(ben, "invitation", "list")
+    assert listed.stdout.split()[-4:] == ["Mill", "Lane", "Ana", ana.id]
+    assert (await json_of(ben, "list"))["steward"] == ana.id
+    asked = await lichen(ben, "invitation", "ask", short_id(ana.id))
+    assert await room.codes() == [asked.stdout.strip()]
+    requests = await lichen(ana, "poster", "requests", "mill")
+    assert asked.stdout.strip() in requests.stdout
+    assert "Wi-Fi" not in requests.stdout
+    assert (await json_of(ben, "ask", "mill"))["state"] == "steward"
+
+    assert (await json_of(ana, "remove", "mill"))["state"] == "none"
+    assert (await lichen(ana, "invitation", "show", "mill")).stdout == "No invitation is open.\n"
+    missing = await lichen(ben, "invitation", "ask", "choir")
+    assert missing.returncode == Exit.NOT_FOUND
 
 
 async def test_a_hand_over_ends_the_invitation_and_its_requests(room: Room, until: Any) -> None:
@@ -253,12 +408,21 @@ async def test_a_poster_stays_as_it_is(room: Room) -> None:
     await room.ana.call("invitation.end", room.circle)
     assert room.ana.circle(room.circle).poster.id == poster["id"]
 
+    request = ben.service.keyring.for_invite(bytes([1]) * 32).sign_request(poster["id"], "Cy", "")
+    await Helper.of(room.ana.service).take(room.circle, request)
+    await room.codes()
+    async with own_browser(room.ana.service) as browser:
+        path = f"/circles/{segment_of(room.circle)}"
+        assert "Asks by poster" not in text_of(await browser.get(f"{path}/requests"))
+        assert "Asks by poster" in text_of(await browser.post(f"{path}/invitation"))
+
 
 async def test_a_fake_with_the_same_names_is_told_apart(room: Room) -> None:
     mallory = await room.start("Mallory")
     await mallory.call("social.introduce", {"name": "Ana"})
     ben = await room.start("Ben")
-    await mallory.call("invitation.open", await room.found(mallory))
+    fake_circle = await room.found(mallory)
+    await mallory.call("invitation.open", fake_circle)
     await room.ana.call("invitation.open", room.circle)
     fake, real = await ben.call("invitation.nearby")
     assert (fake["title"], fake["name"], fake["has_namesake"]) == ("Mill Lane", "Ana", True)
@@ -267,10 +431,19 @@ async def test_a_fake_with_the_same_names_is_told_apart(room: Room) -> None:
 
     await ben.call("invitation.ask", fake["id"])
     assert await room.codes() == []
-    assert [row["id"] for row in await ben.call("invitation.nearby")] == [real["id"]]
+    assert await ben.call("invitation.nearby") == [real]
     code = (await ben.call("invitation.ask", real["id"][:8]))["code"]
+    async with own_browser(ben.service) as browser:
+        rows = text_of(await browser.get("/circles"))
+        digits = text_of(await browser.get(f"/network/connect?circle={segment_of(room.circle)}"))
+    assert short_id(mallory.id) in rows
+    assert short_id(room.ana.id) in rows
+    assert short_id(room.ana.id) in digits
+
+    await ben.call("poster.cancel", fake_circle)
     await room.admit(code)
     await room.until_joined(ben)
+    assert await ben.call("invitation.nearby") == [fake]
 
 
 async def test_a_fake_with_the_stewards_id_gets_no_request(room: Room) -> None:

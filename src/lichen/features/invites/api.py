@@ -292,6 +292,8 @@ class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     """The present and former members with such a name, in whose place they could be admitted."""
     is_nearby: bool = False
     """It was made with an open invitation, and not with a poster."""
+    is_among_nearby: bool = False
+    """It was made with a poster, while an invitation is open or its requests wait."""
 
 
 class AnsweredRequests(Record, Hidden, frozen=True):
@@ -448,7 +450,10 @@ class ListApplications(OwnRequest[list[ApplicationRow]]):
 
 
 class CancelApplication(_TextRequest[ApplicationRow]):
-    """Stop waiting for a circle. The steward keeps a request that a helper has taken."""
+    """Stop waiting for a circle. The steward keeps a request that a helper has taken.
+
+    A request by open invitation is withdrawn, if the steward can be reached.
+    """
 
     METHOD = "poster.cancel"
     POSITIONAL = ("circle",)
@@ -465,6 +470,7 @@ class InvitationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     circle: MsgId
     title: str
     """The name of the circle, as computers nearby see it."""
+    steward: FeedId
     state: str
     """``open``, ``none``, or ``full`` after 100 attempts to ask."""
     expires_s: Number | None
@@ -480,7 +486,7 @@ class NearbyInvitationRow(Record, Hidden, frozen=True, kw_only=True, rename=None
     name: str
     """That of the steward."""
     has_namesake: bool
-    """Another invitation has a title that looks the same."""
+    """Its title looks like that of another invitation, or of one of the owner's circles."""
 
 
 class OpenInvitation(_TextRequest[InvitationRow]):
@@ -531,7 +537,7 @@ class AskNearby(OwnRequest[ApplicationRow]):
     POSITIONAL = ("invitation",)
 
     invitation: str
-    """Its id or the circle's name, or the start of either."""
+    """Its id, the steward's id or the circle's name, or the start of one of these."""
     name: str = ""
     """At most 60 characters; by default that of the profile."""
     note: str = ""

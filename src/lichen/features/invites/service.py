@@ -216,7 +216,7 @@ async def cancel_application(
         raise ApiError("not-found", N_("There is no such circle here."))
     if len(found) > 1:
         raise ApiError("usage", N_("Several circles have this name."))
-    await Applications.of(service).cancel(found[0])
+    await finish(Applications.of(service).cancel(found[0]))
     return join.application_row(found[0])
 
 

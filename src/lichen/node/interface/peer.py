@@ -547,12 +547,14 @@ class Peer:
         return [*self._service.hub.alerts.values()]
 
     async def nearby_invitations(self) -> list[NearbyInvitation]:
-        """Return the open invitations on the local network, to circles that the owner is not in."""
+        """Return the open invitations on the local network, to circles that the owner can join."""
         board = self._service.invitation_board
         if not board.heard():
             return []
         joined = await asyncio.to_thread(self.circles.joined)
-        known = [(circle.steward, circle.name) for circle in joined]
+        ever_joined = await asyncio.to_thread(self.circles.of, self.id)
+        barred = [circle for circle in ever_joined if self.id in circle.removals.excluded]
+        known = [(circle.steward, circle.name) for circle in (*joined, *barred)]
         known += [
             (asked.inviter, asked.name) for asked in self.circles.pending() if not asked.refusal
         ]

@@ -54,7 +54,7 @@ class NearbyInvitation(Hidden, frozen=True, kw_only=True):
     name: str
     title: str
     has_namesake: bool
-    """Another invitation nearby has a title that looks the same."""
+    """Its title looks like that of another invitation, or of one of the owner's circles."""
 
 
 class OwnInvitation(Protocol):
@@ -117,7 +117,8 @@ class InvitationBoard:
     def offered(self, known: Collection[tuple[FeedId, str]]) -> list[NearbyInvitation]:
         """Return the invitations to show, the earliest first.
 
-        ``known`` has the steward and the name of each circle that the owner is in or waits for.
+        ``known`` has the steward and the name of each circle that the owner need not or cannot ask
+        to join. Their invitations are left out, but still count as namesakes.
         """
         skipped = {(steward, shown_name(title)) for steward, title in known}
         wanted = {
@@ -128,6 +129,7 @@ class InvitationBoard:
         }
         shapes = {key: set(shapes_of(shown_name(wanted[key].title))) for key in wanted}
         uses = Counter(shape for of_title in shapes.values() for shape in of_title)
+        uses.update(shape for _steward, title in skipped for shape in shapes_of(title))
         return [
             NearbyInvitation(
                 id=invitation_id,

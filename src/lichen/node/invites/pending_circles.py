@@ -31,7 +31,7 @@ STATES = {
 }
 _NEARBY_STATES = {
     "door": N_("Not delivered yet: the steward's computer does not take requests right now."),
-    "expired": N_("No answer has reached you for a week."),
+    "expired": N_("No answer has reached you."),
     "revoked": N_("This invitation has ended."),
     "full": N_("This invitation takes no more requests."),
     "moved": N_("This invitation has ended."),

@@ -1,7 +1,7 @@
 """Broadcasts this computer's beeps on each local network, and reports answers to the core.
 
 ``wire.beeps`` has the protocol. Nothing is sent while there is no other computer to beep for, so a
-peer without a private circle is silent.
+peer that has no private circle and waits for none is silent.
 """
 
 import asyncio
@@ -34,6 +34,12 @@ class Beeps:
         self._port = port
         self._networks = networks
         self._computers = computers
+        self.stewards: Callable[[], Collection[FeedId]] = tuple
+        """Returns whom the owner has asked to join. These may recognise this computer too."""
+        self._fellows: set[FeedId] = set()
+        """The last result of ``computers``."""
+        self._answers: dict[FeedId, tuple[str, float]] = {}
+        """The address from which each computer last answered, and until when that counts."""
         self._keys: dict[FeedId, PairKeys] = {}
         self._unusable: set[FeedId] = set()
         """Ids that are no valid keys. A steward can admit any id."""
@@ -54,9 +60,16 @@ class Beeps:
     def start_anew(self) -> None:
         """Void all answers to earlier beeps. Call it when the network may be another one."""
         self._beepers = {}
+        self._answers = {}
+
+    def address_of(self, computer: FeedId) -> str | None:
+        """Return the address at which a computer answers beeps; None if it does not now."""
+        address, until_s = self._answers.get(computer, (None, 0.0))
+        return address if time.monotonic() < until_s else None
 
     async def _update_keys(self) -> None:
-        computers = set(self._computers())
+        self._fellows = set(self._computers())
+        computers = self._fellows.union(self.stewards())
         self._unusable &= computers
         self._keys = {peer: keys for peer, keys in self._keys.items() if peer in computers}
         new = computers - self._keys.keys() - self._unusable
@@ -90,6 +103,10 @@ class Beeps:
             if not network.contains(sender):
                 continue
             answer = beeper.hear(data, sender, self._keys, time.monotonic())
-            if answer is not None:
-                address = encode_address(NetAddress(sender, answer.port, answer.peer))
+            if answer is None:
+                continue
+            address = encode_address(NetAddress(sender, answer.port, answer.peer))
+            self._answers[answer.peer] = address, time.monotonic() + answer.lasts_s
+            # The core would replicate with a steward, who is a stranger until the owner has joined.
+            if answer.peer in self._fellows:
                 self._context.shell.deliver(FellowHeard(address, answer.peer, answer.lasts_s))

@@ -28,6 +28,7 @@ from lichen.node.interface.app import App, Method, is_built_in, private_views_of
 from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.peer import Peer
 from lichen.node.invites.nearby import InvitationBoard
+from lichen.node.invites.pending_circles import applications
 from lichen.node.invites.rooms import Rooms
 from lichen.node.items import Item, noting_obstacle, pending_item
 from lichen.node.later import later
@@ -267,6 +268,7 @@ class Service:
             self._monitor.start()
         if self.settings.has_lan and not self.settings.hosted:
             self.local_network = Lan(self.context, self.listeners, self._computers_to_beep_for)
+            self.local_network.beeps.stewards = self._stewards_to_beep_for
         for part in list(self.parts.values()):
             await part.start()
         self.candidates.start()
@@ -276,13 +278,24 @@ class Service:
             await self.local_network.apply(saved_choice(self.context))
 
     def _computers_to_beep_for(self) -> list[FeedId]:
-        """Return who may recognise this computer nearby. A block ends that, also a private one."""
-        graph = self.shell.core.graph
+        """Return the computers of private circles that may recognise this one nearby."""
         # Somebody who moves out is listed at their host until they can publish, and for that they
         # must first meet the circle's computers.
         here = {self.keyring.id, *self.shell.core.own_feed.same_host}
         computers = self.circle_feeds.computers() | (self.circle_feeds.needs.hosted_members - here)
-        return [feed for feed in computers if graph.value(self.keyring.id, feed) != BLOCK]
+        return self._unblocked(computers)
+
+    def _stewards_to_beep_for(self) -> list[FeedId]:
+        """Return the stewards of the open invitations whose answer the owner waits for."""
+        circles = [application.circle for application in applications(self.context)]
+        return self._unblocked(
+            {circle.inviter for circle in circles if circle.is_nearby and not circle.refusal}
+        )
+
+    def _unblocked(self, feeds: set[FeedId]) -> list[FeedId]:
+        """Leave out those whom the owner blocks, also in private."""
+        graph = self.shell.core.graph
+        return [feed for feed in feeds if graph.value(self.keyring.id, feed) != BLOCK]
 
     async def close(self) -> None:
         """Close listeners and connections, finish pending writes, and record a clean shutdown."""

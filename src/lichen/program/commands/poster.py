@@ -158,8 +158,6 @@ async def requests_command(session: Session, circle: str, *, declined: bool) -> 
 
 def _request_cells(row: api.PosterRequestRow, names: Names) -> tuple[str, ...]:
     found = [*map(WORDS.translate, wording.cautions(row))]
-    if row.is_nearby:
-        found.append(_("asks on this Wi-Fi"))
     if row.host:
         found.append(
             _("hosted by {name}, who can then read it too").format(name=names.name(row.host))
@@ -238,7 +236,10 @@ async def waiting_command(session: Session) -> None:
 @command("cancel", examples=("lichen poster cancel 'Mill Lane'",), exits=_EXITS)
 @_circle
 async def cancel_command(session: Session, circle: str) -> None:
-    """Stop waiting for a circle. Its steward keeps a request that was delivered."""
+    """Stop waiting for a circle. Its steward keeps a request that was delivered.
+
+    A request by open invitation is withdrawn, if the steward can be reached.
+    """
     cancelled = await session.ask(api.CancelApplication(circle))
     session.out.value(cancelled, cancelled.circle)
 

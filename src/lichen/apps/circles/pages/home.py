@@ -99,6 +99,11 @@ async def show_part(visit: Visit) -> Shown | None:
         "held_up": held_up,
         "sections": sections,
         "pending": pending,
+        "inviting": [
+            (circle, invitation)
+            for circle in shown
+            if (invitation := peer.own_invitation(circle.id))
+        ],
         "quiet": quiet,
         "removed": removed,
         "taken": taken,

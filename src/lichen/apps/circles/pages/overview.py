@@ -72,7 +72,10 @@ async def show(visit: Visit) -> Answer:
     people += [feed for each in first_members.values() for feed in each]
     people += [*awaited.values(), *(each.inviter for each in pending)]
     page = await shown(visit, "all", data, people)
-    return replace(page, template_only={"invitations": await peer.nearby_invitations()})
+    invitations = await peer.nearby_invitations()
+    offers = {(invitation.steward, invitation.title) for invitation in invitations}
+    offered = [circle.id for circle in others if (circle.steward, circle.name) in offers]
+    return replace(page, template_only={"invitations": invitations, "offered": offered})
 
 
 async def show_polls(visit: Visit) -> Answer:

@@ -1,5 +1,7 @@
 """``invitation``: let computers on this Wi-Fi ask to join a circle, or ask as one of them."""
 
+import shlex
+
 import click
 
 from lichen.cli.command import DATA_EXITS, command, command_group
@@ -11,8 +13,6 @@ from lichen.cli.words import WORDS, _
 from lichen.features.invites import api
 from lichen.features.invites.commands.invites import NETWORK_EXITS
 
-ID_CHARACTERS = 8
-"""How much of an invitation's id the list shows."""
 _EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
 _circle = click.argument("circle")
 
@@ -28,7 +28,8 @@ async def create_command(session: Session, circle: str) -> None:
     """
     _print_invitation(session, await session.ask(api.OpenInvitation(circle)))
     session.out.info(_("Everybody nearby sees your name, your id and the circle's name."))
-    session.out.info(_("Next: {command}").format(command="lichen poster requests CIRCLE"))
+    next_command = f"lichen poster requests {shlex.quote(circle)}"
+    session.out.info(_("Next: {command}").format(command=next_command))
 
 
 @command("show", examples=("lichen invitation show mill",), exits=_EXITS)
@@ -54,6 +55,8 @@ def _print_invitation(session: Session, invitation: api.InvitationRow) -> None:
         status = _("Computers on this Wi-Fi can ask until {time}.")
         status = status.format(time=WORDS.moment(invitation.expires_s))
     session.out.value(invitation, status)
+    if invitation.state == "open":
+        session.out.info(_("Steward's id: {id}").format(id=invitation.steward))
 
 
 @command("list", examples=("lichen invitation list",))
@@ -65,7 +68,7 @@ async def list_command(session: Session) -> None:
     await print_rows(
         session,
         api.ListNearbyInvitations(),
-        header=(_("ID"), _("CIRCLE"), _("NAME"), _("STEWARD")),
+        header=(_("CIRCLE"), _("NAME"), _("STEWARD")),
         cells=_nearby_cells,
         empty=_("No invitation is open on this Wi-Fi."),
         needs_peer=True,
@@ -73,15 +76,15 @@ async def list_command(session: Session) -> None:
 
 
 def _nearby_cells(row: api.NearbyInvitationRow, _names: Names) -> tuple[str, ...]:
-    return row.id[:ID_CHARACTERS], row.title, row.name, row.steward
+    return row.title, row.name, row.steward
 
 
 @command(
     "ask",
-    examples=("lichen invitation ask 'Mill Lane'", "lichen invitation ask 3f9a01c2 --name Ben"),
+    examples=("lichen invitation ask 'Mill Lane'", "lichen invitation ask @bAvwnVw --name Ben"),
     exits=(*NETWORK_EXITS, Exit.INVALID),
 )
-@click.argument("invitation", metavar="CIRCLE|ID")
+@click.argument("invitation", metavar="CIRCLE|STEWARD")
 @click.option("--name", default="", help=_("Your name; by default that of your profile."))
 @click.option("--note", default="", help=_("A few words for the steward."))
 async def ask_command(session: Session, invitation: str, *, name: str, note: str) -> None:

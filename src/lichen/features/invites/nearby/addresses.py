@@ -1,19 +1,27 @@
 """Where a newcomer looks for the steward while a request waits."""
 
+import time
+
 from lichen.feed.addresses import parse_net_address
-from lichen.feed.invites import PeerAddress
+from lichen.feed.posters import NEARBY_REQUEST_MS
+from lichen.node.invites.pending_circles import Application
 from lichen.node.runtime.service import Service
 
 ANNOUNCED_MAX = 3
 """The addresses from invitations with the steward's id that are tried in one round."""
 
 
-def steward_addresses(service: Service, last_known: PeerAddress) -> list[str]:
+def steward_addresses(service: Service, application: Application) -> list[str]:
     """Return the addresses to try, the most likely first; none while the steward cannot be near.
 
-    A steward who has got another address is found by their next invitation. Anybody can fake one,
-    but only the steward passes the handshake.
+    A steward who has admitted the owner answers beeps. Before that, and if either of the two is
+    hidden, there are only the last address and those of the steward's open invitations. Anybody
+    can fake an invitation, but only the steward passes the handshake.
     """
+    last_known = application.room
+    lan = service.local_network
+    if lan and (answering := lan.beeps.address_of(last_known.peer)):
+        return [answering]
     announced = [
         heard.address
         for heard in service.invitation_board.heard().values()
@@ -22,7 +30,9 @@ def steward_addresses(service: Service, last_known: PeerAddress) -> list[str]:
     if last_known.address in announced:
         return [last_known.address]
     addresses = announced[:ANNOUNCED_MAX]
-    if _is_on_own_network(service, last_known.address):
+    # Somebody else may have that address by now, so it is not dialled for months.
+    is_recent = (time.time() - application.circle.accepted_s) * 1000 < NEARBY_REQUEST_MS
+    if is_recent and _is_on_own_network(service, last_known.address):
         addresses.append(last_known.address)
     return addresses
 

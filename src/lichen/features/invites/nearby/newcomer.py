@@ -11,12 +11,12 @@ import msgspec
 
 from lichen.features.invites import join
 from lichen.features.invites.api import ApplicationRow
-from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.circle_links import AWAITED_S_MAX, CircleLinks
 from lichen.features.invites.guest_call import redeem
 from lichen.features.invites.nearby.exchange import Offer
 from lichen.features.invites.posters.applications import Applications, refusal_error
 from lichen.feed.invites import LinkedCircle, PeerAddress
-from lichen.feed.posters import NEARBY_REQUEST_MS, NOTE_CHARACTERS_MAX
+from lichen.feed.posters import NOTE_CHARACTERS_MAX
 from lichen.feed.refs import is_cloaked_id, is_feed_id, is_msg_id
 from lichen.feed.short_links import ShortLink, code_of, commitment_to
 from lichen.node.errors import ApiError
@@ -28,7 +28,7 @@ from lichen.node.runtime.service import Service
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-_UNREACHABLE = N_("The steward's firewall or this Wi-Fi may keep computers apart. Try a hotspot.")
+_UNREACHABLE = N_("Try again. If it keeps failing, check the steward's firewall, or use a hotspot.")
 
 
 async def ask(service: Service, heard: HeardInvitation, name: str, note: str) -> ApplicationRow:
@@ -67,7 +67,7 @@ async def ask(service: Service, heard: HeardInvitation, name: str, note: str) ->
         seed=seed,
         room=steward,
         tag="",
-        until_ms=int(now_s * 1000) + NEARBY_REQUEST_MS,
+        until_ms=int((now_s + AWAITED_S_MAX) * 1000),
         doors=(steward.peer,),
         had_room=True,
         nonce=nonce,

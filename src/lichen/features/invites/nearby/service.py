@@ -47,13 +47,16 @@ async def end_invitation(service: Service, request: api.EndInvitation) -> api.In
 
 
 def _row_of(service: Service, circle: Circle) -> api.InvitationRow:
-    title = shown_name(circle.name)
     invitation = OpenInvitations.of(service).get(circle.id)
-    if invitation is None:
-        return api.InvitationRow(circle=circle.id, title=title, state="none", expires_s=None)
-    state = "full" if invitation.is_full else "open"
+    state = "none"
+    if invitation is not None:
+        state = "full" if invitation.is_full else "open"
     return api.InvitationRow(
-        circle=circle.id, title=title, state=state, expires_s=invitation.until_s
+        circle=circle.id,
+        title=shown_name(circle.name),
+        steward=circle.steward,
+        state=state,
+        expires_s=invitation.until_s if invitation else None,
     )
 
 
@@ -81,10 +84,14 @@ async def ask_nearby(service: Service, request: api.AskNearby) -> api.Applicatio
 
 
 def _find_heard(service: Service, text: str) -> HeardInvitation:
-    """Return the only invitation whose id or title begins with a text. Raises ApiError."""
+    """Return the only invitation whose id, steward or title begins with a text. Raises ApiError."""
     heard_by_id = service.invitation_board.heard()
     beginning = text.casefold()
-    matches = [
+    steward = text.removesuffix("…")
+    of_steward = [
+        heard for heard in heard_by_id.values() if heard.invitation.steward.startswith(steward)
+    ]
+    matches = of_steward or [
         heard
         for invitation_id, heard in heard_by_id.items()
         if invitation_id.startswith(beginning)
@@ -93,10 +100,12 @@ def _find_heard(service: Service, text: str) -> HeardInvitation:
     # A whole id comes first, since a faked invitation could take it as its title.
     if text in heard_by_id:
         return heard_by_id[text]
-    if not (text and matches):
+    if not (steward and matches):
         hint = N_("Ask the steward to open the invitation again.")
         raise ApiError("not-found", N_("No such invitation is open on this Wi-Fi."), hint)
     if len(matches) > 1:
-        hint = N_("Choose one by its id: lichen invitation list")
+        hint = N_("Choose one by the steward's id: lichen invitation list")
+        if len({heard.invitation.steward for heard in matches}) < len(matches):
+            hint = N_("Choose one by its id: lichen invitation list --json")
         raise ApiError("usage", N_("Several invitations have this name."), hint)
     return matches[0]

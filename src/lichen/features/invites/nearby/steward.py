@@ -1,8 +1,8 @@
 """The steward's side of open invitations: broadcasts them, and takes their requests.
 
 An invitation is open only in memory, and only on the networks on which the owner opened it. So it
-ends with a restart or a move to another Wi-Fi. Its key is saved, so that a newcomer who has asked
-in time can fetch the answer later.
+ends with a restart or a move to another Wi-Fi, but outlasts a short loss of the connection. Its key
+is saved, so that a newcomer who has asked in time can fetch the answer later.
 """
 
 import asyncio
@@ -27,17 +27,20 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites.guests import Options
 from lichen.node.invites.nearby import shown_name
 from lichen.node.invites.pending_circles import Refusal
-from lichen.node.net.lan import OFF
+from lichen.node.net.lan import OFF, Lan
 from lichen.node.net.monitor import Network
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service
+from lichen.system.clocks import since_boot_s
 from lichen.wire.invitations import SEED_BYTES, Invitation, encode_invitation
 from lichen.words import N_
 
 OPEN_S = 600.0
 REPEAT_S = 2.0
 """Between two broadcasts of an invitation."""
+GAP_S_MAX = 20.0
+"""How long a network may be gone. Later, the same address could be one on another Wi-Fi."""
 ATTEMPTS_MAX = 100
 """Commitments to one invitation. Each is one guess at the digits, and one request at most."""
 KEYS_SETTING = "invitation-keys"
@@ -54,7 +57,8 @@ class OpenInvitation:
     """The public key of its seed."""
     circle: LinkedCircle
     datagram: bytes
-    networks: list[Network]
+    networks: dict[Network, float]
+    """Where it may be sent, and when this computer was last there, by ``since_boot_s``."""
     until_s: float
     """Its end in Unix time. That clock goes on while the computer sleeps."""
     monotonic_until_s: float
@@ -74,6 +78,16 @@ class OpenInvitation:
     def is_over(self) -> bool:
         """Whether its time has passed."""
         return time.time() >= self.until_s or time.monotonic() >= self.monotonic_until_s
+
+    def update_networks(self, present: list[Network], now_s: float) -> None:
+        """Give up each network that has been gone for too long, or that another has replaced."""
+        has_new_network = any(network not in self.networks for network in present)
+        for network, seen_s in [*self.networks.items()]:
+            is_gone = network not in present
+            if now_s - seen_s > GAP_S_MAX or (is_gone and has_new_network):
+                del self.networks[network]
+            elif not is_gone:
+                self.networks[network] = now_s
 
 
 class OpenInvitations(Part):
@@ -106,7 +120,7 @@ class OpenInvitations(Part):
         async with self._context.lock(KEYS_SETTING):
             networks = self._require_networks()
             present = self.get(circle.id)
-            if present is not None and not present.is_full and present.networks == networks:
+            if present and not present.is_full and present.networks.keys() == set(networks):
                 return
             seed = os.urandom(SEED_BYTES)
             key = self._context.keyring.for_invite(seed).id
@@ -118,7 +132,7 @@ class OpenInvitations(Part):
                 key=key,
                 circle=circle,
                 datagram=encode_invitation(claim),
-                networks=networks,
+                networks=dict.fromkeys(networks, since_boot_s()),
                 until_s=time.time() + OPEN_S,
                 monotonic_until_s=time.monotonic() + OPEN_S,
             )
@@ -131,8 +145,8 @@ class OpenInvitations(Part):
         """Stop broadcasting and taking requests. Those that have arrived stay."""
         self._open.pop(circle_id, None)
 
-    def _require_networks(self) -> list[Network]:
-        """Return the networks to broadcast on. Raises ApiError with the reason if there are none.
+    def _require_lan(self) -> Lan:
+        """Return the local network. Raises ApiError with the reason if nothing may be sent there.
 
         Being hidden is no reason, since the owner asks for this broadcast.
         """
@@ -149,7 +163,11 @@ class OpenInvitations(Part):
             )
         if not lan.circle_port.is_open:
             raise self._cannot_send()
-        if networks := lan.networks():
+        return lan
+
+    def _require_networks(self) -> list[Network]:
+        """Return the networks to broadcast on. Raises ApiError with the reason if there is none."""
+        if networks := self._require_lan().networks():
             return networks
         hint = N_("Connect to the Wi-Fi that your neighbours will use. It needs no internet.")
         raise ApiError("unreachable", N_("Your Lichen cannot be reached on a local network."), hint)
@@ -177,16 +195,19 @@ class OpenInvitations(Part):
         for circle_id in [*self._open]:
             circle = await asyncio.to_thread(self._peer.circles.get, circle_id)
             invitation = self.get(circle_id)
-            networks = self._remaining_networks(invitation) if invitation else []
-            if invitation and networks and circle and circle.steward == self._peer.id:
-                self._send(invitation, networks)
-            else:
+            is_steward = circle is not None and circle.steward == self._peer.id
+            if not (invitation and is_steward and self._send_again(invitation)):
                 self.end(circle_id)
 
-    def _remaining_networks(self, invitation: OpenInvitation) -> list[Network]:
-        with suppress(ApiError):
-            return [each for each in self._require_networks() if each in invitation.networks]
-        return []
+    def _send_again(self, invitation: OpenInvitation) -> bool:
+        """Broadcast on the networks that are there now; return whether the invitation goes on."""
+        try:
+            present = self._require_lan().networks()
+        except ApiError:
+            return False
+        invitation.update_networks(present, since_boot_s())
+        self._send(invitation, [network for network in present if network in invitation.networks])
+        return bool(invitation.networks)
 
     def _send(self, invitation: OpenInvitation, networks: list[Network]) -> bool:
         """Broadcast once, and return whether that has worked on some network."""
@@ -239,6 +260,11 @@ class OpenInvitations(Part):
             circle = await asyncio.to_thread(circles.get, circle_id)
             if circle is None or not await asyncio.to_thread(circles.has_feed, self._peer.id):
                 raise ApiError("failed", REFUSALS["failed"])
+            if options.get("wants") == "withdrawal":
+                if await asyncio.to_thread(self._is_waiting, circle, request):
+                    record = posters.encode_withdrawn(request, circle)
+                    await self._peer.private.publish(record, [self._peer.id])
+                return HelperReply("revoked")
             is_known = await asyncio.to_thread(self._is_known, circle, request)
             if not is_known and (
                 refusal := await self._take(circle, request, options.get("nonce"))
@@ -248,10 +274,14 @@ class OpenInvitations(Part):
 
     def _is_known(self, circle: Circle, request: SignedRequest) -> bool:
         """Return whether a request is in the owner's list, or needs no decision. Blocks."""
-        circles = self._peer.circles
-        if request.feed in circle.members or circles.is_barred(circle, request.feed):
+        if request.feed in circle.members or self._peer.circles.is_barred(circle, request.feed):
             return True
-        waiting = posters.open_requests(circle, circles.forwarded(circle), time.time() * 1000)
+        return self._is_waiting(circle, request)
+
+    def _is_waiting(self, circle: Circle, request: SignedRequest) -> bool:
+        """Return whether a request is in the owner's list, even as a declined one. Blocks."""
+        recorded = self._peer.circles.forwarded(circle)
+        waiting = posters.open_requests(circle, recorded, time.time() * 1000)
         return request.feed in waiting and waiting[request.feed].request == request
 
     async def _take(self, circle: Circle, request: SignedRequest, nonce: object) -> Refusal | None:

@@ -56,5 +56,6 @@ _EVERYDAY_WATCHES = everyday(
 WATCHES = (
     *_EVERYDAY_WATCHES,
     Watch("web.invitation", invitations.watch_own, is_polled=True),
+    Watch("web.inviting", invitations.watch_own_line, is_polled=True),
     Watch("web.nearby", invitations.watch_nearby, is_polled=True),
 )

@@ -62,6 +62,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
     page = shown_form(visit, "web/invites/admission.html", data, error)
     nearby = {
         "invitation": visit.peer.own_invitation(circle.id),
+        "has_poster": bool(circle.posters),
         "is_hidden": not visit.service.lan.allows_beeps,
     }
     return replace(page, template_only=nearby)

@@ -33,6 +33,16 @@ async def watch_own(visit: OwnVisit) -> JsonValue:
     return {"version": "full" if invitation.is_full else "open"}
 
 
+async def watch_own_line(visit: OwnVisit) -> JsonValue:
+    """Return until when the owner's invitation is open, or null once it has ended."""
+    circle = message_in(visit.query.get("circle", ""))
+    invitation = visit.peer.own_invitation(circle) if circle else None
+    if invitation is None:
+        return None
+    text = visit.words.gettext("Computers on this Wi-Fi can ask until %(time)s.")
+    return {"text": text % {"time": visit.words.time_of_day(invitation.until_s)}}
+
+
 async def show_nearby(visit: OwnVisit, error: ApiError | None) -> Answer:
     """List all invitations nearby, with the reason if asking has failed."""
     data = {"invitations": await visit.peer.nearby_invitations(), "faces": {}}

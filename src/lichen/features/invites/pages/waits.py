@@ -48,6 +48,9 @@ async def show_wait(visit: OwnVisit, circle: MsgId) -> Answer:
     """Say what is awaited, or lead into the circle."""
     wait = _wait_for(visit, circle)
     known = await asyncio.to_thread(visit.peer.circles.get, circle)
+    # "Stop waiting" can end here too, since the page is loaded again as soon as the wait is over.
+    if wait is None and known is None:
+        return Moved("/circles")
     if wait is None or (wait.has_failed and known and known.has_joined(visit.peer.id)):
         return Moved(circle_path(circle))
     data = {

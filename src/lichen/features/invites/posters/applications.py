@@ -61,6 +61,8 @@ DECLINED_PAUSE_S_MAX = 600.0
 """The same after a decline, which a steward rarely takes back."""
 STRAGGLERS_S = 2.0
 """How long other helpers are waited for, once one has taken a new request."""
+WITHDRAWAL_S_MAX = 3.0
+"""How long the owner waits while the steward of an open invitation is told of a withdrawal."""
 REFUSALS: tuple[Refusal, ...] = ("declined", "moved", "revoked", "expired", "full")
 """In the order in which they count, if helpers give several."""
 Replies = Mapping[FeedId, HelperReply]
@@ -186,11 +188,18 @@ class Applications(Part):
         return new
 
     async def cancel(self, application: Application) -> None:
-        """Stop waiting, and leave a room that was entered only to ask."""
+        """Stop waiting, and leave a room that was entered only to ask.
+
+        A request by open invitation is withdrawn too, if its steward can be reached now.
+        """
         async with self._context.lock("apply"):
             await self._stop(application.circle.id)
             await self._save(application.circle.id, None)
             await self._leave_room(application)
+            if application.circle.is_nearby and not application.circle.refusal:
+                withdrawal = self._ask_steward(application, "withdrawal")
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(withdrawal, WITHDRAWAL_S_MAX)
 
     async def _leave_room(self, application: Application) -> None:
         rooms = self._service.rooms
@@ -219,8 +228,6 @@ class Applications(Part):
         found = self.get(key)
         if found is None or found.circle.refusal is None:
             return found
-        if found.circle.is_nearby and time.time() * 1000 > found.until_ms:
-            return None  # the steward's address is not dialled for ever
         is_recent = time.time() < found.circle.accepted_s + AWAITED_S_MAX
         return found if found.circle.refusal in ("declined", "moved") and is_recent else None
 
@@ -304,7 +311,7 @@ class Applications(Part):
     async def _ask_steward(self, application: Application, wants: str) -> Replies:
         """Ask the steward of an open invitation, and save the address that has answered."""
         steward = application.room.peer
-        for address in steward_addresses(self._service, application.room):
+        for address in steward_addresses(self._service, application):
             moved = replace(application, room=PeerAddress(address, steward))
             if (reply := await self._call(moved, steward, wants)) is None:
                 continue

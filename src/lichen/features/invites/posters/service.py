@@ -295,6 +295,8 @@ async def list_requests(
     faces = await peer.faces([*circle.members, *earlier], is_private=True) if found else {}
     shapes = {feed: {*shapes_of(e.name), *shapes_of(e.own_name)} for feed, e in faces.items()}
     taken = set[str]().union(*(shapes.get(feed, ()) for feed in (peer.id, *circle.members)))
+    has_nearby = any(asked.is_nearby and not asked.is_declined for asked in found)
+    expects_nearby = has_nearby or peer.own_invitation(circle.id) is not None
     return [
         api.PosterRequestRow(
             feed=each.feed,
@@ -309,6 +311,7 @@ async def list_requests(
             is_declined=each.is_declined,
             was_here=each.was_here,
             is_nearby=each.is_nearby,
+            is_among_nearby=expects_nearby and not each.is_nearby,
             resembles=[
                 feed
                 for feed in earlier

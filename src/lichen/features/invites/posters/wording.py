@@ -56,6 +56,9 @@ def cautions(request: PosterRequestRow) -> list[str]:
         found.append(N_("Says they were here before"))
     if request.has_namesake or request.resembles:
         found.append(N_("Same name as somebody else"))
+    # Only an invitation's digits cannot be chosen, so it matters which way a request came.
+    if request.is_among_nearby:
+        found.append(N_("Asks by poster, not on this Wi-Fi"))
     if request.was_removed:
         found.append(N_("Was removed earlier"))
     return found
