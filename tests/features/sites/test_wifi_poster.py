@@ -16,6 +16,7 @@ from lichen.features.devices.listener.certificate import make_certificate
 from lichen.features.hosting.networks import LocalNetwork
 from lichen.features.invites.device_invites import refuse_wifi_poster
 from lichen.features.invites.join import read_invite
+from lichen.features.invites.pages.waits import waiting_path
 from lichen.features.invites.posters.applications import Applications
 from lichen.features.invites.site_calls import GREETING
 from lichen.node.errors import ApiError
@@ -101,6 +102,20 @@ async def test_another_server_at_the_address_gets_neither_name_nor_secret(
         assert "another computer" in text_of(await browser.post("/network/connect", data=edit))
         assert [row["state"] for row in await dan.call("poster.waiting")] == ["steward"]
         assert requests == []
+
+
+async def test_a_waiting_laptop_says_that_the_host_does_not_answer(wifi: Laptops) -> None:
+    ana = wifi.ana
+    async with running(wifi, "Dan") as dan:
+        await dan.call("poster.ask", ana.link, {"name": "Dan"})
+    await ana.host.addresses.wifi.aclose()
+    async with running(wifi, "Dan") as dan, dan.browser() as browser:
+        page = waiting_path(ana.circle)
+        await Applications.of(dan.service).on_sync()
+        assert "ask for its present poster" in text_of(await browser.get(page))
+        await ana.host.addresses.wifi.start()
+        await Applications.of(dan.service).on_sync()
+        assert "Delivered." in text_of(await browser.get(page))
 
 
 async def test_a_server_that_does_not_know_the_link_is_not_remembered(

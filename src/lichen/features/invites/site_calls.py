@@ -175,14 +175,21 @@ def _why_not(link: SiteLink, reply: SiteReply) -> ApiError:
 async def ask_at_site(
     service: Service, link: SiteLink, request: SignedRequest, *, waits: bool
 ) -> HelperReply | None:
-    """Return the state of a request; None if the host is off or cannot publish. Raises ApiError."""
+    """Return the state of a request; None if a public host is off or cannot publish.
+
+    Raises ApiError, also if a host on a Wi-Fi does not answer.
+    """
     fingerprint = wifi_certificates.fingerprint_for(service.context, link)
     try:
         reply = await _call(service, link, request.fields(), waits=waits, fingerprint=fingerprint)
     except ApiError as error:
-        if error.slug == "unreachable":
+        if error.slug != "unreachable":
+            raise
+        if not local_host(link.website):
             return None
-        raise
+        # A router may have given the host another address, and then waiting does not help.
+        hint = N_("If you are on its Wi-Fi and it is on, ask for its present poster.")
+        raise ApiError("unreachable", N_("The host's computer does not answer."), hint) from error
     if reply.request is None and reply.refusal not in (None, "site-stranger", "site-removed"):
         raise _why_not(link, reply)
     return reply.request or HelperReply("revoked")

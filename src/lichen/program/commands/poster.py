@@ -151,7 +151,7 @@ async def requests_command(session: Session, circle: str, *, declined: bool) -> 
         header=(_("NUMBER"), _("NAME"), _("RECEIVED"), _("CAUTION"), _("NOTE")),
         cells=_request_cells,
         person=lambda row: row.host,
-        empty=_("There are no requests on this computer. They go to the steward."),
+        empty=_("No requests are waiting here. Only a steward gets them."),
         is_shown=lambda row: row.is_declined == declined,
     )
 
