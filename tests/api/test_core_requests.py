@@ -7,7 +7,6 @@ import pytest
 from lichen.api.requests import blobs, connections, health, messages, status, streams
 from lichen.gossip.connections.schedule import AddressStatus
 from lichen.gossip.connections.session import PeerStatus
-from lichen.gossip.connections.staging import StagedPeer
 from lichen.node.errors import ApiError
 from lichen.node.runtime.hub import Notice
 from lichen.store.maintenance.trouble import Trouble
@@ -72,7 +71,6 @@ def test_a_call_that_could_reveal_something_by_mistake_is_refused(kind: Any, arg
         (health.Folding, Behind),
         (status.DialledAddress, AddressStatus),
         (status.NoticeRow, Notice),
-        (status.StagedRow, StagedPeer),
         (status.WriteTrouble, Trouble),
     ],
 )

@@ -214,7 +214,7 @@ class SetHops(SettingRequest[int]):
             raise ApiError("usage", N_("{name} must be a whole number.", name="hops")) from error
 
 
-class LanState(Struct, frozen=True):
+class LanState(Struct, frozen=True, omit_defaults=True):
     """The state of discovery on the local network."""
 
     mode: str
