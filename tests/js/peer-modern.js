@@ -69,6 +69,13 @@ async function load (file) {
   return values.length
 }
 
+// ssb-db2 collects received messages for up to two periods of 250 ms before it validates them.
+// Timers fire in order, so this one follows the last batch on any machine.
+async function storeReceived () {
+  await new Promise((resolve) => setTimeout(resolve, 3 * 250))
+  await new Promise((resolve) => ssb.db.onDrain(resolve))
+}
+
 // Groups, by their ids. Members are told by their feeds.
 const groupMethods = settings.groups && {
   groups: () => call(ssb.tribes, "list"),
@@ -96,6 +103,7 @@ ssb.getVectorClock((error, feeds) => {
   serve(ssb, {
     ...commonMethods(ssb, clock, publish),
     load,
+    storeReceived,
     askAll,
     ...groupMethods,
     consumeAlias: async (link) => (await call(ssb.roomClient, "consumeAliasUri", link)).id,
