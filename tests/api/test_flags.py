@@ -55,6 +55,7 @@ HARMLESS = {
     ("join", "lichen.join"): "moved-out sign-in",
     ("join", "poster.ask"): "moved-out sign-in",
     ("poster create", "poster.make"): "wifi",
+    ("circle create", "circles.create"): "public",  # it only skips a question
 }
 """By command and method: the flags that need no entry in ``FLAGS``."""
 OTHER_STEPS = {

@@ -23,6 +23,7 @@ def test_a_card_shrinks_only_with_the_next_load(
     card = page.locator(".poll-card", has_text="Party")
     rows = card.locator(".poll-row")
     summary = card.locator("summary")
+    card.scroll_into_view_if_needed()  # or the click would move it
     whole = card.bounding_box()
 
     rows.nth(0).click()

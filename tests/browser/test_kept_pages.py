@@ -134,7 +134,8 @@ def test_a_member_reads_and_writes_while_the_host_is_off(lane: Lane) -> None:
     lane.sees("Not sent yet")
     audit_page(page)
     page.set_viewport_size(NARROW)  # type: ignore[arg-type]
-    page.get_by_role("link", name="Gate").first.click()
+    # By keyboard, since a card that has just moved ignores taps.
+    page.get_by_role("link", name="Gate").first.press("Enter")
     expect(page.get_by_role("heading", level=1)).to_contain_text("Gate")
     lane.tab("People")
     lane.sees("As of", "Ana", "Bea")

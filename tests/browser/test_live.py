@@ -165,7 +165,7 @@ def test_somebody_nearby_is_connected_only_when_asked(
     here, there = make_web_peer(LanPeer, serving=("--host", "127.0.0.1")), make_web_peer()
     window = open_window(here)
     window.go("/network")
-    expect(window.page.get_by_text("Nobody can see you.")).to_be_visible()
+    expect(window.page.get_by_text("You are not announced.")).to_be_visible()
     expect(window.page.get_by_text("Nobody found on this Wi-Fi right now")).to_be_visible()
     port = int(there.address.split(":")[2].split("~")[0])
     announced = encode_plain(encode_address(NetAddress("127.0.0.1", port, there.feed)))

@@ -294,6 +294,7 @@ def test_commands_split_confirm_and_repay(street: Street, lane: str) -> None:
     assert {each["@id"] for each in paint["realizes"]} == {to_uri(share), to_uri(fixed)}
 
 
+@pytest.mark.usefixtures("lane")  # names are shared only in a circle
 def test_hours_are_split_in_an_account_of_two(street: Street) -> None:
     ana, bea, _cy = street
     account = ana.call(accounts.ProposeAccount("10 h", [bea.id])).id
