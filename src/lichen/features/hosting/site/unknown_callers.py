@@ -121,8 +121,11 @@ class UnknownCaller:
         if self._asked_feed is not None:
             if not self._is_answered:
                 return
-            feed, self._asked_feed = self._asked_feed, None
-            batch, self._batch = self._batch, []
+            feed = self._asked_feed
+            batch = self._batch
+            # Cleared before storing, so that nothing the caller sends meanwhile joins this answer.
+            self._asked_feed = None
+            self._batch = []
             if not (batch and await self._store(batch)):
                 self._exhausted.add(feed)
         with suppress(StoreError):  # the views may be rebuilt just now; the next step tries again
