@@ -131,7 +131,10 @@ def circle_advice(
     if connected == computers:
         return N_("Every computer of your circles is connected.")
     if connected:
-        return N_("The other computers of your circles get your messages when they next meet one.")
+        return N_(
+            "The other computers of your circles get your messages when they next meet one that "
+            "has them."
+        )
     if has_proxy:
         return N_(
             "No other computer of your circle is within reach. Behind a proxy, you need a room "
