@@ -1,7 +1,7 @@
 """A running pub: a peer that follows its members, blocks the banned, and serves ``invite.use``.
 
-The database is authoritative, and the pub's feed is updated to match it. So a claim that was stored
-just before a crash is followed at the next start. A new database first adopts what the feed says.
+The pub first applies its own new messages to its database (``adoption.py``), and then publishes
+what the feed lacks. So a claim that was stored just before a crash is followed at the next start.
 """
 
 import asyncio
@@ -20,6 +20,7 @@ from lichen.node.signing.status import publishing_of
 from lichen.rooms import adoption, limits
 from lichen.rooms.database import ServerDatabase
 from lichen.rooms.server import Server
+from lichen.store.maintenance.servers import DOUBTS_PUB_FILE
 from lichen.store.views.rows import decode_row
 
 HOPS_DEFAULT = 1
@@ -45,6 +46,28 @@ class Pub(Server):
             db.settings.put(adoption.WAITS, "yes")  # for the commands
             self.wait_notice = adoption.wait_notice(db, service.home.directory)
         self._is_waiting = bool(db.settings.get(adoption.WAITS))
+        self._note_upgrade()
+
+    def _note_upgrade(self) -> None:
+        """Record the whole feed as applied, for a database that an earlier release ran with here.
+
+        Those releases kept no record, so a removal that they have yet to publish looks like a
+        follow that an old copy lacks. Only the history of the folder tells the two apart.
+        """
+        local = self._service.store.local
+        is_unrecorded = adoption.has_adopted(self.db) and adoption.applied_sequence(self.db) is None
+        if is_unrecorded and self._may_publish and not local.setting(DOUBTS_PUB_FILE):
+            self.db.settings.put(adoption.APPLIED, str(self._own_sequence))
+        local.set_setting(DOUBTS_PUB_FILE, True)
+
+    @property
+    def _own_sequence(self) -> int:
+        return self._service.store.log.received(self.site.id)
+
+    @property
+    def version(self) -> object:
+        """Return a value that changes with the database and with the pub's own feed."""
+        return self.db.version, self._own_sequence
 
     @property
     def _may_publish(self) -> bool:
@@ -79,9 +102,11 @@ class Pub(Server):
         members = self.db.members
         if members.may_connect(key):
             return True
-        # Until the adoption, a restricted pub finds its members only in its feed.
-        is_followed = self._shell.core.graph.value(self.site.id, key) == _FOLLOWED
-        return is_followed and not (adoption.has_adopted(self.db) or members.is_banned(key))
+        # A follow that is not applied yet is a member whom the database lacks.
+        graph = self._shell.core.graph
+        is_followed = graph.value(self.site.id, key) == _FOLLOWED
+        is_applied = graph.sequence(self.site.id, key) <= (adoption.applied_sequence(self.db) or 0)
+        return is_followed and not (is_applied or members.is_banned(key))
 
     async def admit(self, key: FeedId, feed: FeedId) -> None:
         """Follow a feed for an invite."""
@@ -92,7 +117,8 @@ class Pub(Server):
         if not self._may_publish:  # the invite stays unused
             raise ApiError("failed", REFUSALS["failed"])
         async with self._service.lock("pub"):
-            await self._adopt()
+            if adoption.applied_sequence(self.db) is None:
+                await self._apply_feed()
             await self.db.write(self.db.invites.claim, key, feed)
             published = await self._publish({feed: _FOLLOWED})
         if not published:
@@ -102,38 +128,53 @@ class Pub(Server):
         return b'{"key":"%b","value":%b,"timestamp":%d}' % parts
 
     async def apply_database(self) -> None:
-        """Disconnect peers that may not connect, and publish what has changed."""
+        """Disconnect peers that may not connect, and make the database and the feed agree."""
         shell = self._shell
-        members = self.db.members
         policy = self.db.settings.policy
         shell.core.limit_connections(policy.connections)
         shell.links_max = policy.connections + 2 * limits.HANDSHAKES_MAX
-        for each in shell.core.snapshot().peers:
-            if not self._may_connect(each.peer):
-                shell.deliver(PeerDismissed(each.peer))
+        for connected in shell.core.snapshot().peers:
+            if not self._may_connect(connected.peer):
+                shell.deliver(PeerDismissed(connected.peer))
         async with self._service.lock("pub"):
-            await self._adopt()
-            wanted = {member.id: _FOLLOWED for member in members.all()}
-            wanted |= {ban.id: _BLOCKED for ban in members.bans()}
-            await self._publish(dict.fromkeys(self._ended(wanted), _NEITHER) | wanted)
+            await self._apply_feed()
+            await self._publish_members()
         await self._describe(self.db.settings.name, self.db.settings.policy.description)
 
-    async def _adopt(self) -> None:
-        """Fill a new database from the feed. Raises ApiError while the feed may be incomplete."""
-        if adoption.has_adopted(self.db):
-            return
+    async def _apply_feed(self) -> None:
+        """Apply the own messages that the database lacks, also those that arrive meanwhile.
+
+        Raises ApiError if the database has no record yet, and the feed may be incomplete.
+        """
         service = self._service
-        if not self._may_publish:
-            raise ApiError("refused", adoption.wait_notice(self.db, service.home.directory))
-        with automatic():
-            await service.gate.prepare([])  # reads the rest of an old server's log
-        own_log = service.store.log
-        summary = None
-        while summary is None or summary.sequence != own_log.received(self.site.id):
+        applied = adoption.applied_sequence(self.db)
+        if applied is None:
+            if not self._may_publish:
+                raise ApiError("refused", adoption.wait_notice(self.db, service.home.directory))
+            with automatic():
+                await service.gate.prepare([])  # reads the rest of an old server's log
+        elif applied > self._own_sequence and not self._may_publish:
+            return  # the log is older than the database, and peers may still send the rest
+        while applied != self._own_sequence:
             with store_errors():
                 await asyncio.wrap_future(service.store.wait_folded("contacts"))
-                summary = await asyncio.to_thread(adoption.summarize_feed, service.keyring, own_log)
-        await self.db.write(adoption.adopt, self.db, summary)
+                summary = await asyncio.to_thread(
+                    adoption.summarize_feed, service.keyring, service.store.log, applied or 0
+                )
+            await self.db.write(adoption.apply_feed, self.db, summary)
+            applied = summary.sequence
+
+    async def _publish_members(self) -> None:
+        """Publish the follows, blocks and unfollows that the feed lacks. Raises ApiError."""
+        # Read before the members, so that a change made in between stays unpublished.
+        last_change = max(self.db.unpublished.numbers().values(), default=0)
+        wanted = {member.id: _FOLLOWED for member in self.db.members.all()}
+        wanted |= {ban.id: _BLOCKED for ban in self.db.members.bans()}
+        await self._publish(dict.fromkeys(self._ended(wanted), _NEITHER) | wanted)
+        # While the feed may be incomplete, a message that is yet to arrive may contradict a change.
+        if last_change and self._may_publish:
+            await self._apply_feed()
+            await self.db.write(self.db.unpublished.forget, last_change)
 
     def _ended(self, wanted: Mapping[FeedId, int]) -> list[FeedId]:
         """Return the feeds that the pub follows or blocks in public, and no longer should.

@@ -51,6 +51,11 @@ class Server(ABC):
         """Run periodic work."""
 
     @property
+    def version(self) -> object:
+        """Return a value that changes whenever ``apply_database`` has to run again."""
+        return self.db.version
+
+    @property
     def is_healthy(self) -> bool:
         """Return whether the database has been applied, and no loop keeps failing."""
         return not self._last_error and not self.loops.problems()
@@ -74,7 +79,7 @@ class Server(ABC):
         while True:
             self.tick(monotonic())
             try:
-                version = self.db.version
+                version = self.version
                 if version != applied:
                     await self.apply_database()
                 applied = version

@@ -13,7 +13,7 @@ from typing import ParamSpec, TypeVar
 
 import platformdirs
 
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.migration.folder import in_use
 from lichen.node.runtime.home import Home, make_private_directory, refuse_member
 from lichen.rooms.database.invites import Invites
@@ -23,8 +23,10 @@ from lichen.rooms.database.names import Names
 from lichen.rooms.database.sessions import Sessions
 from lichen.rooms.database.settings import Notices, ServerSettings, never_started
 from lichen.rooms.database.sqlite import Database
+from lichen.rooms.database.unpublished import Unpublished
 from lichen.rooms.site import ROOM
 from lichen.store.lock import is_locked
+from lichen.store.maintenance.files import refuse_unfinished_restore
 from lichen.words import N_
 
 _Given = ParamSpec("_Given")
@@ -38,7 +40,8 @@ class ServerDatabase:
         self._db = db = Database(path)
         self._writer = ThreadPoolExecutor(max_workers=1, thread_name_prefix="database")
         self.settings = ServerSettings(db)
-        self.members = Members(db, self.settings)
+        self.unpublished = Unpublished(db, self.settings)
+        self.members = Members(db, self.settings, self.unpublished)
         self.aliases = Aliases(db, self.settings, self.members)
         self.names = Names(db, self.settings, self.members)
         self.invites = Invites(db, self.settings, self.members)
@@ -80,6 +83,8 @@ def open_database(
     Refuses the folder of a peer or of another kind of server, unless a pub ``takes_over``.
     """
     path = home.directory / f"{kind}.db"
+    with store_errors():
+        refuse_unfinished_restore(home.directory)
     try:
         found = [each for each in home.directory.iterdir() if each.suffix == ".db"]
     except FileNotFoundError:

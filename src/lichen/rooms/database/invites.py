@@ -109,6 +109,11 @@ class Invites:
         ):
             raise ApiError("not-found", N_("This invite is not known here."))
 
+    def revoke_restored(self) -> None:
+        """Revoke the invites that came back with a backup. Those made since then stay open."""
+        last_restored = self._settings.restore_point.last_invite
+        self._db.run("UPDATE invites SET is_revoked = 1 WHERE number <= ?", last_restored)
+
     def is_known(self, key: FeedId) -> bool:
         """Return whether a key belongs to an invite, even one that is no longer valid."""
         return bool(self._db.one("SELECT 1 FROM invites WHERE key = ?", key))

@@ -1,7 +1,5 @@
 """Members with their roles and aliases, and bans. Spec: Rooms 2, "alias"."""
 
-from collections.abc import Iterable
-
 import msgspec
 
 from lichen.feed.message import FeedId
@@ -15,6 +13,7 @@ from lichen.feed.rooms import (
 from lichen.node.errors import ApiError
 from lichen.rooms.database.settings import ServerSettings
 from lichen.rooms.database.sqlite import Database
+from lichen.rooms.database.unpublished import Unpublished
 from lichen.rooms.policy import Mode, Role, parse_line
 from lichen.words import N_
 
@@ -39,9 +38,10 @@ class Ban(msgspec.Struct, frozen=True):
 class Members:
     """The tables of members and bans. Nobody is in both."""
 
-    def __init__(self, db: Database, settings: ServerSettings) -> None:
+    def __init__(self, db: Database, settings: ServerSettings, unpublished: Unpublished) -> None:
         self._db = db
         self._settings = settings
+        self._unpublished = unpublished
 
     def role(self, feed: FeedId) -> Role | None:
         """Return a feed's role. The server's own id stands for its operator, an admin."""
@@ -89,19 +89,22 @@ class Members:
         if self.count() >= self._settings.policy.members:
             raise ApiError("limit", N_("This server is full. An admin can allow more members."))
         self._db.run("INSERT INTO members (id, role, note) VALUES (?, 'member', ?)", feed, note)
+        self._unpublished.add(feed)
 
-    def adopt(self, followed: Iterable[FeedId], blocked: Iterable[FeedId]) -> None:
-        """Add the members and bans that a pub had before, within the caller's transaction.
+    def adopt(self, feed: FeedId, *, is_member: bool, is_banned: bool) -> None:
+        """Set what a pub's feed says about somebody, within the caller's transaction.
 
-        An id that is in either table stays as it is. The quota limits only new members.
+        An existing member or ban keeps its role and note. The quota of members does not apply.
         """
         run = self._db.run
-        for feed in followed:
-            if not self.is_banned(feed):
-                run("INSERT OR IGNORE INTO members (id, role, note) VALUES (?, 'member', '')", feed)
-        for feed in blocked:
-            if self.role(feed) is None:
-                run("INSERT OR IGNORE INTO bans (id, comment) VALUES (?, '')", feed)
+        if is_member:
+            run("INSERT OR IGNORE INTO members (id, role, note) VALUES (?, 'member', '')", feed)
+        else:
+            self._forget(feed)
+        if is_banned:
+            run("INSERT OR IGNORE INTO bans (id, comment) VALUES (?, '')", feed)
+        else:
+            run("DELETE FROM bans WHERE id = ?", feed)
 
     def add(self, feed: FeedId, role: Role | None = None, note: str | None = None) -> None:
         """Add a member, or update the role or note of an existing one."""
@@ -113,6 +116,8 @@ class Members:
                 note and parse_line(note),
                 feed,
             )
+            # Even an existing member: the feed may have a removal that has not arrived yet.
+            self._unpublished.add(feed)
 
     def remove(self, feed: FeedId) -> None:
         """Remove a member with aliases, open invites and sessions."""
@@ -120,17 +125,21 @@ class Members:
             if self.role(feed) is None:
                 raise ApiError("not-found", N_("This id is not a member."))
             self._forget(feed)
+            self._unpublished.add(feed)
 
     def ban(self, feed: FeedId, comment: str = "") -> None:
         """Remove somebody and keep them out."""
         with self._db.transaction():
             self._forget(feed)
             self._db.run("REPLACE INTO bans (id, comment) VALUES (?, ?)", feed, parse_line(comment))
+            self._unpublished.add(feed)
 
     def unban(self, feed: FeedId) -> None:
         """Lift a ban; the membership does not come back."""
-        if not self._db.run("DELETE FROM bans WHERE id = ? RETURNING 1", feed):
-            raise ApiError("not-found", N_("This id is not banned."))
+        with self._db.transaction():
+            if not self._db.run("DELETE FROM bans WHERE id = ? RETURNING 1", feed):
+                raise ApiError("not-found", N_("This id is not banned."))
+            self._unpublished.add(feed)
 
     def _forget(self, feed: FeedId) -> None:
         self._refuse_own(feed)

@@ -10,6 +10,7 @@ from lichen.rooms import limits
 from lichen.rooms.database.sqlite import Database
 from lichen.rooms.policy import NOTICES, Mode, Policy, parse_text
 from lichen.rooms.site import Site
+from lichen.store.maintenance.servers import RESTORED, RestorePoint
 from lichen.words import N_
 
 
@@ -40,6 +41,11 @@ class ServerSettings:
     def policy(self) -> Policy:
         """Return the policy that the admins have set."""
         return msgspec.json.decode(self.get("policy") or "{}", type=Policy)
+
+    @property
+    def restore_point(self) -> RestorePoint:
+        """Return how far the backup reached from which the server was last restored."""
+        return msgspec.json.decode(self.get(RESTORED) or "{}", type=RestorePoint)
 
     @property
     def name(self) -> str:

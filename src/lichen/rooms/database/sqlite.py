@@ -15,11 +15,12 @@ import apsw
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
 from lichen.store.errors import DAMAGES, DISK_FULL, reason_of
+from lichen.store.maintenance.servers import SERVER_FORMAT
 from lichen.store.schema import open_file
 from lichen.system.files import enable_full_fsync
 from lichen.words import N_, phrase_of
 
-FORMAT = 1
+FORMAT = SERVER_FORMAT
 _SCHEMA = f"""
 CREATE TABLE settings (name TEXT PRIMARY KEY, value TEXT NOT NULL);
 CREATE TABLE members (id TEXT PRIMARY KEY, role TEXT NOT NULL, note TEXT NOT NULL,
@@ -48,6 +49,8 @@ CREATE TRIGGER IF NOT EXISTS link_removed AFTER DELETE ON links
     BEGIN DELETE FROM guests WHERE link = old.key; END;
 CREATE TABLE IF NOT EXISTS names (label TEXT PRIMARY KEY, owner TEXT,
     since INTEGER NOT NULL DEFAULT (unixepoch()));
+CREATE TABLE IF NOT EXISTS unpublished (number INTEGER PRIMARY KEY AUTOINCREMENT,
+    id TEXT NOT NULL UNIQUE);
 """
 """A version that does not know these tables can still use the file, so the format is the same."""
 Value = str | int | float | bytes | None

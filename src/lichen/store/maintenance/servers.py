@@ -1,0 +1,116 @@
+"""The database of a room or a pub in a backup. ``rooms/database`` defines its tables.
+
+A backup cannot know what was revoked after it was made. So a restore ends all sessions, and records
+in the database how far the backup reaches. By that record the operator can revoke the invites that
+came back, and a pub can tell which of its messages are newer than the database.
+"""
+
+import os
+import time
+from contextlib import closing
+from pathlib import Path
+from typing import Literal
+
+import apsw
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.store.local import LOCAL_SCHEMA
+from lichen.store.schema import durable, open_file, open_for_writing
+
+PUB_FILE = "pub.db"
+ROOM_FILE = "room.db"
+SERVER_FILES = (PUB_FILE, ROOM_FILE)
+"""A pub that has taken over the folder of a room has both."""
+SERVER_FORMAT = 1
+RESTORED = "restored"
+"""The setting of a server's database that holds its ``RestorePoint``."""
+DOUBTS_PUB_FILE = "doubts-pub-file"
+"""A setting of ``local.db``: a ``pub.db`` of Lichen 0.5.0 or earlier here may be an old copy."""
+
+
+class RestorePoint(msgspec.Struct, frozen=True):
+    """The last numbers in the backup from which a server was restored. All are 0 if it was not."""
+
+    own_sequence: int = 0
+    last_invite: int = 0
+    last_unpublished: int = 0
+
+
+class RestoredStaff(msgspec.Struct, frozen=True):
+    """An admin or a moderator, who may have lost that role after the backup."""
+
+    id: FeedId
+    role: str
+    note: str
+
+
+class RestoredInvite(msgspec.Struct, frozen=True):
+    """An open invite, which may have been used or revoked after the backup."""
+
+    number: int
+    maker: str
+    note: str
+    uses: int
+    expires: int
+
+
+class RestoredServer(msgspec.Struct, frozen=True):
+    """What the operator of a restored room or pub should check."""
+
+    kind: Literal["pub", "room"]
+    staff: list[RestoredStaff]
+    invites: list[RestoredInvite]
+
+
+def server_file_in(directory: Path) -> str | None:
+    """Return the name of the database of the server that runs on a folder, or None for a peer."""
+    # Path.exists can raise.
+    return next((name for name in SERVER_FILES if os.path.exists(directory / name)), None)  # noqa: PTH110
+
+
+def read_server_id(path: Path) -> FeedId | None:
+    """Return the id in the copy of a server's database, or None if the server never started."""
+    with closing(open_file(path)) as db:
+        server_id: FeedId | None = db.execute(
+            "SELECT value ->> 'id' FROM settings WHERE name = 'site'"
+        ).get
+    return server_id
+
+
+def prepare_restored_server(path: Path, name: str, own_sequence: int) -> RestoredServer:
+    """End the sessions in the restored copy of the database ``name``, and record the restore."""
+    with closing(open_file(path)) as db, durable(db):
+        db.execute("DELETE FROM sessions")
+        last_numbers = dict(db.execute("SELECT name, seq FROM sqlite_sequence"))
+        point = RestorePoint(
+            own_sequence=own_sequence,
+            last_invite=last_numbers.get("invites", 0),
+            last_unpublished=last_numbers.get("unpublished", 0),
+        )
+        text = msgspec.json.encode(point).decode()
+        db.execute("REPLACE INTO settings VALUES (?, ?)", (RESTORED, text))
+        return RestoredServer("pub" if name == PUB_FILE else "room", _staff(db), _open_invites(db))
+
+
+def _staff(db: apsw.Connection) -> list[RestoredStaff]:
+    rows = db.execute("SELECT id, role, note FROM members WHERE role != 'member' ORDER BY role, id")
+    return [RestoredStaff(*row) for row in rows]
+
+
+def _open_invites(db: apsw.Connection) -> list[RestoredInvite]:
+    rows = db.execute(
+        "SELECT number, maker, note, uses, expires FROM invites"
+        " WHERE uses AND NOT is_revoked AND expires > ? ORDER BY number DESC",
+        (time.time(),),
+    )
+    return [RestoredInvite(*row) for row in rows]
+
+
+def doubt_pub_file(local_path: Path) -> None:
+    """Set ``DOUBTS_PUB_FILE`` in a restored ``local.db``.
+
+    Backups of Lichen 0.5.0 and earlier lack ``pub.db``, and their manual said to copy it back.
+    """
+    with closing(open_for_writing(local_path, LOCAL_SCHEMA)) as db, durable(db):
+        db.execute("REPLACE INTO settings VALUES (?, 'true')", (DOUBTS_PUB_FILE,))
