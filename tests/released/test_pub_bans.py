@@ -3,11 +3,16 @@
 The release has adopted these two as a member and a ban. The operator has then banned Fay.
 """
 
+from contextlib import closing
+from pathlib import Path
 from typing import Any
 
+import apsw
 import pytest
 from releases import Release, since
 from replay import LOOPBACK, Machine, until
+
+from lichen.api.pause import SENTENCES
 
 
 @pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)
@@ -41,3 +46,46 @@ def test_bans_hold_until_the_operator_lifts_them(release: Release, machine: Mach
         (unblock,) = until(new_contents)
         assert (unblock["contact"], unblock["blocking"]) == (ids["listener"], False)
         assert has_feed_of_pub("listener", address)
+
+
+def _contacts_after_start(machine: Machine, home: str, ids: dict[str, Any]) -> dict[str, Any]:
+    """Start a pub, and return the ``following`` of each contact message that it signs then."""
+
+    def new_contents() -> list[Any]:
+        (messages,) = machine.outputs(home, ["log", "--author", ids["old_pub"]])
+        return [message["value"]["content"] for message in messages[ids["old_pub_sequence"] :]]
+
+    # The pub publishes its name after its members.
+    with machine.server(home, "pub", "start", *LOOPBACK, "--name", "The new pub"):
+        until(lambda: any(content["type"] == "about" for content in new_contents()))
+    return {content["contact"]: content["following"] for content in new_contents()[:-1]}
+
+
+def _run_sql(database: Path, sql: str) -> None:
+    """Change a database as a release would, which recorded no unpublished changes."""
+    with closing(apsw.Connection(str(database))) as db:
+        db.execute(sql)
+
+
+@pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)
+def test_a_removal_just_before_the_upgrade_is_published(release: Release, machine: Machine) -> None:
+    _run_sql(machine.folder / "old-pub" / "pub.db", "DELETE FROM members")
+    contacts = _contacts_after_start(machine, "old-pub", release.ids)
+    assert contacts == {release.ids["station"]: False}
+
+
+@pytest.mark.parametrize("release", since("f7ebb7a9"), ids=str)
+def test_an_old_copy_of_the_database_undoes_nothing(release: Release, machine: Machine) -> None:
+    """The release's backups lack ``pub.db``, and a copy of that file lacks its newest rows."""
+    ids = release.ids
+    copy = (machine.folder / "old-pub" / "pub.db").rename(machine.folder / "pub.db")
+    _run_sql(copy, "DELETE FROM members; DELETE FROM bans WHERE comment = 'Noise'")
+    backup = str(machine.folder / "pub-backup")
+    machine.outputs("old-pub", ["backup", backup, "--with-secret"])
+    machine.outputs("restored-pub", ["restore", backup], ["allow-publishing", SENTENCES["guard"]])
+    copy.rename(machine.folder / "restored-pub" / "pub.db")
+
+    assert _contacts_after_start(machine, "restored-pub", ids) == {}
+    members, bans = machine.outputs("restored-pub", ["pub", "members"], ["pub", "bans"])
+    assert [member["id"] for member in members] == [ids["station"]]
+    assert {ban["id"] for ban in bans} == {ids["listener"], ids["fay"]}

@@ -16,6 +16,7 @@ from lichen.node.interface.disk_usage import FeedSize, Space
 from lichen.node.interface.requests import Json
 from lichen.store.maintenance.manifest import Manifest
 from lichen.store.maintenance.report import Progress, RepairResult, RestoredMembers
+from lichen.store.maintenance.servers import RestoredServer
 
 ASIDE: Final = "aside"
 
@@ -138,6 +139,8 @@ class Restored(Record, frozen=True, kw_only=True):
     """For a host, the members that came back, and how far the restore reaches."""
     messages_unread: int = 0
     """How many messages of a hosted member's backup lay in damaged or missing files."""
+    server: RestoredServer | UnsetType = UNSET
+    """For a room or a pub, the roles and invites that came back."""
 
 
 class ViewRow(Record, frozen=True):

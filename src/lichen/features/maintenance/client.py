@@ -22,6 +22,7 @@ from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DataDirLocked, NotWritable
 from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock, is_locked
 from lichen.store.maintenance.files import LOCAL_FILE, refuse_unfinished_restore
+from lichen.store.maintenance.servers import server_file_in
 from lichen.words import N_
 
 PEER_S_MAX = 60.0
@@ -138,12 +139,18 @@ MaintenanceClient = SocketClient | OfflineMaintenance | RepairClient
 
 @asynccontextmanager
 async def open_maintenance(
-    home: Home, settings: Settings, *, repairs: bool = False
+    home: Home, settings: Settings, *, repairs: bool = False, backs_up: bool = False
 ) -> AsyncIterator[MaintenanceClient]:
     """Yield a maintenance client: the running peer, or one that works on the directory itself.
 
-    With ``repairs`` a running peer closes its directory for the repair.
+    With ``repairs`` a running peer closes its directory for the repair. With ``backs_up``, a server
+    is left out: a room has no methods, and a pub's service can often write only to its own folder.
     """
+    if backs_up and server_file_in(home.directory):
+        with store_errors():
+            refuse_unfinished_restore(home.directory)
+        yield OfflineMaintenance(home, settings)
+        return
     async with running_peer(home) as client:
         if client is not None:
             yield RepairClient(home, settings, client) if repairs else client

@@ -201,6 +201,7 @@ def restore_result(work: Restore, home: Home) -> api.Restored:
         links_closed=work.links_closed,
         members=work.members or UNSET,
         messages_unread=work.messages_unread,
+        server=work.server or UNSET,
     )
 
 

@@ -22,6 +22,7 @@ from lichen.feed.identity import Identity, SecretError, parse_secret_file
 from lichen.node.errors import ApiError, cannot_read, no_file, store_errors
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.tasks import in_threads
+from lichen.store.binding import LOG_FILE
 from lichen.store.handover import discard_incoming
 from lichen.store.maintenance.choice import Candidate
 from lichen.store.maintenance.encrypted import (
@@ -136,7 +137,7 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
     own_plain = [
         Candidate(path, each.created_ms, each.own_sequence, each.messages)
         for path, each in plain.items()
-        if each.feed == key.identity.id
+        if each.feed == key.identity.id and LOG_FILE in each.files  # a room's has none
     ]
     if hosted := find_hosted_backups(folder, key.identity):
         # A damaged backup beside them is probably the host's.

@@ -450,11 +450,16 @@ def invite_command(session: Session, uses: int, days: int, note: str, has_qr: bo
 @click.option(
     "--revoke", type=click.IntRange(1, 10**9), metavar="NUMBER", help=_("Revoke this one first.")
 )
-def invites_command(session: Session, revoke: int | None) -> None:
+@click.option(
+    "--revoke-restored", is_flag=True, help=_("First revoke all that came back with a backup.")
+)
+def invites_command(session: Session, revoke: int | None, revoke_restored: bool) -> None:
     """List the open invites, or revoke one."""
     with open_server_database(session) as db:
         if revoke is not None:
             db.invites.revoke(revoke)
+        if revoke_restored:
+            db.invites.revoke_restored()
         header = ("#", _("Uses left"), _("Valid until"), _("Made by"), _("Note for moderators"))
         show_rows(
             session,

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from lichen.store.errors import BackupDamaged
 from lichen.store.maintenance import parts
-from lichen.store.maintenance.backup import COPIED_FILES
+from lichen.store.maintenance.backup import DATABASES
 from lichen.store.maintenance.manifest import (
     MANIFEST_BYTES_MAX,
     MANIFEST_FILE,
@@ -40,9 +40,7 @@ class ArchiveReader:
     def __init__(self, path: Path, header: parts.Header, key: bytes) -> None:
         self._path = path
         self._records = filter(None, parts.read_parts(path, header, key))
-        self._names = (
-            COPIED_FILES if header.version == parts.VERSION else (*COPIED_FILES, INDEX_FILE)
-        )
+        self._names = DATABASES if header.version == parts.VERSION else (*DATABASES, INDEX_FILE)
         self._rest = memoryview(b"")
         self._done = self._reported = self._total = 0
         with suppress(OSError):  # reading will name the cause
@@ -85,7 +83,7 @@ class ArchiveReader:
         sizes = {}
         text = b""
         for name, size in self.files():
-            if name in COPIED_FILES:
+            if name in DATABASES:
                 sizes[name] = size
             for piece in self.read(size):
                 text += piece if name == MANIFEST_FILE else b""

@@ -1,10 +1,10 @@
 """Backups: a consistent copy of everything that cannot be derived, made while the peer runs.
 
-SQLite copies each database in one read transaction, so writing continues meanwhile. ``local.db`` is
-copied first, so that it never refers to messages missing from the copied log. Blobs never change,
-so on the same disk they are hard links. Free pages are omitted. So are views, which are derived
-from the log; no backup contains decrypted messages. The copy is checked before its manifest is
-written.
+SQLite copies each database in one read transaction, so writing continues meanwhile. The log is
+copied last, so that ``local.db`` and a pub's database never refer to messages missing from it. A
+room has no log. Blobs never change, so on the same disk they are hard links. Free pages are
+omitted. So are views, which are derived from the log; no backup contains decrypted messages. The
+copy is checked before its manifest is written.
 """
 
 import os
@@ -23,6 +23,7 @@ from lichen.store.maintenance.files import (
     LOCAL_FILE,
     SCHEMAS,
     SECRET_FILE,
+    integrity_errors,
     open_for_inspection,
     refuse_newer_files,
     structure_errors,
@@ -31,6 +32,7 @@ from lichen.store.maintenance.manifest import (
     BACKUP_KIND,
     BACKUP_VERSION,
     MANIFEST_FILE,
+    SERVER_BACKUP_VERSION,
     BackupFile,
     Manifest,
     copying_to,
@@ -39,6 +41,12 @@ from lichen.store.maintenance.manifest import (
     write_manifest,
 )
 from lichen.store.maintenance.report import Progress
+from lichen.store.maintenance.servers import (
+    ROOM_FILE,
+    SERVER_FILES,
+    read_server_id,
+    server_file_in,
+)
 from lichen.store.schema import delete_database, open_file
 from lichen.system.files import (
     copy_file,
@@ -57,6 +65,8 @@ PAGES_AT_ONCE = 256
 BLOBS_AT_ONCE = 50
 """Blobs between two progress reports."""
 COPIED_FILES = (LOCAL_FILE, LOG_FILE)
+DATABASES = (*SERVER_FILES, *COPIED_FILES)
+"""Every database that a backup can have."""
 SCRATCH_SUFFIX = ".new"
 OTHER_PLACE_HINT = N_("Choose another place, preferably on another disk.")
 
@@ -82,6 +92,7 @@ class Backup:
         self._has_secret = has_secret
         self._program = program
         self._now_ms = now_ms
+        self._server_file = server_file_in(directory)
 
     def run(self) -> Iterator[Progress]:
         """Make the backup. On ``StoreError`` nothing of it is left."""
@@ -98,7 +109,7 @@ class Backup:
             raise
 
     def _check_source(self) -> None:
-        if not (self._directory / LOG_FILE).exists():
+        if self._server_file != ROOM_FILE and not (self._directory / LOG_FILE).exists():
             raise BackupRefused(N_("There is nothing to back up in {path}.", path=self._directory))
         if self._has_secret and not (self._directory / SECRET_FILE).exists():
             raise BackupRefused(
@@ -156,13 +167,20 @@ class Backup:
     def _copy_databases(self) -> Generator[Progress, None, Manifest]:
         """Copy and check the databases, and return a manifest of them alone, without hashes."""
         files: dict[str, BackupFile] = {}
+        if self._server_file is not None:
+            yield from self._copy_database(self._server_file)
+            files[self._server_file] = self._checked(self._server_file)
         if (self._directory / LOCAL_FILE).exists():
             yield from self._copy_database(LOCAL_FILE)
             files[LOCAL_FILE] = self._checked(LOCAL_FILE)
-        files[LOG_FILE], facts = yield from self._copy_log()
+        if self._server_file == ROOM_FILE and not (self._directory / LOG_FILE).exists():
+            room_id = read_server_id(self._to / ROOM_FILE)
+            facts = Facts(room_id, messages=0, feeds=0, own_sequence=0)
+        else:
+            files[LOG_FILE], facts = yield from self._copy_log()
         return Manifest(
             kind=BACKUP_KIND,
-            version=BACKUP_VERSION,
+            version=SERVER_BACKUP_VERSION if self._server_file else BACKUP_VERSION,
             created_ms=self._now_ms,
             program=self._program,
             **msgspec.structs.asdict(facts),
@@ -187,12 +205,15 @@ class Backup:
     def _checked(self, name: str) -> BackupFile:
         """Check a copy, so that a damaged log never passes as a backup."""
         path = self._to / name
-        errors = structure_errors(path, SCHEMAS[name], is_quick=False)
+        if name in SERVER_FILES:
+            errors = integrity_errors(path, is_quick=False)
+            hint = N_("Nothing was backed up. Restore an earlier backup.")
+        else:
+            errors = structure_errors(path, SCHEMAS[name], is_quick=False)
+            hint = N_("Nothing was backed up. Run: lichen fsck --heal")
         if errors:
-            raise BackupRefused(
-                N_("{path} is damaged: {words}", path=self._directory / name, words=errors[0]),
-                N_("Nothing was backed up. Run: lichen fsck --heal"),
-            )
+            words = N_("{path} is damaged: {words}", path=self._directory / name, words=errors[0])
+            raise BackupRefused(words, hint)
         with closing(open_for_inspection(path)) as db:
             return BackupFile(path.stat().st_size, "", db.pragma("user_version"))
 
@@ -241,7 +262,7 @@ def remove_copies(folder: Path) -> None:
     remove_file(manifest.with_suffix(SCRATCH_SUFFIX))
     for suffix in ("", SCRATCH_SUFFIX):
         remove_file(folder / f"{SECRET_FILE}{suffix}")
-        for name in COPIED_FILES:
+        for name in DATABASES:
             delete_database(folder / f"{name}{suffix}")
     for _, path, _ in list(find_blobs(blobs)):
         remove_file(path)

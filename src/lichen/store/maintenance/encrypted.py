@@ -32,7 +32,7 @@ from lichen.store.lock import DirectoryLock
 from lichen.store.maintenance import parts
 from lichen.store.maintenance.archive import ArchiveReader, file_entry, kib_progress
 from lichen.store.maintenance.backup import (
-    COPIED_FILES,
+    DATABASES,
     OTHER_PLACE_HINT,
     Backup,
     blob_name,
@@ -431,7 +431,7 @@ class EncryptedRestore(Restore):
         reader = self._verification.open()
         for name, size in reader.files():
             yield from reader.progress("decrypt")
-            if name in COPIED_FILES:
+            if name in DATABASES:
                 self._copy_file(name, reader.read(size))
             elif name == MANIFEST_FILE:
                 b"".join(reader.read(size))

@@ -82,14 +82,21 @@ def structure_errors(path: Path, schema: Schema, *, is_quick: bool) -> list[str]
                 return [N_("it was written by a newer version of this program")]
             if path.stat().st_size > 0 and _is_other(db, schema, version):
                 return [phrase_of(DAMAGED)]
-            check = "quick_check" if is_quick else "integrity_check"
-            found = [
-                " ".join(str(words).split())
-                for (words,) in db.execute(f"PRAGMA {check}({ERRORS_REPORTED_MAX})")
-            ]
     except (apsw.Error, OSError, UnicodeDecodeError) as error:
         return [phrase_of(reason_of(error))]
-    return [] if found == ["ok"] else found
+    return integrity_errors(path, is_quick=is_quick)
+
+
+def integrity_errors(path: Path, *, is_quick: bool) -> list[str]:
+    """Return the errors that SQLite finds in a database, whatever its tables are."""
+    check = "quick_check" if is_quick else "integrity_check"
+    try:
+        with closing(open_for_inspection(path)) as db:
+            rows = db.execute(f"PRAGMA {check}({ERRORS_REPORTED_MAX})").fetchall()
+    except (apsw.Error, OSError, UnicodeDecodeError) as error:
+        return [phrase_of(reason_of(error))]
+    messages = [" ".join(str(message).split()) for (message,) in rows]
+    return [] if messages == ["ok"] else messages
 
 
 def _is_other(db: apsw.Connection, schema: Schema, version: int) -> bool:

@@ -26,6 +26,8 @@ from lichen.words import N_, phrase_of
 MANIFEST_FILE = "manifest.json"
 MANIFEST_BYTES_MAX = 1 << 20
 BACKUP_VERSION = 1
+SERVER_BACKUP_VERSION = 2
+"""The version of a backup with a server's database, which releases up to 0.5.0 cannot restore."""
 BACKUP_KIND = "lichen-backup"
 
 
@@ -89,7 +91,7 @@ def parse_manifest(data: bytes, folder: Path) -> Manifest:
         head = msgspec.json.decode(data)
         if isinstance(head, dict) and head.get("kind") == BACKUP_KIND:
             version = head.get("version")
-            if isinstance(version, int) and version > BACKUP_VERSION:
+            if isinstance(version, int) and version > SERVER_BACKUP_VERSION:
                 raise newer_backup(folder)
         manifest = msgspec.convert(head, Manifest)
     except (msgspec.DecodeError, UnicodeDecodeError, msgspec.ValidationError) as error:

@@ -5,7 +5,8 @@ so an interrupted restore can be repeated and no new identity is created there.
 
 The backup is checked before anything is copied: the manifest, each file's hash and format, and that
 no feed has gaps. It may lack messages published later, so publishing waits until peers were asked
-for the own feed, saved clocks are invalidated, and friend links are closed.
+for the own feed, saved clocks are invalidated, and friend links are closed. ``servers.py`` has the
+same for a room or a pub.
 """
 
 import os
@@ -19,7 +20,7 @@ from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, Store
 from lichen.store.local import LOCAL_SCHEMA, forget_beeps_default
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
 from lichen.store.maintenance.backup import (
-    COPIED_FILES,
+    DATABASES,
     SCRATCH_SUFFIX,
     blob_name,
     read_facts,
@@ -45,6 +46,14 @@ from lichen.store.maintenance.parts import reconnect_hint
 from lichen.store.maintenance.repair import note_changed_log
 from lichen.store.maintenance.report import Progress, RestoredMembers
 from lichen.store.maintenance.restored_blobs import write_blob
+from lichen.store.maintenance.servers import (
+    ROOM_FILE,
+    SERVER_FILES,
+    SERVER_FORMAT,
+    RestoredServer,
+    doubt_pub_file,
+    prepare_restored_server,
+)
 from lichen.store.origin import ORIGIN_FILE, forget_origin
 from lichen.store.schema import delete_database, durable, open_for_writing
 from lichen.system.files import (
@@ -61,7 +70,7 @@ from lichen.words import N_
 
 BLOBS_AT_ONCE = 20
 """Blobs between two progress reports."""
-_KNOWN_FILES = frozenset({LOG_FILE, LOCAL_FILE, SECRET_FILE})
+_KNOWN_FILES = frozenset({*DATABASES, SECRET_FILE})
 NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, "config.toml"})
 """A folder with only these files counts as empty."""
 _OTHER_HOME_HINT = N_("Choose another one with --home.")
@@ -75,7 +84,7 @@ class Restore:
 
     ``blobs_damaged`` blobs were skipped as corrupt, and ``blobs_missing`` were absent from the
     backup. ``messages_unread`` lay in shared files that are damaged or missing, or behind those in
-    their feed. ``links_closed`` friend links were revoked.
+    their feed. ``links_closed`` friend links were revoked. ``server`` is set for a room or a pub.
     """
 
     def __init__(self, backup: Path, directory: Path) -> None:
@@ -85,6 +94,7 @@ class Restore:
         self.messages_unread = 0
         self.links_closed = 0
         self.members: RestoredMembers | None = None
+        self.server: RestoredServer | None = None
         self.restore_members: MembersStep | None = None
         self.backup = backup
         self._directory = directory
@@ -163,6 +173,8 @@ class Restore:
                 raise BackupDamaged(path) from error
             if found != kept:
                 raise BackupDamaged(path)
+        if LOG_FILE not in files:  # a room's
+            return
         facts = read_facts(self.backup / LOG_FILE)
         expected = (self.manifest.feed, self.manifest.messages, self.manifest.feeds)
         if (facts.feed, facts.messages, facts.feeds) != expected:
@@ -180,14 +192,16 @@ class Restore:
         kept = self.manifest.files.get(SECRET_FILE)
         if name == SECRET_FILE and kept is not None:
             return hash_file(self._directory / name) == kept
-        if name in (*HOST_FOLDERS, ORIGIN_FILE) or name.partition("-")[0] in COPIED_FILES:
+        if name in (*HOST_FOLDERS, ORIGIN_FILE) or name.partition("-")[0] in DATABASES:
             return True
         return name.partition(SCRATCH_SUFFIX)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
 
     def _copy(self) -> Iterator[Progress]:
         yield from self._copy_blobs()
         files = self.manifest.files
-        names = [name for name in (SECRET_FILE, LOG_FILE, LOCAL_FILE) if name in files]
+        names = [
+            name for name in (SECRET_FILE, LOG_FILE, LOCAL_FILE, *SERVER_FILES) if name in files
+        ]
         for number, name in enumerate(names):
             yield Progress("restore", number, len(names))
             self._copy_file(name, read_pieces(self.backup / name))
@@ -213,7 +227,10 @@ class Restore:
             with closing(open_for_writing(scratch, LOCAL_SCHEMA)) as local, durable(local):
                 forget_beeps_default(local)
             self.links_closed = close_friend_links(scratch)
-        if name in COPIED_FILES:
+            doubt_pub_file(scratch)
+        if name in SERVER_FILES:
+            self.server = prepare_restored_server(scratch, name, self.manifest.own_sequence)
+        if name in DATABASES:
             delete_database(self._directory / name)  # an old write-ahead log must not meet it
         replace_file(scratch, self._directory / name)
         flush_folder(self._directory)
@@ -240,11 +257,14 @@ class Restore:
 
 def check_manifest(manifest: Manifest, backup: Path) -> None:
     """Raise ``StoreError`` unless this version can restore the files that a manifest lists."""
-    if LOG_FILE not in manifest.files or manifest.files.keys() - _KNOWN_FILES:
+    names = manifest.files.keys()
+    if names.isdisjoint({LOG_FILE, ROOM_FILE}) or names - _KNOWN_FILES:
         raise BackupDamaged(backup)
-    for name, kept in manifest.files.items():
-        if name in SCHEMAS and kept.format > SCHEMAS[name].version:
-            raise NewerFormat(backup / name, kept.format, SCHEMAS[name].version)
+    for name, file in manifest.files.items():
+        if name in DATABASES:
+            known_format = SERVER_FORMAT if name in SERVER_FILES else SCHEMAS[name].version
+            if file.format > known_format:
+                raise NewerFormat(backup / name, file.format, known_format)
 
 
 def refuse_used_target(directory: Path) -> None:

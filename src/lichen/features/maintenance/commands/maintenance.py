@@ -18,6 +18,7 @@ from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance import api
 from lichen.store.maintenance.report import Progress, RepairResult
+from lichen.store.maintenance.servers import ROOM_FILE
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
@@ -59,7 +60,7 @@ _PLACES = {
 
 @asynccontextmanager
 async def _maintenance_client(
-    session: Session, *, repairs: bool = False
+    session: Session, *, repairs: bool = False, backs_up: bool = False
 ) -> AsyncIterator["MaintenanceClient"]:
     """Yield a client for maintenance methods, which work without opening the stores."""
     from lichen.features.maintenance.client import (  # noqa: PLC0415 (not for --help)
@@ -69,7 +70,9 @@ async def _maintenance_client(
 
     log_to_stderr("warning")
     async with (
-        open_maintenance(session.home, session.settings, repairs=repairs) as client,
+        open_maintenance(
+            session.home, session.settings, repairs=repairs, backs_up=backs_up
+        ) as client,
         session.checking(client.peer if isinstance(client, RepairClient) else client),
     ):
         yield client
@@ -273,6 +276,7 @@ def _slowest(progress: api.RebuildProgress) -> tuple[int, int]:
     examples=(
         "lichen backup /media/stick/lichen-2026-11-26",
         "lichen backup ~/safe/lichen --with-secret    # the copy can write as you",
+        "lichen backup /var/backups/room-2026-11-26 --with-secret --home /var/lib/lichen-room",
     ),
     exits=(*DATA_EXITS, Exit.NO_IDENTITY),
 )
@@ -283,10 +287,12 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
 
     The copy is a consistent snapshot, is checked, and has a manifest with counts and hashes. Views
     are left out because they can be rebuilt. Your secret key is copied only with --with-secret.
+
+    The backup of a room or a pub also has its members, bans, invites and settings.
     """
     out = session.out
     request = api.BackUp(absolute_path(dest), with_secret)
-    async with _maintenance_client(session) as client:
+    async with _maintenance_client(session, backs_up=True) as client:
         manifest = (await watch_progress(out, request.stream(client))).manifest
     if out.is_json:
         return
@@ -296,11 +302,11 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
         feeds=WORDS.number(manifest.feeds),
         blobs=WORDS.number(manifest.blobs),
     )
+    if ROOM_FILE in manifest.files:
+        words = _("The room is backed up in {path}").format(path=dest)
     out.text(words)
     if (config := config_path(session.home.directory)).exists():
         out.info(_("The config file is not in it. Keep a copy: {path}").format(path=config))
-    if (members := session.home.directory / "pub.db").exists():
-        out.warning(_("The pub's members are not in it. Keep a copy: {path}").format(path=members))
     if session.home.is_host:
         out.warning(
             _("The members that you host are not in it. Only automatic backups include them.")

@@ -29,7 +29,8 @@ from lichen.store.maintenance.encrypted import (
 from lichen.store.maintenance.files import SECRET_FILE
 from lichen.store.maintenance.hosted_backups import has_hosted_backups
 from lichen.store.maintenance.manifest import find_plain_backups, read_manifest
-from lichen.store.maintenance.restore import Restore, refuse_used_target
+from lichen.store.maintenance.restore import Restore, not_empty, refuse_used_target
+from lichen.store.maintenance.servers import SERVER_FILES
 
 
 async def restore_backup(session: Session, path: Path, words_file: Path | None) -> Restored:
@@ -63,6 +64,8 @@ async def _restore_plain(session: Session, backup: Path, unused: Identity | None
         return await watch_progress(session.out, restore(backup, session.home))
     with store_errors():
         manifest = read_manifest(backup)
+        if not manifest.files.keys().isdisjoint(SERVER_FILES):  # no server runs in a peer's folder
+            raise not_empty(session.home.directory)
     if manifest.has_secret:
         identity = comeback.read_key_file(backup / SECRET_FILE).identity
         return await _replace_identity(session, backup, identity)

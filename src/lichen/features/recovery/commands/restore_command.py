@@ -11,6 +11,7 @@ from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.features.maintenance.api import Restored
+from lichen.features.recovery.commands.restored_server import describe_restored_server
 from lichen.features.recovery.commands.words import words_option
 from lichen.store.maintenance.report import describe_reach, describe_unread
 
@@ -24,6 +25,7 @@ MEMBERS_WAIT = _("Your members cannot write while a question is open. See: liche
         "lichen restore ~/safe/lichen --home ~/lichen-restored",
         "lichen restore /media/stick          # an encrypted backup; asks for your words",
         "lichen restore /media/stick --words words.txt",
+        "lichen restore /var/backups/room-2026-11-26 --home /var/lib/lichen-room",
     ),
     exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NOT_FOUND),
 )
@@ -39,6 +41,8 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     An encrypted backup needs your recovery words, which also restore your secret key. Of a folder
     with several backups, the one with most of your messages is taken. If you were hosted, your
     words find your backup in your host's folder.
+
+    The restore of a room or a pub signs all browsers out, and lists the roles and invites to check.
 
     Exit code 3: restored, except for pictures, messages or hosted members that were damaged or
     missing. A host's damaged address counts too.
@@ -56,6 +60,9 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
             messages=WORDS.number(messages),
             feeds=WORDS.number(feeds),
         )
+        is_room = bool(restored.server and restored.server.kind == "room")
+        if is_room:
+            words = _("The room is restored to {path}").format(path=restored.directory)
         out.text(words)
         if damaged:
             words = ngettext(
@@ -72,11 +79,14 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
             )
             out.warning(words.format(n=WORDS.number(missing)))
             out.warning(_missing_hint(restored, src))
-        warn_after_restore(out, restored)
+        if not is_room:
+            warn_after_restore(out, restored)
         if not session.home.secret.exists():
             words = _("Your secret key was not in it. Put your copy here: {path}")
             out.warning(words.format(path=restored.secret))
-        if not (restored.members and restored.members.can_publish):
+        if restored.server:
+            describe_restored_server(out, restored, restored.server)
+        elif not (restored.members and restored.members.can_publish):
             out.warning(GUARD_WAITS)
             out.warning(_("Never start the old peer again: one identity on one device."))
         members = restored.members
