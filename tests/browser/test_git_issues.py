@@ -74,3 +74,45 @@ def test_request_review_and_merge(
         assert response is not None
         assert response.ok, path
         audit_page(owner)
+
+
+def test_a_missing_base_and_a_missing_request(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
+) -> None:
+    peer = make_web_peer()
+    repo = peer.call("git.create", {"name": "notes"})
+    work = Work(tmp_path / "work", lichen_environment(peer.home)).init("master")
+    work.commit("First")
+    work.git("push", repo["url"], "master", "master:main")
+    bug = peer.call("git.issues.create", {"repo": repo["id"], "title": HOSTILE})["id"]
+    work.commit(f"Mend the roof\n\nFixes {bug[:9]}", {"a": "1"})
+    work.git("push", repo["url"], "HEAD:refs/for/master")
+    work.git("push", repo["url"], ":master")
+    stranger = f"@{'s' * 42}A=.ed25519"
+    for letter, origin in (("a", {}), ("b", {"issueAuthor": stranger})):
+        item = {"link": f"%{letter * 42}A=.sha256", "open": False, "merged": True, **origin}
+        peer.call("publish", {"type": "issue-edit", "repo": repo["id"], "issues": [item]})
+    page = open_window(peer).page
+    pulls = f"{peer.origin}/git/{segment_of(repo['id'])}/pulls"
+
+    page.goto(pulls)
+    expect(page.locator("#missing li")).to_have_count(2)
+    audit_page(page)
+    page.get_by_role("link", name="Mend the roof").click()
+    expect(page.locator("#no-base")).to_contain_text("master")
+    audit_page(page)
+    page.get_by_role("link", name="Choose another base").click()
+    page.get_by_label("Merge into").select_option("main")
+    page.get_by_role("button", name="Change the base").click()
+    expect(page.get_by_role("link", name=HOSTILE)).to_be_visible()
+    audit_page(page)
+    page.get_by_role("button", name="Merge revision 1").click()
+    expect(page.locator("#discussion .chip").first).to_have_text("Merged")
+    page.locator("#discussion .voice a").click()
+    expect(page.locator("#discussion .chip").first).to_have_text("Closed")
+    audit_page(page)
+
+    page.goto(pulls)
+    page.get_by_role("button", name="Fetch the author's messages").click()
+    expect(page.get_by_role("status").filter(has_text="saved")).to_be_visible()
+    assert peer.call("mirror.add", {"ids": [stranger]}) == {"changed": False}

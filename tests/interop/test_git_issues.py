@@ -73,3 +73,15 @@ def test_both_discuss_and_merge(make_peer: MakePeer, tmp_path: Path) -> None:
     listed = old.git("ssb", "prs", "--all", "ssb")
     assert f"closed {pull['id']}" in listed
     assert "→ master\n  New" in listed
+
+    # git-ssb keeps the old base, and follows the merge and what its description closes.
+    key = json.loads(new.run("lichen", "git", "pr", "list", "--json").stdout)["id"]
+    bug = call("git.issues.create", {"repo": url, "title": "Bug"})["id"]
+    new.git("push", "ssb", f"{commit}:refs/heads/main")
+    call("git.issues.edit", {"id": key, "base": "main", "text": f"Fixes {bug[:9]}"})
+    settle()
+    assert "→ master\n  New" in old.git("ssb", "prs", "ssb")
+    new.git("push", "-o", "head=main", "ssb", "HEAD:main")
+    settle()
+    assert f"closed {key}" in old.git("ssb", "prs", "--all", "ssb")
+    assert "closed: Bug" in old.git("ssb", "issues", "--all", "ssb")

@@ -61,6 +61,7 @@ _VERDICTS = {
     "changes": N_("{name} requested changes", name="{name}"),
 }
 _REVISES = N_("{name} pushed a new revision", name="{name}")
+_CHANGES_BASE = N_("{name} changed the base of a pull request", name="{name}")
 _MERGES = N_("{name} merged a pull request", name="{name}")
 _CLOSES = N_("{name} closed this", name="{name}")
 _REOPENS = N_("{name} reopened this", name="{name}")
@@ -201,6 +202,8 @@ def _of_event(own: FeedId, issue: Issue, event: Event, *, is_mentioned: bool) ->
         return _ASSIGNS
     if change.open is not None:
         return _REOPENS if change.open else _CLOSES
+    if change.base:
+        return _CHANGES_BASE
     if event.review and (repo.is_private or issue.author == own):
         return _VERDICTS[event.review.verdict]
     if is_post and repo.group is None:

@@ -29,6 +29,7 @@ from lichen.apps.git.issues.api import IssueWithRevisions
 from lichen.apps.git.issues.content import LIKE, IssueChange
 from lichen.apps.git.issues.rules import CheckResult, Event, Issue, Revision
 from lichen.apps.git.process import find_git
+from lichen.apps.git.team.fetch_command import fetch_command
 from lichen.feed.texts import TextError, decode_text
 from lichen.sdk import ApiError
 from lichen.sdk.cli import (
@@ -186,6 +187,13 @@ def _issue_lines(
     yield _byline(issue.id, issue, names)
     if pull := issue.pull:
         yield safe_line(f"{pull.head_repo[:9]}:{pull.head} → {pull.base}")
+        if issue.lacks_base:
+            yield _("There is no branch {name}.").format(name=safe_line(pull.base))
+            yield _base_remedy(issue)
+    for closed in issue.closes:
+        yield safe_line(f"{_('Merging closes:')} {closed.id[:9]} {closed.title}")
+    for fix in issue.fixes:
+        yield safe_line(f"{_('Pull requests that fix this:')} {fix.id[:9]} {fix.title}")
     for each in issue.revisions:
         label = _("Revision {number}").format(number=each.number)
         yield _byline(f"{label}  {each.commit[:8]}", each, names)
@@ -206,11 +214,17 @@ def _issue_lines(
             yield safe_line(f"{change} ({_('does not count')})")
         if review := event.review:
             verdict = _("Approved") if review.verdict == "approve" else _("Changes requested")
-            yield f"{verdict}: {review.commit[:8]}"
+            note = f" ({_('for an earlier base')})" if event.is_void else ""
+            yield f"{verdict}: {review.commit[:8]}{note}"
         if line := event.line:
             side = "-" if line.side == "old" else ""
             yield safe_line(f"{line.commit[:8]} {line.path}:{side}{line.number}")
         yield from _body(event, texts)
+
+
+def _base_remedy(issue: Issue) -> str:
+    remedy = _("The author or a maintainer can choose another base.")
+    return f"{remedy}\n    lichen git pr edit {issue.id[:9]} --base BRANCH"
 
 
 def _byline(label: str, item: Issue | Revision | Event, names: Names) -> str:
@@ -231,6 +245,10 @@ def _changes(change: IssueChange, names: Names) -> Iterator[str]:
     elif change.open is not None:
         state = _("Reopened") if change.open else _("Closed")
         yield f"{state} {commit}"
+    if change.pull:
+        yield f"{_('Pull request')}: {change.pull[:9]}"
+    if change.base:
+        yield f"{_('Base branch')}: {change.base}"
     if change.draft is not None:
         yield _("Draft") if change.draft else _("Ready for review")
     if change.title is not None:
@@ -266,6 +284,9 @@ async def create_command(
 @click.option("--label", help=_("Only those with this label."))
 @click.option("--assignee", metavar="WHO", help=_("Only those assigned to this person."))
 @click.option("--search", help=_("Only those with these words in title or description."))
+@click.option(
+    "--missing", is_flag=True, help=_("Only those that maintainers refer to, but you lack.")
+)
 @limit_option(50)
 @before_option
 @since_option
@@ -277,6 +298,7 @@ async def list_command(
     label: str | None,
     assignee: str | None,
     search: str | None,
+    missing: bool,
     limit: int,
     before: int | None,
 ) -> None:
@@ -284,6 +306,13 @@ async def list_command(
     above = click.get_current_context().parent
     out = session.out
     is_pulls = above is not None and above.info_name == "pr"
+    is_narrowed = bool(label or assignee or search or before)
+    if missing:
+        if is_narrowed or state:
+            raise usage_error(_("Missing ones cannot be filtered."))
+        if not await _print_missing(session, api.ListMissing(resolve_repo(repo), is_pulls)):
+            out.info(_("Nothing found."))
+        return
     request = api.ListIssues(
         repo=resolve_repo(repo),
         pulls=is_pulls,
@@ -311,6 +340,38 @@ async def list_command(
         out.info(_("Nothing found."))
     if len(found) == request.limit:
         out.info(_("For more, add: --before {number}").format(number=found[-1].received_no))
+    if not (out.is_json or is_narrowed):
+        await _print_missing(session, api.ListMissing(request.repo, is_pulls))
+
+
+async def _print_missing(session: Session, request: api.ListMissing) -> bool:
+    """Print the missing issues, and the command that fetches them. Return whether there are any."""
+    out = session.out
+    async with session.client() as client:
+        issues = [issue async for issue in request.stream(client)]
+        names = Names(client)
+        await names.learn(issue.referrer for issue in issues)
+    if out.is_json:
+        for issue in issues:
+            out.line_of_json(issue)
+    elif issues:
+        states = {"merged": _("Merged"), "closed": _("Closed")}
+        rows = [
+            (
+                issue.id[:9],
+                states.get(issue.state or "", ""),
+                names.name(issue.referrer),
+                issue.author or "?",
+            )
+            for issue in issues
+        ]
+        out.table((_("Missing here"), _("State"), _("Maintainer"), _("Author")), rows)
+        if authors := dict.fromkeys(issue.author for issue in issues if issue.author):
+            words = _("This fetches their authors' messages, without following them: {command}")
+            out.info(words.format(command=fetch_command(authors)))
+        if any(issue.author is None for issue in issues):
+            out.info(_("Where the author is unknown, ask the maintainer for their id."))
+    return bool(issues)
 
 
 @command("show", examples=("lichen git issue show %Kwa6Ey",), exits=EXITS)
@@ -339,10 +400,42 @@ async def edit_command(
     session: Session, key: str, title: str | None, text: str | None, encoding: str | None
 ) -> None:
     """Change the title or the description."""
-    issue, _text = await _read(session, key)
-    await publish_titled(
-        session, api.Edit(key, title, text=text), encoding, f"{issue.title}\n\n{issue.text}"
-    )
+    await _publish_edit(session, api.Edit(key, title, text=text), encoding)
+
+
+@command(
+    "edit",
+    examples=(
+        'lichen git pr edit %Kwa6Ey -t "Crash on exit"',
+        "lichen git pr edit %Kwa6Ey --base main",
+    ),
+    exits=EXITS,
+)
+@id_argument
+@click.option(
+    "--base", metavar="BRANCH", help=_("Where to merge. Earlier reviews will no longer count.")
+)
+@title_option
+@_text_options
+async def edit_pr_command(
+    session: Session,
+    key: str,
+    base: str | None,
+    title: str | None,
+    text: str | None,
+    encoding: str | None,
+) -> None:
+    """Change the title, the description or the base."""
+    await _publish_edit(session, api.Edit(key, title, text=text, base=base), encoding)
+
+
+async def _publish_edit(session: Session, request: api.Edit, encoding: str | None) -> None:
+    """Publish an edit. If it gives nothing to change, the editor opens with the present text."""
+    if request.base is not None and request.text is None:
+        await publish(session, request)
+        return
+    issue, _text = await _read(session, request.id)
+    await publish_titled(session, request, encoding, f"{issue.title}\n\n{issue.text}")
 
 
 @command("close", examples=("lichen git issue close %Kwa6Ey",), exits=EXITS)
@@ -597,7 +690,6 @@ def _for_pulls(shared: Any) -> Any:
 SHARED = (
     list_command,
     show_command,
-    edit_command,
     close_command,
     reopen_command,
     label_command,
@@ -606,7 +698,12 @@ SHARED = (
 )
 
 issue_command = command_group(
-    "issue", _("Issues. ID is an id or its beginning."), create_command, comment_command, *SHARED
+    "issue",
+    _("Issues. ID is an id or its beginning."),
+    create_command,
+    comment_command,
+    edit_command,
+    *SHARED,
 )
 
 pr_command = command_group(
@@ -619,5 +716,6 @@ pr_command = command_group(
     diff_command,
     checkout_command,
     merge_command,
+    edit_pr_command,
     *map(_for_pulls, SHARED),
 )

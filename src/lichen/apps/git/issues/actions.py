@@ -5,10 +5,10 @@ import os
 from collections.abc import Sequence
 
 from lichen.apps.git.content import HEADS, Content, Repo
-from lichen.apps.git.issues import api, content, pulls, queries, rules
+from lichen.apps.git.issues import api, content, fixes, pulls, queries, rules
 from lichen.apps.git.issues.content import ISSUE, PULL, IssueChange, LinePosition, Review
-from lichen.apps.git.issues.push_hook import merged_item, publish_item
-from lichen.apps.git.issues.rules import Issue
+from lichen.apps.git.issues.push_hook import note_of, publish_item
+from lichen.apps.git.issues.rules import Issue, Revision
 from lichen.apps.git.limits import WAIT_S
 from lichen.apps.git.process import read_git, run_git
 from lichen.apps.git.remote.actions import publish_push, pushable_refs, why_not_moved
@@ -100,16 +100,27 @@ async def comment(peer: Peer, request: api.Comment) -> api.Published:
         raise ApiError("usage", N_("A comment needs a text."))
     members: Content = {"type": "post", "text": text, "root": issue.id}
     members |= {"branch": [*rules.latest_of(issue)], "issue": issue.id, "repo": issue.repo.id}
+    members |= rules.encode_origin(issue)
     if request.verdict or request.path:
         revision = await pulls.open_revision(peer, issue, request.revision)
         if request.verdict:
             if issue.author == peer.id:
                 raise ApiError("refused", N_("You cannot review your own pull request."))
-            members["review"] = to_json(Review(revision.commit, request.verdict))
+            pull = pulls.pull_of(issue)
+            if request.base not in {"", pull.base}:
+                raise _changed_base(pull.base)
+            review = Review(revision.commit, request.verdict, pull.encode_base(pull.base))
+            members["review"] = to_json(review)
         if request.path:
             async with pulls.compare(peer, issue, revision, WAIT_S) as one:
                 members["line"] = to_json(await _line(one, request))
     return await _publish(peer, issue.repo, members, linked)
+
+
+def _changed_base(base: str, hint: str = "") -> ApiError:
+    """Return the error for a review or merge by somebody who has seen an earlier base."""
+    words = N_("The base is now {name}. Look at the changes again.", name=clean_line(base, 100))
+    return ApiError("refused", words, hint)
 
 
 async def _line(one: pulls.Comparison, request: api.Comment) -> LinePosition:
@@ -135,6 +146,8 @@ async def edit(peer: Peer, request: api.Edit) -> api.Published:
         if issue.state == "merged" and change.open:
             raise ApiError("refused", N_("A merged pull request cannot be reopened."))
         is_maintainer = peer.id in trust_of(peer, issue.repo).counted
+        if change.base is not None:
+            await _check_base(peer, issue, change.base, is_maintainer=is_maintainer)
         if rules.allowed(issue, change, peer.id, is_maintainer) != change:
             hint = N_(
                 "Maintainers set labels and assignees. The author changes the description. "
@@ -145,11 +158,26 @@ async def edit(peer: Peer, request: api.Edit) -> api.Published:
             {"link": feed} for feed, is_set in change.assignees.items() if is_set
         )
         item = rules.encode_change(issue, change)
-        members: Content = {"type": "issue-edit", "root": issue.id, "issues": [item]}
-        key = (await _publish(peer, issue.repo, members, linked)).id
+        key = (await _publish(peer, issue.repo, rules.encode_edit(issue.repo, item), linked)).id
     assigned = [feed for feed, is_set in change.assignees.items() if is_set]
     notes = await asyncio.to_thread(unseen_by, peer, issue, assigned)
     return api.Published(key, notes=encode_phrases(notes))
+
+
+async def _check_base(peer: Peer, issue: Issue, base: str, *, is_maintainer: bool) -> None:
+    """Raise ApiError unless the owner can make a branch the base of a pull request."""
+    if not (is_maintainer or issue.author == peer.id):
+        raise ApiError("refused", N_("Only the author and maintainers can change the base."))
+    if issue.state == "merged":
+        raise ApiError("refused", N_("This pull request is already merged."))
+    mirror = await open_mirror(peer, issue.repo)
+    bases = pulls.possible_bases(mirror, issue)
+    if base in bases:
+        return
+    if HEADS + base in mirror.refs:
+        raise ApiError("usage", N_("A branch cannot be merged into itself."))
+    hint = N_("Choose one of: {choices}", choices=clean_line(", ".join(bases), 300))
+    raise ApiError("not-found", pulls.no_branch(base).message, hint if bases else "")
 
 
 def _difference(issue: Issue, request: api.Edit, text: str) -> IssueChange:
@@ -157,6 +185,9 @@ def _difference(issue: Issue, request: api.Edit, text: str) -> IssueChange:
         raise ApiError("usage", N_("Give people by their full ids."))
     if request.draft is not None:
         pulls.pull_of(issue)
+    base = None if request.base is None else request.base.removeprefix(HEADS)
+    if base is not None and base == pulls.pull_of(issue).base:
+        base = None
     most = content.LABEL_CHARACTERS_MAX
     if not all(content.label_of(name) and len(name) <= most for name in request.labels):
         raise ApiError("usage", N_("A label has between 1 and {most} characters.", most=most))
@@ -170,6 +201,7 @@ def _difference(issue: Issue, request: api.Edit, text: str) -> IssueChange:
         text=None if request.text is None or text == issue.text else text,
         labels={name: value for name, value in labels.items() if value != (name in issue.labels)},
         assignees={who: value for who, value in people if value != (who in issue.assignees)},
+        base=base,
     )
 
 
@@ -210,22 +242,23 @@ async def merge(peer: Peer, issue: Issue, seen: str = "") -> Push:
     if issue.state != "open" or issue.is_draft:
         raise ApiError("refused", N_("Only an open pull request that is no draft can be merged."))
     known = await pulls.revisions(peer, issue)
-    wanted = pulls.pick(known, seen)
-    review = issue.reviews.get(peer.id)
-    if (review.commit if review and not seen else wanted.commit) != known[-1].commit:
-        hint = N_("Review it, or choose it when you merge.")
-        raise ApiError("refused", N_("There is a newer revision. Look at it first."), hint)
+    _check_seen(peer, issue, known, seen)
     async with pulls.compare(peer, issue, known[-1], WAIT_S) as one:
         name = HEADS + branch
-        if any(claim.name == name for claim in one.base.resolved.behind):
+        if pulls.is_awaited(one.base, branch):
             words = N_("The last push to {name} is not here yet.", name=branch)
             hint = N_("Run: {command}", command=f"lichen git sync {issue.repo.url}")
             raise ApiError("unreachable", words, hint)
         if (tip := one.base.refs.get(name)) is None:
-            raise pulls.no_branch(branch)
+            raise pulls.missing_base(issue)
         if await contains(one.path, tip, one.commit):
-            await publish_item(peer, issue.repo, merged_item(issue, one.commit))
-            notes: list[str] = [N_("Merged {id}", id=issue.id)]
+            default = one.base.head.removeprefix(HEADS)
+            items = await asyncio.to_thread(
+                fixes.merge_items, peer, issue, one.commit, branch, default
+            )
+            for item in items:
+                await publish_item(peer, issue.repo, item)
+            notes: list[str] = [*map(note_of, items)]
             return Push(one.base, one.path, {}, {}, {}, {}, notes=notes)
         waiting = await pulls.waiting_merges(one.base, issue, known)
         merged = await _same_merge(one, await _merged(peer, issue, one, tip), waiting)
@@ -233,6 +266,19 @@ async def merge(peer: Peer, issue: Issue, seen: str = "") -> Push:
         if not push.published:  # the owner has proposed this merge before
             push.notes += why_not_moved(one.base, peer.id)
         return push
+
+
+def _check_seen(peer: Peer, issue: Issue, known: Sequence[Revision], seen: str) -> None:
+    """Refuse to merge anything but what the owner has chosen as ``seen``, or else has reviewed."""
+    hint = N_("Review it, or choose it when you merge.")
+    event = None if seen else issue.last_review_by(peer.id)
+    chosen = pulls.pick(known, seen)
+    commit = event.review.commit if event and event.review else chosen.commit
+    if commit != known[-1].commit:
+        raise ApiError("refused", N_("There is a newer revision. Look at it first."), hint)
+    base_change = issue.last_change_of_base()
+    if event and event.is_void and base_change and base_change.author != peer.id:
+        raise _changed_base(pulls.pull_of(issue).base, hint)
 
 
 async def _same_merge(one: pulls.Comparison, merged: str, waiting: Sequence[Claim]) -> str:
@@ -275,7 +321,7 @@ async def _merged(peer: Peer, issue: Issue, one: pulls.Comparison, tip: str) -> 
     variables = {
         f"GIT_{who}_{key}": person[key] for who in ("AUTHOR", "COMMITTER") for key in person
     }
-    text = f"Merge: {issue.title}\n\nPull request {issue.id}\n".encode()
+    text = f"Merge: {fixes.without_keywords(issue.title)}\n\nPull request {issue.id}\n".encode()
     parents = ("-p", tip, "-p", one.commit)
     output = await read_git(
         one.path, "commit-tree", tree, *parents, data=text, environment=variables

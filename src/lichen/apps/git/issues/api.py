@@ -29,6 +29,27 @@ class Published(msgspec.Struct, frozen=True, omit_defaults=True):
     """A warning and a text to send, if the maintainers or a new assignee may not get the issue."""
 
 
+class LinkedIssue(msgspec.Struct, frozen=True):
+    """An issue or pull request to which a closing keyword leads, or from which it comes."""
+
+    id: MsgId
+    title: str
+
+
+class MissingIssue(msgspec.Struct, rename="camel"):
+    """An issue or pull request that is not here, as the maintainers' messages describe it."""
+
+    id: MsgId
+    referrer: FeedId
+    """The last maintainer who has referred to it."""
+    author: FeedId | None = None
+    """Whose feed has it. Null if only older programs have referred to it, which do not say."""
+    type: str | None = None
+    """``issue`` or ``pull-request``; null if that is unknown."""
+    state: str | None = None
+    """What a maintainer has last made it: open, closed or merged; null if none has changed that."""
+
+
 class IssueWithRevisions(Issue):
     """An issue, or a pull request with its revisions."""
 
@@ -37,6 +58,12 @@ class IssueWithRevisions(Issue):
     """Those of its repository, as the owner lists them."""
     mergers: list[FeedId] = []
     """The maintainers whose merge of the latest revision waits for the threshold."""
+    lacks_base: bool = False
+    """It is an open pull request whose base is no branch. ``git.issues.edit`` sets another."""
+    closes: list[LinkedIssue] = []
+    """The issues that the owner would close by merging this pull request."""
+    fixes: list[LinkedIssue] = []
+    """The open pull requests that say that they fix this issue."""
 
 
 class DiffPiece(msgspec.Struct, frozen=True):
@@ -88,6 +115,24 @@ class ListIssues(StreamRequest[Issue]):
     limit: Count = 100
     before: Count | None = None
     """The ``receivedNo`` below which the list continues."""
+
+    @classmethod
+    def parse(cls, args: Sequence[Json]) -> Self:
+        """Return the request for the arguments of a call. Raises ApiError."""
+        return super().parse(_from_strings(cls, args))
+
+
+class ListMissing(StreamRequest[MissingIssue]):
+    """List the issues to which maintainers refer, but which are not here. It fetches nothing.
+
+    ``mirror.add`` with an item's ``author`` fetches the feed that has the issue.
+    """
+
+    METHOD = "git.issues.missing"
+    IS_PRIVATE = True
+    repo: str
+    pulls: bool = False
+    """Lists pull requests instead."""
 
     @classmethod
     def parse(cls, args: Sequence[Json]) -> Self:
@@ -149,6 +194,8 @@ class Comment(TextRequest):
     """The file that has the line."""
     line: Count = 0
     side: Literal["old", "new"] = "new"
+    base: str = ""
+    """The base that the verdict is for. It is refused if the pull request has another by now."""
 
 
 class Edit(TextRequest):
@@ -165,6 +212,8 @@ class Edit(TextRequest):
     labels: dict[str, bool] = {}
     """True adds a label, and false removes it."""
     assignees: dict[FeedId, bool] = {}
+    base: str | None = None
+    """Another branch for a pull request to be merged into. Its reviews then no longer count."""
 
 
 class React(RepoChange[Published]):
@@ -202,8 +251,9 @@ class Merge(RepoChange[Merged]):
     """Merge the latest revision of a pull request and push the result, as a maintainer.
 
     Drafts, conflicts and branches with several merge bases are refused. So is a revision newer
-    than ``revision``, or else than the owner's last review. Failed checks and requested changes
-    only add to ``notes``.
+    than ``revision``, or else than the owner's last review. Without ``revision``, so is a base that
+    somebody else has changed since that review. Failed checks and requested changes only add to
+    ``notes``. A merge into the default branch closes the issues in ``closes``.
     """
 
     METHOD = "git.pulls.merge"

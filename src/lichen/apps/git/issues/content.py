@@ -10,10 +10,10 @@ from typing import Annotated, Literal, TypeVar
 
 import msgspec
 
-from lichen.apps.git.content import Content, listed, text_in
+from lichen.apps.git.content import HEADS, Content, is_ref_name, listed, text_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_feed_id
+from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.sdk import ApiError
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -29,7 +29,7 @@ CLOSING = re.compile(
     r"\b(?:(?:clos|resolv)(?:e[sd]?|ing)|fix(?:e[sd]|ing)?):?\s+(?:issue\s+)?(%[a-z0-9+/]{6,43})",
     re.IGNORECASE | re.ASCII,
 )
-"""Matches a closing keyword in a commit message, and captures the prefix of the issue's id."""
+"""Matches a closing keyword in a commit or a description, and captures the prefix of an id."""
 
 _Sha = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{40}\Z")]
 _Value = TypeVar("_Value")
@@ -44,11 +44,13 @@ class LinePosition(msgspec.Struct, frozen=True):
     side: Literal["old", "new"] = "new"
 
 
-class Review(msgspec.Struct, frozen=True):
+class Review(msgspec.Struct, frozen=True, omit_defaults=True):
     """A verdict on a revision."""
 
     commit: _Sha
     verdict: Literal["approve", "changes"]
+    base: str | None = None
+    """The base that the reviewer saw; None for the one with which the request was opened."""
 
 
 class IssueChange(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -63,6 +65,10 @@ class IssueChange(msgspec.Struct, frozen=True, omit_defaults=True):
     assignees: dict[FeedId, bool] = {}
     object: str | None = None
     """The commit that closes the issue, or the revision that was merged."""
+    base: str | None = None
+    """The new base. With ``merged``, the branch that was merged into, unless it is the first."""
+    pull: MsgId | None = None
+    """The pull request whose merge closes the issue."""
 
 
 def parse_as(kind: type[_Value], value: object) -> _Value | None:
@@ -103,6 +109,8 @@ def parse_change(item: Content) -> IssueChange:
     labels = parse_as(dict[str, bool], item.get("labels")) or {}
     people = parse_as(dict[str, bool], item.get("assignees")) or {}
     commit = text_in(item, "object")
+    base = text_in(item, "base")
+    pull_id = item.get("pull")
     return IssueChange(
         parse_as(bool, item.get("open")),
         parse_as(bool, item.get("merged")) or None,
@@ -112,6 +120,8 @@ def parse_change(item: Content) -> IssueChange:
         {name: labels[each] for each in labels if (name := label_of(each))},
         {feed: is_set for feed, is_set in people.items() if is_feed_id(feed)},
         commit if re.fullmatch("[0-9a-f]{40}", commit) else None,
+        base=base if is_ref_name(HEADS + base) else None,
+        pull=pull_id if is_msg_id(pull_id) else None,
     )
 
 

@@ -10,9 +10,9 @@ import msgspec
 
 from lichen.apps.git.app import issue_path
 from lichen.apps.git.content import HEADS, Repo
-from lichen.apps.git.issues import actions, api, pulls, queries
+from lichen.apps.git.issues import actions, api, fixes, missing, pulls, queries
 from lichen.apps.git.issues.checks import doubts_about
-from lichen.apps.git.issues.content import ISSUE, PULL, label_of
+from lichen.apps.git.issues.content import CLOSING, ISSUE, PULL, label_of
 from lichen.apps.git.issues.rules import Event, Issue
 from lichen.apps.git.pages.frame import NO_PAGE, mirror_of, repo_of, repo_path, show_in_repo
 from lichen.apps.git.remote.actions import pushable_refs
@@ -41,7 +41,7 @@ from lichen.sdk.web import (
     segment_of,
 )
 from lichen.text.lines import split_commas
-from lichen.words import Phrase
+from lichen.words import N_, Phrase
 
 ISSUES_SHOWN_MAX = 50
 EVENTS_SHOWN_MAX = 100
@@ -75,15 +75,22 @@ async def show_list(kind: str, visit: Visit) -> Shown:
     found = await asyncio.to_thread(
         queries.filter_issues, peer, every, ISSUES_SHOWN_MAX + 1, **filters
     )
+    # Nothing is known of their labels or words, so a filter for those leaves them out.
+    is_narrowed = any(visit.query.get(name) for name in ("label", "assignee", "search", "before"))
+    absent = (
+        [] if is_narrowed else await asyncio.to_thread(missing.missing_in, peer, mirror.repo, kind)
+    )
     data = {
+        "missing_issues": absent,
+        "baseless": [issue.id for issue in found if pulls.lacks_base(mirror, issue)],
         "tab": "pulls" if kind == PULL else "issues",
         "issues": found[:ISSUES_SHOWN_MAX],
         "has_more": len(found) > ISSUES_SHOWN_MAX,
         "wishes": filters,
     }
-    return await show_in_repo(
-        visit, mirror, "git/issues/list.html", data, (each.author for each in found)
-    )
+    people = [issue.author for issue in found]
+    people += [feed for issue in absent for feed in (issue.referrer, issue.author) if feed]
+    return await show_in_repo(visit, mirror, "git/issues/list.html", data, people)
 
 
 async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
@@ -92,7 +99,10 @@ async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
     known = await pulls.revisions(peer, issue)
     maintainers = trust_of(peer, issue.repo).counted
     mergers = await pulls.mergers_of(peer, issue, known)
+    of_base = await _describe_base(peer, issue)
     return {
+        **of_base,
+        "terms": _terms_of(issue),
         "tab": "pulls" if issue.pull else "issues",
         "issue": issue,
         "here": issue_path(issue.id),
@@ -103,8 +113,28 @@ async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
         "involved": sorted(
             {*maintainers, *issue.checkers, *queries.people_in(issue), *(e.author for e in known)}
         ),
-        "version": digest_of([issue, known, *mergers]),
+        "version": digest_of([issue, known, of_base, *mergers]),
     }
+
+
+async def _describe_base(peer: Peer, issue: Issue) -> dict[str, Any]:
+    """Return the template data that depends on the branches, for an open pull request."""
+    if issue.pull is None or issue.state != "open":
+        return {"lacks_base": False, "other_bases": [], "closes": []}
+    mirror = await open_mirror(peer, issue.repo)
+    bases = pulls.possible_bases(mirror, issue)
+    default = mirror.head.removeprefix(HEADS)
+    return {
+        "lacks_base": pulls.lacks_base(mirror, issue),
+        "other_bases": [branch for branch in bases if branch != issue.pull.base],
+        "closes": await asyncio.to_thread(fixes.closes_of, peer, issue, default),
+    }
+
+
+def _terms_of(issue: Issue) -> str:
+    """Return a digest of what decides where a merge goes, and which issues it closes."""
+    base = issue.pull.base if issue.pull else ""
+    return digest_of([base, CLOSING.findall(fixes.wording_of(issue))])
 
 
 async def show_files(visit: Visit) -> Shown:
@@ -217,7 +247,7 @@ async def new_form(is_pull: bool, visit: Visit) -> FormPage:
     if is_pull:
         mirror = await open_mirror(peer, repo)
         blank |= {"base": mirror.head.removeprefix(HEADS), "source": "", "stage": ""}
-        data["bases"] = [name.removeprefix(HEADS) for name in mirror.refs if name.startswith(HEADS)]
+        data["bases"] = pulls.branches_of(mirror)
         data["heads"] = await _heads(peer, repo, mirror.refs.get(mirror.head))
 
     async def publish(fields: Fields) -> str:
@@ -247,14 +277,22 @@ async def comment_form(visit: Visit) -> FormPage:
     """Return the discussion, with the form for a comment or review."""
     issue, seen = await issue_at(visit), visit.form.get("seen") or visit.query.get("seen", "")
     path = issue_path(issue.id)
+    seen_base = visit.form.get("seen_base") or visit.query.get("seen_base", "")
 
     async def publish(fields: Fields) -> str:
-        request = api.Comment.parse([{**fields, "id": issue.id, "revision": seen}])
+        members = {**fields, "id": issue.id, "revision": seen, "base": seen_base}
+        request = api.Comment.parse([members])
         return f"{path}#m-{segment_of(str((await actions.comment(visit.peer, request)).id))}"
 
+    description, named_issues = await asyncio.to_thread(fixes.linked_description, visit.peer, issue)
     end = min(query_number(visit, "before") or EVERYTHING, len(issue.events))
     data = {
         "seen": seen,
+        # After a refused review, the form is for the base that the page then shows.
+        "seen_base": visit.query.get("seen_base", ""),
+        "description": description,
+        "named_issues": named_issues,
+        "fixes": await asyncio.to_thread(fixes.fixes_for, visit.peer, issue),
         "span": (max(0, end - EVENTS_SHOWN_MAX), end),
         "is_proposed": "proposed" in visit.query,
         "is_writing": "text" in visit.form,
@@ -315,10 +353,12 @@ async def line_form(visit: Visit) -> FormPage:
 
 
 async def change(visit: Visit) -> Answer:
-    """Change state, title, labels or assignees. Only what the user changed is published."""
+    """Change state, title, base, labels or assignees. Only what the user changed is published."""
     form = visit.form
     key = message_at(visit)
-    members: dict[str, JsonValue] = {name: form.get(name) for name in ("open", "draft", "title")}
+    members: dict[str, JsonValue] = {
+        name: form.get(name) for name in ("open", "draft", "title", "base")
+    }
     had = {*filter(None, form.get("had", "").split(","))}
     labels = {label_of(each): each.strip() for each in split_commas(form.get("labels", ""))}
     members["labels"] = {labels.get(name, name): name in labels for name in had ^ {*labels} if name}
@@ -363,6 +403,9 @@ async def merge(visit: Visit) -> Answer:
     peer = visit.peer
     issue = await issue_at(visit)
     seen = visit.form.get("revision", "")
+    if visit.form.get("terms") not in {None, _terms_of(issue)}:
+        words = N_("The base or the description has changed. Look at it first.")
+        return await (await comment_form(visit)).show(visit, error=ApiError("refused", words))
     if issue.state == "open" and issue.objectors() and "sure" not in visit.form:
         data = await describe(peer, issue)
         data |= {"seen": seen, "doubts": await asyncio.to_thread(doubts_about, peer, issue)}

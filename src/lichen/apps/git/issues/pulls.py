@@ -46,6 +46,43 @@ def no_branch(name: str) -> ApiError:
     return ApiError("not-found", N_("There is no branch {name}.", name=clean_line(name, 100)))
 
 
+def missing_base(issue: Issue) -> ApiError:
+    """Return the error for a pull request whose base is no branch, with the remedy."""
+    hint = N_(
+        "The author or a maintainer can choose another base, on the pull request's page or with: "
+        "{command}",
+        command=f"lichen git pr edit {issue.id[:9]} --base BRANCH",
+    )
+    return ApiError("not-found", no_branch(pull_of(issue).base).message, hint)
+
+
+def is_awaited(mirror: Mirror, branch: str) -> bool:
+    """Return whether a branch has a newer value whose commits have not arrived."""
+    return any(claim.name == HEADS + branch for claim in mirror.resolved.behind)
+
+
+def lacks_base(mirror: Mirror, issue: Issue) -> bool:
+    """Return whether an open pull request is for a branch that is gone, and not just on its way."""
+    if issue.pull is None or issue.state != "open":
+        return False
+    return HEADS + issue.pull.base not in mirror.refs and not is_awaited(mirror, issue.pull.base)
+
+
+def branches_of(mirror: Mirror) -> list[str]:
+    """Return the short names of a repository's branches, the default one first."""
+    names = sorted(mirror.refs, key=lambda name: name != mirror.head)
+    return [name.removeprefix(HEADS) for name in names if name.startswith(HEADS)]
+
+
+def possible_bases(mirror: Mirror, issue: Issue) -> list[str]:
+    """Return the branches that can become the base of a pull request, the default one first."""
+    pull = pull_of(issue)
+    # Anybody else's head is a proposal, which may have the name of the branch that it is for.
+    is_head_a_branch = issue.author in mirror.trust.counted and mirror.trust.threshold == 1
+    head = pull.head if is_head_a_branch and pull.head_repo == issue.repo.id else None
+    return [branch for branch in branches_of(mirror) if branch != head]
+
+
 def head_of(peer: Peer, issue: Issue) -> Repo | None:
     """Return the head repository of a pull request, if it is stored and may be used."""
     head = queries.get_repo(peer, pull_of(issue).head_repo)
@@ -162,8 +199,15 @@ async def compare(
     head = await fetched(peer, issue, revision, wait_s)
     if wait_s:
         base = await open_mirror(peer, issue.repo)
+    pull = pull_of(issue)
+    tips = _tips(peer, base, pull.base)
+    if not tips:
+        raise missing_base(issue) if lacks_base(base, issue) else no_branch(pull.base)
+    if issue.state == "merged" and pull.base != pull.first_base:
+        # The new base may have had the revision from its first push on.
+        tips = [*_tips(peer, base, pull.first_base)[-1:], *tips]
     with bare.scratch(base.path, head.path) as path:
-        start = await _start(path, _tips(peer, base, pull_of(issue).base), revision.commit)
+        start = await _start(path, tips, revision.commit)
         yield Comparison(path, base, head, revision.commit, start)
 
 
@@ -176,9 +220,7 @@ def _tips(peer: Peer, base: Mirror, branch: str) -> list[str]:
         for claim in history.claims
         if claim.name == HEADS + branch and history.counts(claim)
     ]
-    if tips := [sha for sha in (*claimed, base.refs.get(HEADS + branch)) if sha and sha in whole]:
-        return tips
-    raise no_branch(branch)
+    return [sha for sha in (*claimed, base.refs.get(HEADS + branch)) if sha and sha in whole]
 
 
 async def _start(path: Path, tips: Sequence[str], commit: str) -> str:

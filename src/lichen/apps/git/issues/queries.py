@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from lichen.apps.git.content import Message, Repo, is_echo, is_star, text_in
 from lichen.apps.git.issues.checks import add_checks
 from lichen.apps.git.issues.content import LIKE, label_of
+from lichen.apps.git.issues.missing import find_missing, how_to_get
 from lichen.apps.git.issues.rules import Issue, resolve_issue
 from lichen.apps.git.repos import queries as repos
 from lichen.apps.git.repos.queries import SHOWN_MAX, open_repo
@@ -60,6 +61,9 @@ async def open_issue(peer: Peer, text: str) -> Issue:
         if issue := await asyncio.to_thread(get_issue, peer, await open_repo(peer, repo), key):
             await asyncio.to_thread(add_checks, peer, [issue])
             return issue
+    if text and (missing := await asyncio.to_thread(find_missing, peer, f"%{text}")):
+        words = N_("{id} is not here.", id=missing.id)
+        raise ApiError("not-found", words, await asyncio.to_thread(how_to_get, peer, missing))
     raise ApiError(
         "not-found",
         N_("No issue or pull request found for {text}.", text=f"%{text}"),

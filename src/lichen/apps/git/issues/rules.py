@@ -1,6 +1,10 @@
 """Pure rules for the state of an issue or pull request, and for whose changes count.
 
 The same messages and maintainers give the same state, in whatever order they arrived.
+
+The base of a pull request can change. A review is *void* if the base changed after it, or if it was
+written for another base than the request had by then. Reviews and merges therefore name their base.
+One that names none is for the first base, which is the only one that older programs know.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -11,7 +15,7 @@ import msgspec
 
 from lichen.apps.git.content import HEADS, Content, Message, Repo, Update, is_sha, listed, text_in
 from lichen.apps.git.issues import content
-from lichen.apps.git.issues.content import PULL, IssueChange, LinePosition, Review, parse_as
+from lichen.apps.git.issues.content import ISSUE, PULL, IssueChange, LinePosition, Review, parse_as
 from lichen.apps.git.rules import in_order
 from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import FeedId, MsgId
@@ -34,6 +38,8 @@ class Event(msgspec.Struct, rename="camel"):
     line: LinePosition | None = None
     review: Review | None = None
     reactions: dict[str, list[FeedId]] = {}
+    is_void: bool = False
+    """The review does not count, because the base has changed."""
 
 
 class Pull(msgspec.Struct, frozen=True, rename="camel"):
@@ -45,6 +51,12 @@ class Pull(msgspec.Struct, frozen=True, rename="camel"):
     first: str | None
     sequence: int
     """The sequence of the pull request in its author's feed."""
+    first_base: str = ""
+    """The base with which the pull request was opened."""
+
+    def encode_base(self, base: str) -> str | None:
+        """Return the member ``base`` of a review or merge that is for a branch."""
+        return None if base == self.first_base else base
 
 
 class Revision(msgspec.Struct, frozen=True, rename="camel"):
@@ -89,10 +101,21 @@ class Issue(msgspec.Struct, rename="camel"):
         asking = (feed for feed, review in self.reviews.items() if review.verdict == "changes")
         return [*failed, *(feed for feed in asking if feed not in self.checkers)]
 
+    def last_review_by(self, reviewer: FeedId) -> Event | None:
+        """Return the event with a person's last review, even if that is void."""
+        reviews = (event for event in reversed(self.events) if event.review)
+        return next((event for event in reviews if event.author == reviewer), None)
+
+    def last_change_of_base(self) -> Event | None:
+        """Return the event that set the present base; None if the base has never changed."""
+        return next((event for event in reversed(self.events) if event.change.base), None)
+
 
 def apply_checks(issue: Issue, commit: str, checkers: Iterable[FeedId]) -> None:
     """Set the results for a revision. The author has none, since they cannot review it."""
-    reviews = ((each.author, each.review) for each in issue.events if each.review)
+    reviews = (
+        (each.author, each.review) for each in issue.events if each.review and not each.is_void
+    )
     verdicts = {feed: review.verdict for feed, review in reviews if review.commit == commit}
     results: dict[str | None, CheckResult] = {"approve": "passed", "changes": "failed"}
     issue.checkers = {
@@ -115,7 +138,14 @@ def resolve_issue(repo: Repo, root: Message, answers: Iterable[Message], trust: 
         base, source, head = (
             text_in(root.content, name) for name in ("branch", "head_repo", "head_branch")
         )
-        issue.pull = Pull(base, source, head, first if is_sha(first) else None, root.sequence)
+        issue.pull = Pull(
+            base=base,
+            head_repo=source,
+            head=head,
+            first=first if is_sha(first) else None,
+            sequence=root.sequence,
+            first_base=base,
+        )
         issue.is_draft = root.content.get("draft") is True
     for message in _ordered(root.key, answers):
         event = _event_of(issue, message, trust.counts(message))
@@ -132,24 +162,41 @@ def resolve_issue(repo: Repo, root: Message, answers: Iterable[Message], trust: 
 def allowed(issue: Issue, change: IssueChange, author: FeedId, is_maintainer: bool) -> IssueChange:
     """Return the part of a change that counts."""
     if not issue.pull:
-        change = msgspec.structs.replace(change, merged=None, draft=None)
+        change = msgspec.structs.replace(change, merged=None, draft=None, base=None)
+    if issue.state == "merged" and not (change.merged and is_maintainer):
+        change = msgspec.structs.replace(change, base=None)
     if author != issue.author:
         return msgspec.structs.replace(change, text=None) if is_maintainer else IssueChange()
     if is_maintainer:
         return change
     is_open = None if issue.state == "merged" else change.open
-    return IssueChange(is_open, None, change.draft, change.title, change.text)
+    return IssueChange(is_open, None, change.draft, change.title, change.text, base=change.base)
 
 
 def latest_of(issue: Issue) -> list[MsgId]:
     """Return the messages that a new one must link to be ordered after all known ones."""
     changes = [each.id for each in issue.events if each.change != IssueChange()]
-    return list(dict.fromkeys([*changes[-1:], issue.events[-1].id if issue.events else issue.id]))
+    links = [*changes[-1:], issue.events[-1].id if issue.events else issue.id]
+    # A review that some peer ordered before the change of the base would be void there.
+    if base_change := issue.last_change_of_base():
+        links.insert(0, base_change.id)
+    return list(dict.fromkeys(links))
+
+
+def encode_origin(issue: Issue) -> Content:
+    """Return the members that tell a reader who lacks an issue what it is, and whose."""
+    return {"issueAuthor": issue.author, "issueType": PULL if issue.pull else ISSUE}
 
 
 def encode_change(issue: Issue, change: IssueChange) -> Content:
     """Return an item of ``issues``."""
-    return {"link": issue.id, **msgspec.to_builtins(change), "branch": [*latest_of(issue)]}
+    item = {"link": issue.id, **msgspec.to_builtins(change), "branch": [*latest_of(issue)]}
+    return item | encode_origin(issue)
+
+
+def encode_edit(repo: Repo, item: Content) -> Content:
+    """Return the message that publishes one item of ``issues``."""
+    return {"type": "issue-edit", "root": item["link"], "repo": repo.id, "issues": [item]}
 
 
 def _ordered(issue: MsgId, answers: Iterable[Message]) -> list[Message]:
@@ -187,8 +234,12 @@ def _apply(issue: Issue, event: Event) -> None:
     change = event.change
     issue.events.append(event)
     issue.comments += bool(event.text)
-    if event.review:
-        issue.reviews[event.author] = event.review
+    if issue.pull:
+        _apply_base(issue, issue.pull, change)
+    if issue.pull and event.review:
+        event.is_void = (event.review.base or issue.pull.first_base) != issue.pull.base
+        if not event.is_void:
+            issue.reviews[event.author] = event.review
     if change.merged:
         issue.state = "merged"
         issue.closed_by = event
@@ -208,6 +259,17 @@ def _apply(issue: Issue, event: Event) -> None:
     issue.assignees = _changed(issue.assignees, change.assignees)
 
 
+def _apply_base(issue: Issue, pull: Pull, change: IssueChange) -> None:
+    """Set the base that a change gives, or the one into which it has merged."""
+    if change.merged:
+        issue.pull = msgspec.structs.replace(pull, base=change.base or pull.first_base)
+    elif change.base and change.base != pull.base:
+        issue.pull = msgspec.structs.replace(pull, base=change.base)
+        issue.reviews = {}
+        for event in issue.events:
+            event.is_void = event.review is not None
+
+
 def _changed(names: Iterable[_Name], changes: Mapping[_Name, bool]) -> list[_Name]:
     return sorted(name for name in {*names, *changes} if changes.get(name, True))
 
@@ -216,7 +278,8 @@ def revisions_of(issue: Issue, updates: Sequence[Update], trust: Trust) -> list[
     """Return the revisions of a pull request, from the updates of its head repository in order."""
     pull = issue.pull
     assert pull is not None, "an issue has no revisions"
-    is_to_itself = (pull.head_repo, pull.head) == (issue.repo.id, pull.base)
+    # The maintainers' pushes to a base are no revisions, even if the author's branch has its name.
+    is_to_itself = pull.head_repo == issue.repo.id and pull.head in {pull.base, pull.first_base}
     name = HEADS + pull.head
     updates = [
         each

@@ -2,16 +2,19 @@
 
 import asyncio
 from collections.abc import AsyncIterator
+from contextlib import suppress
 
 from msgspec.structs import asdict
 
-from lichen.apps.git.issues import actions, api, pulls, queries
+from lichen.apps.git.content import HEADS
+from lichen.apps.git.issues import actions, api, fixes, missing, pulls, queries
 from lichen.apps.git.issues.content import ISSUE, PULL
 from lichen.apps.git.issues.rules import Event, Issue
 from lichen.apps.git.limits import WAIT_S
+from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.queries import open_repo, trust_of
 from lichen.apps.git.repos.status import encode_phrases
-from lichen.sdk import EVERYTHING, Peer, method_table
+from lichen.sdk import EVERYTHING, ApiError, Peer, method_table
 
 PIECE_CHARACTERS = 8_000
 """A diff is sent in pieces, each of which fits into a packet of the local socket."""
@@ -28,9 +31,25 @@ async def _list(peer: Peer, request: api.ListIssues) -> AsyncIterator[Issue]:
         yield issue
 
 
+async def _list_missing(peer: Peer, request: api.ListMissing) -> AsyncIterator[api.MissingIssue]:
+    await queries.folded(peer)
+    repo = await open_repo(peer, request.repo)
+    kind = PULL if request.pulls else ISSUE
+    for issue in await asyncio.to_thread(missing.missing_in, peer, repo, kind):
+        yield issue
+
+
 async def _read(peer: Peer, request: api.Read) -> AsyncIterator[api.IssueWithRevisions | Event]:
     issue = await queries.open_issue(peer, request.id)
     await asyncio.to_thread(queries.add_reactions, peer, issue)
+    lacks_base = False
+    closes = []
+    if issue.pull and issue.state == "open":
+        with suppress(ApiError):  # a discussion can be read without git, and on a full disk
+            mirror = await open_mirror(peer, issue.repo)
+            lacks_base = pulls.lacks_base(mirror, issue)
+            default = mirror.head.removeprefix(HEADS)
+            closes = await asyncio.to_thread(fixes.closes_of, peer, issue, default)
     events, issue.events = issue.events, []
     trust = await asyncio.to_thread(trust_of, peer, issue.repo)
     known = await pulls.revisions(peer, issue)
@@ -39,6 +58,9 @@ async def _read(peer: Peer, request: api.Read) -> AsyncIterator[api.IssueWithRev
         revisions=known,
         maintainers=[trust.owner, *trust.named],
         mergers=await pulls.mergers_of(peer, issue, known),
+        lacks_base=lacks_base,
+        closes=closes,
+        fixes=await asyncio.to_thread(fixes.fixes_for, peer, issue),
     )
     for event in events:
         yield event
@@ -74,6 +96,7 @@ async def _merge(peer: Peer, request: api.Merge) -> api.Merged:
 
 METHODS = method_table(
     _list,
+    _list_missing,
     _read,
     _diff,
     _locate,

@@ -1,0 +1,115 @@
+"""``Fixes %id`` in the description of a pull request."""
+
+from typing import Any
+
+import pytest
+from pull_requests import MAIN, change_as, issue_of, offer
+
+from lichen.apps.git.app import issue_path
+from lichen.apps.git.pages.frame import repo_path
+from lichen.node.interface.paths import segment_of
+
+
+async def open_issue(made: Any, title: str = "Leak") -> str:
+    created = await made.site.call("git.issues.create", {"repo": made.repo.id, "title": title})
+    return created["id"]
+
+
+@pytest.mark.parametrize("way", ["button", "method", "push", "merged before"])
+def test_it_links_and_closes_at_the_merge(visit: Any, project: Any, writer: Any, way: str) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"})
+        by_prefix, by_id, only_named = [await open_issue(made, title) for title in "ABC"]
+        text = f"Mend\n\nThis fixes {by_prefix[:7]}. Resolves: {by_id}\nSee {only_named}"
+        if way == "merged before":
+            commit = made.work.commit("Offer")
+            await made.push()
+            author = writer(1)
+            repos = dict.fromkeys(("project", "head_repo"), made.repo.id)
+            key = author.write(
+                type="pull-request", branch="main", head_commit=commit, text=text, **repos
+            )
+            await site.receive(author)
+        else:
+            key, commit = await offer(made, writer(1), text=text)
+        page = (await site.get(issue_path(key))).text
+        description = page.partition('class="voice"')[2].partition("</div>")[0]
+        assert [description.count(issue_path(id_)) for id_ in (by_prefix, by_id)] == [1, 1]
+        assert "Merging closes" in page
+        assert issue_path(key) in (await site.get(issue_path(by_prefix))).text
+        assert (await issue_of(made, by_prefix)).state == "open"
+
+        if way == "button":
+            await site.post(f"{issue_path(key)}/merge", {"revision": commit})
+        elif way == "push":
+            await made.push({MAIN: commit})
+        else:
+            await site.call("git.pulls.merge", {"id": key})
+        issues = [await issue_of(made, id_) for id_ in (key, by_prefix, by_id, only_named)]
+        assert [issue.state for issue in issues] == ["merged", "closed", "closed", "open"]
+        assert issue_path(key) in (await site.get(issue_path(by_prefix))).text
+
+    visit(scene)
+
+
+def test_later_edits_close_nothing(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"})
+        author = writer(1)
+        approved, smuggled, late = [await open_issue(made, title) for title in "ABC"]
+        key, commit = await offer(made, author, text=f"Mend\n\nFixes {approved[:9]}")
+        await site.call("git.issues.comment", {"id": key, "verdict": "approve"})
+        # It links nothing and has an early date, so it is listed before the approval.
+        wording = f"Fixes {approved}, fixes {smuggled}"
+        item = {"link": key, "title": wording, "text": wording}
+        author.write(type="issue-edit", issues=[item])
+        await site.receive(author)
+        made.work.git("reset", "--hard", f"{commit}~")
+        await made.push({MAIN: made.work.commit("Meanwhile")})
+        await site.call("git.pulls.merge", {"id": key})
+        await change_as(made, author, key, text=f"Fixes {late}")
+        made.work.git("pull", "-q", str((await made.mirror()).path), "main")
+        await made.push({MAIN: made.work.commit("Next")})
+        states = [(await issue_of(made, id_)).state for id_ in (approved, smuggled, late)]
+        assert states == ["closed", "open", "open"]
+
+    visit(scene)
+
+
+def test_only_the_default_branch_closes(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"})
+        await made.push({"refs/heads/side": made.work.refs()[MAIN]})
+        issue = await open_issue(made)
+        key, _commit = await offer(made, writer(1), "side", f"Mend\n\nFixes {issue}")
+        assert "Merging closes" not in (await site.get(issue_path(key))).text
+        assert (await site.call("git.pulls.merge", {"id": key}))["state"] == "merged"
+        assert (await issue_of(made, issue)).state == "open"
+
+    visit(scene)
+
+
+def test_a_private_request_leaves_public_issues_alone(visit: Any, project: Any) -> None:
+    async def scene(site: Any) -> None:
+        public = await project(site, {"a": "1"})
+        private = await project(site, {"s": "1"}, name="secret", recps=[])
+        public_issue = await open_issue(public)
+        private_issue = await open_issue(private, "Hush")
+        options = {"description": f"Fixes {public_issue[:9]}, fixes {private_issue[:9]}"}
+
+        await public.push({"refs/for/main": public.work.commit("Open")}, options=options)
+        (public_pull,) = (await site.get(f"{repo_path(public.repo)}/pulls.json")).json()["issues"]
+        page = (await site.get(issue_path(public_pull["id"]))).text
+        assert "Hush" not in page
+        assert segment_of(private_issue) not in page
+
+        count = len(site.own_messages())
+        commit = private.work.commit("Quiet")
+        await private.push({"refs/for/main": commit}, options=options)
+        assert "Quiet" not in (await site.get(issue_path(public_issue))).text
+        await private.push({MAIN: commit})
+        assert (await issue_of(private, private_issue)).state == "closed"
+        assert (await issue_of(public, public_issue)).events == []
+        assert {type(content) for content in site.own_messages()[count:]} == {str}
+
+    visit(scene)

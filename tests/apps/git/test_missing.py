@@ -1,0 +1,109 @@
+"""Issues and pull requests to which maintainers refer, but which a peer lacks."""
+
+import asyncio
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+from scenes import befriend
+from working import Work, lichen_environment
+
+from lichen.apps.git.issues import missing, queries
+from lichen.apps.git.pages.frame import repo_path
+from lichen.node.errors import ApiError
+
+
+async def missing_of(made: Any, kind: str) -> list[Any]:
+    await queries.folded(made.peer)
+    return missing.missing_in(made.peer, made.repo, kind)
+
+
+def test_only_maintainers_references_count(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"})
+        elsewhere = await project(site, name="other")
+        maintainer, stranger, liar = (writer(number) for number in (1, 2, 3))
+        await made.change(add=[maintainer.id])
+        issue, old, made_up = (
+            stranger.write(type="issue", project=made.repo.id, text=title) for title in "ABC"
+        )
+        origin = {"issueAuthor": stranger.id, "issueType": "issue"}
+        maintainer.write(type="post", text="Seen", repo=made.repo.id, issue=issue, **origin)
+        liar.write(type="post", text="Look", repo=made.repo.id, issue=made_up, **origin)
+        odd = {"link": old, "open": False, "merged": True, "issueAuthor": [], "issueType": {}}
+        await made.push_as(maintainer, {}, packs=[], issues=[odd, 3, {"link": "x"}])
+        await site.receive(liar)
+
+        assert [(one.id, one.author) for one in await missing_of(made, "issue")] == [
+            (issue, stranger.id)
+        ]
+        (pull,) = await missing_of(made, "pull-request")
+        assert (pull.id, pull.author, pull.state) == (old, None, "merged")
+        assert await missing_of(elsewhere, "issue") == []
+        root = repo_path(made.repo)
+        assert f'name="who" value="{stranger.id}"' in (await site.get(f"{root}/issues")).text
+        assert "for the id of its author" in (await site.get(f"{root}/pulls")).text
+        for text, hint in ((issue, "mirror add"), (old[:8], "Ask them"), (made_up, "Check the id")):
+            with pytest.raises(ApiError) as error:
+                await queries.open_issue(made.peer, text)
+            assert hint in error.value.hint
+
+        await made.peer.publish([{"type": "contact", "contact": stranger.id, "blocking": True}])
+        await site.receive()
+        while made.peer.relation(stranger.id) != -1:  # noqa: ASYNC110 (there is no event for it)
+            await asyncio.sleep(0.01)
+        assert await missing_of(made, "issue") == []
+
+    visit(scene)
+
+
+def test_a_private_repository_lists_them_too(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, recps=[])
+        stranger = writer(1)
+        key = stranger.write(type="issue")
+        comment = {"type": "post", "text": "Seen", "repo": made.repo.id, "issue": key}
+        await made.peer.publish([{**comment, "issueAuthor": stranger.id, "recps": [made.peer.id]}])
+        assert [one.author for one in await missing_of(made, "issue")] == [stranger.id]
+
+    visit(scene)
+
+
+def test_one_step_fetches_a_strangers_merged_request(start_peer: Any, tmp_path: Path) -> None:
+    owner, member, stranger = (start_peer() for _ in range(3))
+    befriend(owner, member)
+    owner.call("mirror.add", {"ids": [stranger.feed]})
+    stranger.call("mirror.add", {"ids": [owner.feed]})
+    url = owner.call("git.create", {"name": "notes"})["url"]
+    owners, members, strangers = (
+        Work(tmp_path / "work", lichen_environment(peer.home)) for peer in (owner, member, stranger)
+    )
+    owners.init().commit("First")
+    owners.git("push", url, "main")
+    stranger.connect(owner.address)
+    stranger.wait_for({owner.feed: owner.received(owner.feed)})
+    strangers.commit("Offer")
+    strangers.git("push", url, "HEAD:refs/for/main")
+    owner.wait_for({stranger.feed: stranger.received(stranger.feed)})
+    owners.git("push", url, "main")
+    member.connect(owner.address)
+    member.wait_for({owner.feed: owner.received(owner.feed)})
+
+    def listed(*options: str) -> Any:
+        done = members.run("lichen", "git", "pr", "list", url, *options)
+        assert done.returncode == 0, done.stderr.decode()
+        return done
+
+    absent = json.loads(listed("--missing", "--json").stdout)
+    assert (absent["author"], absent["state"]) == (stranger.feed, "merged")
+    assert listed("--state", "all", "--json").stdout == b""
+    shown = listed()
+    assert absent["id"][:9] in shown.stdout.decode()
+    assert f"lichen mirror add {stranger.feed}" in shown.stderr.decode()
+    assert member.received(stranger.feed) == 0
+
+    assert members.run("lichen", "mirror", "add", stranger.feed).returncode == 0
+    member.wait_for({stranger.feed: stranger.received(stranger.feed)})
+    assert listed("--missing", "--json").stdout == b""
+    assert json.loads(listed("--state", "merged", "--json").stdout)["title"] == "Offer"
