@@ -1,0 +1,67 @@
+"""Which proposals for a branch that does not exist are finished, and so no longer offered.
+
+A contributor's branch exists only as a proposal, which nobody else can delete. It is finished once
+the default branch has merged it, or once maintainers have taken it up and deleted the branch. If
+its author pushes further commits, those are a proposal again.
+"""
+
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from pathlib import Path
+
+from lichen.apps.git.content import HEADS
+from lichen.apps.git.repos import checks
+from lichen.apps.git.rules import Claim
+
+
+async def find_finished(
+    path: Path,
+    proposals: Collection[Claim],
+    *,
+    claims: Sequence[Claim],
+    counts: Callable[[Claim], bool],
+    default: Claim | None,
+    contains: Callable[[str, str], Awaitable[bool]],
+) -> set[Claim]:
+    """Return the finished ones among proposals for refs that do not exist.
+
+    ``claims`` are all usable ones of the repository, oldest first, and ``counts`` says which are
+    maintainers'. ``default`` is the one that gives the default branch its value.
+    """
+    branches = [claim for claim in proposals if claim.name.startswith(HEADS)]
+    if not branches:
+        return set()
+    positions = {claim: position for position, claim in enumerate(claims)}
+    counting: dict[str, list[Claim]] = {}
+    for claim in filter(counts, claims):
+        counting.setdefault(claim.name, []).append(claim)
+
+    def value_before(name: str, later: Claim) -> str | None:
+        """Return the last commit that a maintainer had pushed to a branch before a claim."""
+        earlier = (claim for claim in counting.get(name, ()) if positions[claim] < positions[later])
+        return next(filter(None, reversed([claim.sha for claim in earlier])), None)
+
+    finished = set()
+    for proposal in branches:
+        last = counting.get(proposal.name, [proposal])[-1]
+        is_deleted_later = last.sha is None and positions[last] > positions[proposal]
+        deleted_tip = value_before(proposal.name, last) if is_deleted_later else None
+        if deleted_tip and await contains(deleted_tip, str(proposal.sha)):
+            finished.add(proposal)
+    # A maintainer's proposal is a vote for creating the branch, even if its commits are merged.
+    candidates = [
+        proposal
+        for proposal in branches
+        if default and not counts(proposal) and positions.get(default, -1) > positions[proposal]
+    ]
+    if default is None or not candidates:
+        return finished
+    commits = {str(proposal.sha) for proposal in candidates}
+    unmerged = await checks.find_unmerged(path, commits, str(default.sha))
+    for proposal in candidates:
+        if proposal.sha in unmerged:
+            continue
+        # A branch that was pushed without commits of its own has only begun.
+        start = value_before(default.name, proposal)
+        if not (start and await contains(start, str(proposal.sha))):
+            finished.add(proposal)
+    return finished
