@@ -252,7 +252,10 @@ async def _dropped_commits(mirror: Mirror) -> list[str]:
 
 def _tracked_proposals(mirror: Mirror, own: FeedId, tracked: list[str]) -> dict[str, str]:
     """Return own proposals of new branches. After ``push -u``, ``git pull`` fails without them."""
-    mine = mirror.resolved.pushed.get(own, {})
+    # Only open proposals: a branch that is merged or deleted must go with ``fetch --prune``.
+    mine = {
+        claim.name: claim for claim in mirror.resolved.proposals.values() if claim.author == own
+    }
     found = {name: str(mine[name].sha) for name in mine.keys() & {*tracked} - mirror.refs.keys()}
     clashing = rules.clashing({*mirror.refs, *found})
     return {name: found[name] for name in found.keys() - {*clashing, *clashing.values()}}

@@ -13,6 +13,7 @@ from lichen.apps.git.limits import PROPOSALS_MAX, STRANGER_HALVINGS_MAX
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.ancestry import Ancestry
 from lichen.apps.git.repos.bare import Record
+from lichen.apps.git.repos.finished import find_finished
 from lichen.apps.git.rules import Claim, Conflict
 from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import FeedId, MsgId
@@ -259,8 +260,17 @@ class RefResolver:
                 is_replaced = is_added and base is not None and claim not in shown
                 if (proposes or is_replaced) and (base is None or base.sha != claim.sha):
                     by_name[name].append(claim)
+        finished = await find_finished(
+            self._path,
+            [claim for name in by_name.keys() - resolved.chosen.keys() for claim in by_name[name]],
+            claims=list(filter(self._is_usable, history.claims)),
+            counts=history.counts,
+            default=resolved.chosen.get(resolved.head),
+            contains=self._ancestry.contains,
+        )
         found: dict[str, Claim] = {}
-        for name, offered in by_name.items():
+        for name, claims_on_ref in by_name.items():
+            offered = [claim for claim in claims_on_ref if claim not in finished]
             unmerged = {str(claim.sha) for claim in offered}
             base = resolved.chosen.get(name) or resolved.chosen.get(conflict_base(name) or "")
             if base is None and name.startswith(HEADS + REQUEST_PREFIX):

@@ -149,6 +149,8 @@ def _of_issues(effects: Effects) -> Iterator[Phrase]:
             yield N_("{id} “{title}” is closed.", **named)
         elif (old.title, old.labels, old.assignees) != (new.title, new.labels, new.assignees):
             yield N_("{id} “{title}” gets another title, labels or assignees.", **named)
+        elif old.pull != new.pull:
+            yield N_("{id} “{title}” gets another base.", **named)
 
 
 def _kept(peer: Peer, effects: Effects) -> Iterator[Phrase]:
