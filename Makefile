@@ -323,8 +323,9 @@ bench-radio: setup ## measure radio: packed sizes, then simulated stations besid
 bench-reach: setup ## measure the time until a router has mapped a port, by each protocol; needs root
 	$(BIN)/python bench/reach.py
 
-bench-rooms: setup js ## measure rooms and invites, ssb-room in the same run
+bench-rooms: setup js ## measure rooms, pubs and invites, ssb-room and ssb-server in the same run
 	$(BIN)/python bench/rooms.py
+	$(BIN)/python bench/pub_crowd.py
 	$(BIN)/python bench/friend_links.py
 
 bench-search: setup js ## measure full-text search, ssb-search2 in the same run
