@@ -18,7 +18,7 @@ def open_at(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Open:
     """Open the ledger so long after the computer started. The loop's clock shows 0."""
 
     def open_it(boot: float, wall: float = 2e9) -> Ledger:
-        monkeypatch.setattr(ledger, "read_clocks", lambda: Clocks(0, boot, wall))
+        monkeypatch.setattr(ledger, "read_clocks", lambda: Clocks(0, boot, wall, 0))
         return Ledger(tmp_path)
 
     return open_it

@@ -30,13 +30,18 @@ class Machine:
     """A machine whose clocks and routes a test sets."""
 
     def __init__(self) -> None:
-        self.clocks = Clocks(loop=1000.0, boot=5000.0, wall=1.6e9)
+        self.clocks = Clocks(loop=1000.0, boot=5000.0, wall=1.6e9, processor=0.0)
         self.ways = {WORLD[0]: "10.0.0.2", WORLD[1]: ""}
         self.reported: list[events.Event] = []
 
-    def pass_time(self, loop_s: float, boot_s: float, wall_s: float) -> None:
+    def pass_time(self, loop_s: float, boot_s: float, wall_s: float, busy_s: float = 0.0) -> None:
         before = self.clocks
-        self.clocks = Clocks(before.loop + loop_s, before.boot + boot_s, before.wall + wall_s)
+        self.clocks = Clocks(
+            before.loop + loop_s,
+            before.boot + boot_s,
+            before.wall + wall_s,
+            before.processor + busy_s,
+        )
 
 
 @pytest.fixture
@@ -76,8 +81,16 @@ def test_nothing_is_reported_for_an_ordinary_moment(machine: Machine) -> None:
         ({"loop_s": 60.0, "boot_s": 60.0, "wall_s": 60.0}, None),
         ({"loop_s": 2.0, "boot_s": 3600.0, "wall_s": 3600.0}, (1.6e9 - 1000 + 3598) * 1000),
         ({"loop_s": 2.0, "boot_s": 2.0, "wall_s": 3600.0}, (1.6e9 - 1000 + 3598) * 1000),
+        ({"loop_s": 9.0, "boot_s": 19.0, "wall_s": 19.0, "busy_s": 9.0}, (1.6e9 - 990) * 1000),
+        ({"loop_s": 600.0, "boot_s": 600.0, "wall_s": 600.0, "busy_s": 2.0}, None),
     ],
-    ids=["process was stopped", "machine slept", "virtual machine was stopped"],
+    ids=[
+        "process was stopped",
+        "machine slept",
+        "virtual machine was stopped",
+        "busy machine slept briefly",
+        "busy machine slept on Windows",
+    ],
 )
 def test_a_suspension_is_reported(
     machine: Machine, passed: dict[str, float], clock_ms: float | None
@@ -85,6 +98,11 @@ def test_a_suspension_is_reported(
     reported = look_after(machine, **passed)
     assert reported[-1] == events.Resumed()
     assert reported[:-1] == ([] if clock_ms is None else [events.ClockSet(clock_ms)])
+
+
+@pytest.mark.parametrize("busy_s", [30.0, 3.0], ids=["own processor", "shared processor"])
+def test_a_long_turn_of_the_loop_is_no_suspension(machine: Machine, busy_s: float) -> None:
+    assert look_after(machine, loop_s=30.0, boot_s=30.0, wall_s=30.0, busy_s=busy_s) == []
 
 
 def test_a_clock_that_was_set_back_is_reported(machine: Machine) -> None:

@@ -2,6 +2,9 @@
 
 Every two seconds the monitor compares the clocks, and asks the routing table for the source address
 towards the internet and each connected peer. This sends no packets. Changes go to the core.
+
+A check is late after sleep, after the process was stopped, and after a long turn of the loop. Only
+the first two give a reason to doubt the connections. A long turn differs in using the processor.
 """
 
 import asyncio
@@ -51,7 +54,7 @@ class _InterfaceAddress(Protocol):
 
 
 class Clocks(msgspec.Struct, frozen=True):
-    """The readings of three clocks at one moment, in seconds."""
+    """The readings of four clocks at one moment, in seconds."""
 
     loop: float
     """The clock of the event loop; on Linux it stops during sleep."""
@@ -59,11 +62,13 @@ class Clocks(msgspec.Struct, frozen=True):
     """A monotonic clock that runs during sleep."""
     wall: float
     """The wall clock, which users and time servers may set."""
+    processor: float
+    """The processor time that this process has used."""
 
 
 def read_clocks() -> Clocks:
-    """Read the three clocks."""
-    return Clocks(time.monotonic(), since_boot_s(), time.time())
+    """Read the four clocks."""
+    return Clocks(time.monotonic(), since_boot_s(), time.time(), time.process_time())
 
 
 class NetworkMonitor:
@@ -108,7 +113,11 @@ class NetworkMonitor:
             self._report(events.ClockSet(start_s * 1000))
         # In a paused virtual machine, only the wall clock shows the gap.
         passed_s = max(now.boot - before.boot, now.wall - before.wall)
-        if passed_s >= limits.MONITOR_S + limits.SUSPENDED_S_MIN:
+        has_slept = passed_s - (now.loop - before.loop) >= limits.SUSPENDED_S_MIN
+        # The loop's clock runs on while the process is stopped, and on Windows also during sleep.
+        is_late = passed_s >= limits.MONITOR_S + limits.SUSPENDED_S_MIN
+        was_busy = now.processor - before.processor >= passed_s * limits.BUSY_SHARE_MIN
+        if has_slept or (is_late and not was_busy):
             log.info("stood-still", seconds=round(passed_s))
             self._report(events.Resumed())
 

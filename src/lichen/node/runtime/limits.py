@@ -6,9 +6,14 @@ NEXT_ENDPOINT_S = 0.25  # between dials to the endpoints of one address, as in R
 ENDPOINTS_MAX = 16  # tried for one address: a name may have any number of IP addresses
 MONITOR_S = 2.0  # between two checks of clocks and routes, which take some 60 µs each
 SUSPENDED_S_MIN = 5.0  # a process that did not run for this long may have lost connections
+BUSY_SHARE_MIN = 0.05  # a process that had this share of a processor was busy, not suspended
+BEAT_S = 0.25  # between two checks for a stall of the event loop: short beside any peer's deadline
+BEAT_LATE_S = 0.1  # a check that is later than this has found one; timers are never quite punctual
+PACED_S_MAX = 0.05  # of one turn for the store's results; a pub sends each to all its members
 CLOCK_ERROR_S = 1.0  # a smaller change of the wall clock is drift correction, not a step
 CLOSE_S_MAX = 2.0  # a peer that does not read the remaining bytes is cut off
 HANDSHAKES_MAX = 64  # incoming handshakes at once; beyond that the oldest is aborted
+UNACCEPTED_MAX = 1024  # connections that the system queues: a pub's members all return at once
 CONNECTIONS_MAX = 256  # open connections of any kind at once
 WRITE_BYTES_HIGH = 128 * 1024  # a link with more queued is full; never above the core's own mark,
 # or the core would wait for a Drained that does not come
