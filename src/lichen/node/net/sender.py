@@ -8,6 +8,7 @@ from functools import partial
 
 import msgspec
 
+from lichen.feed.message import FeedId
 from lichen.gossip import effects, events
 from lichen.gossip.events import ConnectionId, Event
 from lichen.node.logs import log
@@ -19,6 +20,8 @@ from lichen.wire.events import BodyType, Command, SendItems
 
 Outgoing = Command | Run | effects.AwaitDrain
 """The effects for one peer that must stay in order."""
+_Span = tuple[FeedId, int, int, effects.MessageForm]
+"""What a run of messages contains, whoever gets it: the feed, first and last sequence, and form."""
 
 
 class Remote(msgspec.Struct):
@@ -46,9 +49,12 @@ class Sender:
         self._deliver = deliver
         self._loop = asyncio.get_running_loop()
         self._dirty: dict[Link, None] = {}
+        self._last_read: tuple[_Span, SendItems] | None = None
+        """The last short run, until the next flush: a pub sends each message to all members."""
 
     def flush(self) -> None:
         """Flush the links that have pending commands."""
+        self._last_read = None
         dirty, self._dirty = self._dirty, {}
         for link in dirty:
             link.flush()
@@ -76,9 +82,9 @@ class Sender:
 
     def _send_run(self, remote: Remote, run: Run) -> None:
         remote.is_sending_run = True
-        if is_short(run):
+        if isinstance(run, effects.SendMessages) and is_short(run):
             # A short run is in memory, so a thread would only add delay.
-            self._run_was_read(remote, run, partial(read_run, self._store, run))
+            self._run_was_read(remote, run, partial(self._read_short_run, run))
             return
         future = self._readers.submit(read_run, self._store, run)
         future.add_done_callback(
@@ -86,6 +92,13 @@ class Sender:
                 self._run_was_read, remote, run, done.result
             )
         )
+
+    def _read_short_run(self, run: effects.SendMessages) -> SendItems:
+        span = (run.feed, run.first, run.last, run.form)
+        if self._last_read is None or self._last_read[0] != span:
+            self._last_read = (span, read_run(self._store, run))
+        _, earlier = self._last_read
+        return SendItems(run.call, earlier.body_type, earlier.items)
 
     def _run_was_read(self, remote: Remote, run: Run, read: Callable[[], SendItems]) -> None:
         remote.is_sending_run = False
