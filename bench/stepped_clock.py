@@ -4,6 +4,7 @@ python stepped_clock.py start --home ...
 """
 
 import asyncio
+import math
 import signal
 import sys
 import time
@@ -14,7 +15,9 @@ STEP_S = 5
 def main() -> int:
     """Run the command."""
     from lichen.cli.main import run  # noqa: PLC0415 (the benchmark needs only the step)
+    from lichen.node.runtime import limits  # noqa: PLC0415
 
+    limits.BEAT_LATE_S = math.inf  # otherwise a step is taken for a stall, and does not count
     steps: list[int] = []
     signal.signal(signal.SIGUSR1, lambda *_: steps.append(STEP_S))
     asyncio.BaseEventLoop.time = lambda _: time.monotonic() + sum(steps)  # type: ignore[assignment, method-assign]

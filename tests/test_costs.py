@@ -6,6 +6,7 @@ the budget to the count that the failure shows. Calls are those of Lichen's func
 
 import asyncio
 import gzip
+import math
 import statistics
 import subprocess
 import sys
@@ -29,6 +30,7 @@ from lichen.feed.message import RawMessage
 from lichen.lab.corpus import generate_corpus
 from lichen.node.interface.app import views_of
 from lichen.node.interface.paths import segment_of
+from lichen.node.runtime import limits
 from lichen.node.runtime.apps import run_app_work
 from lichen.store.schema import Readers, connect
 from lichen.store.store import Binding, Store
@@ -196,6 +198,9 @@ def test_bytes_written(
 ) -> None:
     monkeypatch.setattr(deferral, "READING_S", 0)
     found, anna = {}, writer(1)
+
+    # The clock is stepped below, which must not be taken for a stall.
+    monkeypatch.setattr(limits, "BEAT_LATE_S", math.inf)
 
     async def measure(site: Any, content: Callable[[], Any]) -> float:
         """Return the median for messages a minute apart, so that periodic work counts."""

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 from peers import PeerError
 from running_peers import open_peer, umask, until
+from stalls import Stalls
 from tls_greetings import greeting_for
 
 from lichen.features.https import lent_names
@@ -67,9 +68,9 @@ class Lender:
 
 
 @asynccontextmanager
-async def lender(at: Any) -> AsyncIterator[Lender]:
+async def lender(at: Any, timeout_s: float | None = 60) -> AsyncIterator[Lender]:
     at.room.forwarder.is_lending = True
-    async with asyncio.timeout(60), AsyncExitStack() as stack:
+    async with asyncio.timeout(timeout_s), AsyncExitStack() as stack:
         made = Lender(at, stack)
         for label, greeting in (("ana", ANA), ("ben", BEN)):
             caller = await at.caller()
@@ -282,3 +283,20 @@ async def test_a_peer_asks_again_after_a_refusal_and_dials_by_its_route(
         room.visit(greeting)
         with (await asyncio.get_running_loop().sock_accept(room.proxy))[0] as socks:
             assert await read(socks, 3) == b"\x05\x01\x00"
+
+
+async def test_a_greeting_and_a_ticket_outlast_a_stall_of_the_room(
+    at: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stalls = Stalls(monkeypatch)
+    async with lender(at, timeout_s=None) as room:
+        browser = room.visit(ANA[:100])
+        await room.pair(BEN)
+        stalls.stall()
+        await room.pair(BEN)
+        browser.send(ANA[100:])
+        secret = await room.secret()
+        stalls.stall()
+        host = room.dial(secret)
+        assert await read(host, len(ANA)) == ANA
+        assert await works((browser, host))

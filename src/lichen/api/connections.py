@@ -30,6 +30,7 @@ from lichen.node.neighbours.reasons import (
 from lichen.node.net.connect import parse_peer_address, reach
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, CHOICES, CIRCLES
+from lichen.node.net.listening import listening_time
 from lichen.node.net.transports.proxy import find_problem, set_proxy
 from lichen.node.runtime.home import HOPS_MAX
 from lichen.node.runtime.service import Service
@@ -71,16 +72,16 @@ def connected_peers(peers: Sequence[PeerStatus]) -> list[api.ConnectedPeer]:
 def with_dates(peers: Sequence[PeerStatus]) -> list[PeerStatus]:
     """Return peers with ``since_s`` as Unix time instead of the core's clock.
 
-    Call it on the event loop, whose clock the core uses.
+    Call it on the event loop, whose listening clock the core uses.
     """
-    began = time.time() - asyncio.get_running_loop().time()
+    began = time.time() - listening_time()
     return [msgspec.structs.replace(peer, since_s=round(began + peer.since_s, 3)) for peer in peers]
 
 
 async def list_nearby(service: Service, _request: api.ListNearby) -> list[api.NearbyPeer]:
     """Return the unconnected peers on the local network."""
     staged = service.shell.core.snapshot().staged
-    now = asyncio.get_running_loop().time()
+    now = listening_time()
     return [
         api.NearbyPeer(each.peer, each.address, each.is_verified, round(now - each.seen_at, 1))
         for each in sorted(staged, key=lambda each: -each.seen_at)
@@ -138,7 +139,7 @@ async def list_addresses(service: Service, _request: api.ListAddresses) -> list[
             )
             for each in service.store.local.addresses()
         )
-    now = asyncio.get_running_loop().time()
+    now = listening_time()
     return [_describe_address(each, now) for each in found]
 
 
@@ -204,7 +205,7 @@ async def set_hops(service: Service, request: api.SetHops) -> int:
 async def explain_peers(service: Service, _request: api.ExplainPeers) -> api.Explanation:
     """Return why peers are connected or not."""
     core = service.shell.core
-    now = asyncio.get_running_loop().time()
+    now = listening_time()
     choices = core.choices(now)
     advice = advice_for(service, choices)
     totals = asdict(choices)
@@ -238,7 +239,7 @@ async def set_metered(service: Service, request: api.SetMetered) -> api.MeteredS
     """Change or read whether data is metered."""
     if request.on is not None:
         service.candidates.set_metered(request.on)
-    choices = service.shell.core.choices(asyncio.get_running_loop().time())
+    choices = service.shell.core.choices(listening_time())
     return api.MeteredState(choices.is_metered, choices.dialled_max)
 
 

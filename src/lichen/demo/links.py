@@ -14,6 +14,7 @@ from lichen.feed.addresses import encode_address, make_net_address
 from lichen.feed.rooms import room_of
 from lichen.gossip.events import NetworkChanged
 from lichen.node.errors import ApiError
+from lichen.node.net.listening import listening_time
 from lichen.node.runtime.service import Service
 
 DELAY_S = 0.4
@@ -133,7 +134,7 @@ class Links:
         address = self._address(pair)
         service.shell.deliver(NetworkChanged(is_online=True))
         while True:
-            choices = service.shell.core.choices(asyncio.get_running_loop().time())
+            choices = service.shell.core.choices(listening_time())
             reasons = {choice.why for choice in choices.candidates if choice.address == address}
             if "dialling" not in reasons:
                 return any(link.address == address for link in choices.links)

@@ -529,6 +529,23 @@ class Resumed(Event, frozen=True):
     """The machine or process was suspended, so connections may have died."""
 
 
+class Stalled(Event, frozen=True):
+    """The shell could read no socket for a while, and the core's clock has left that time out."""
+
+    total_s: float
+    """All such time so far."""
+
+
+class ReadingHeld(Event, frozen=True):
+    """The shell has stopped or resumed reading from a connection, without the core asking for it.
+
+    A tunnel and the connection that carries it share one socket, so either can hold up the other.
+    """
+
+    connection: ConnectionId
+    is_held: bool
+
+
 class NetworkChanged(Event, frozen=True):
     """This machine has other addresses or routes than before: connections may be dead.
 

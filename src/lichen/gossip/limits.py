@@ -182,6 +182,8 @@ TEST_S_MAX = 5.0
 CONNECTIONS_MAX = 128
 """Connections in all; further callers are refused in the handshake."""
 
+AFTER_PAUSE_S = 15.0
+"""The time for an outstanding answer after we have paused a connection: as long as a call has."""
 SIMULTANEOUS_S = 5.0
 """Two peers that dialled each other within this time keep one connection by a fixed rule."""
 

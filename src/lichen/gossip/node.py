@@ -4,6 +4,9 @@
 own. All timers share one deadline, which ``WakeAt`` reports. Due timers run at any event, so a lost
 ``Woke`` is harmless.
 
+``now`` stands still while the shell reads no socket, so that no timeout blames a peer for that
+time. ``Stalled`` tells the core how much was left out.
+
 The same code runs on sockets and in the lab's simulations.
 """
 
@@ -40,6 +43,12 @@ from lichen.gossip.limits import (
 from lichen.gossip.ports import Blobs, Log, Random
 from lichen.gossip.state import CoreState, Parse
 from lichen.gossip.status import Choices, NodeStatus
+
+_ANSWER_TIMERS = frozenset({"drain", "ebt", "introduction", "receipt-answer"})
+"""The timers that give up on a peer after a fixed time. A pause in reading defers them.
+
+Probes and the idle timeout are not among them, since they count from ``Session.heard_at``.
+"""
 
 
 class Node:
@@ -103,6 +112,8 @@ class Node:
             events.FeedWithheld: self._on_feed_withheld,
             events.GuardLifted: self._guard.on_lifted,
             events.Resumed: lifecycle.on_resumed,
+            events.Stalled: self._on_stalled,
+            events.ReadingHeld: self._on_reading_held,
             events.NetworkChanged: lifecycle.on_network_changed,
             events.AddressesOffered: neighbours.on_offered,
             events.ClockRecalled: neighbours.on_clock_recalled,
@@ -154,12 +165,19 @@ class Node:
         return out
 
     def _fire_timers(self, now: float) -> None:
-        sessions = self._state.sessions
-        handlers = self._timer_handlers
         for _ in range(2):  # a timer may make a dial due
             for kind, connection in self._state.timers.take_due(now):
-                if not connection or connection in sessions:
-                    handlers[kind](ConnectionId(connection), now)
+                self._fire_timer(kind, ConnectionId(connection), now)
+
+    def _fire_timer(self, kind: str, connection: ConnectionId, now: float) -> None:
+        if connection:
+            session = self._state.sessions.get(connection)
+            if session is None:
+                return
+            if kind in _ANSWER_TIMERS and now < session.excused_until(now):
+                self._state.timers.set(kind, session.excused_until(now), connection)
+                return
+        self._timer_handlers[kind](connection, now)
 
     def _finish_event(self, now: float) -> None:
         """Close the connections marked for it, start downloads and save pushes."""
@@ -498,6 +516,9 @@ class Node:
     def _on_woke(self, _event: events.Woke, _now: float) -> None:
         self._armed_at = None
 
+    def _on_stalled(self, event: events.Stalled, _now: float) -> None:
+        self._state.stalled_s = event.total_s
+
     def _update_replication(self, now: float) -> None:
         state = self._state
         state.timers.cancel("graph")
@@ -570,7 +591,11 @@ class Node:
             self._lifecycle.close(session, "blocked", now)
 
     def _check_stalls(self, now: float) -> None:
-        busy = {each.connection for each in self._state.sessions.values() if each.pending}
+        busy = {
+            session.connection
+            for session in self._state.sessions.values()
+            if session.pending or now < session.read_since(now) + STALL_S
+        }
         self._state.ebt.sources.check_stalls(now, busy)
         self._guard.check_liars()
 
@@ -582,6 +607,11 @@ class Node:
             self._calls.receive(session, event.event, now)
             if self._state.own_feed.is_guarded:
                 self._state.sync_guard()
+
+    def _on_reading_held(self, event: events.ReadingHeld, now: float) -> None:
+        session = self._state.sessions.get(event.connection)
+        if session is not None:
+            session.set_held(now, is_held=event.is_held)
 
     def _on_drained(self, event: events.Drained, now: float) -> None:
         session = self._state.sessions.get(event.connection)

@@ -45,6 +45,7 @@ class CoreState:
         "replication",
         "rooms",
         "sessions",
+        "stalled_s",
         "timers",
     )
 
@@ -55,6 +56,8 @@ class CoreState:
         self.out: list[Effect] = []
         self.clock_ms = 0.0
         """The time of day at second 0, for pings and comparisons."""
+        self.stalled_s = 0.0
+        """The time that the core's clock has left out, because no socket was read."""
         self.timers = Timers()
         self.replication = Replication(own)
         self.hosting = self.replication.hosting
@@ -74,8 +77,12 @@ class CoreState:
         """Connections to close, with the reason."""
 
     def unix_s(self, now: float) -> float:
-        """Return the Unix time of a moment on the core's clock."""
-        return self.clock_ms / 1000 + now
+        """Return the Unix time of the present moment on the core's clock."""
+        return self.clock_ms / 1000 + self.with_stalls(now)
+
+    def with_stalls(self, now: float) -> float:
+        """Return the present on a clock that includes stalls, during which peers go on calling."""
+        return now + self.stalled_s
 
     def mark_dirty(self, session: Session) -> None:
         """Flush a session at the end of this event."""

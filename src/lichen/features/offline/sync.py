@@ -22,6 +22,7 @@ from lichen.gossip.limits import GUARD_PEERS_MIN, GUARD_QUIET_S
 from lichen.gossip.status import NodeStatus
 from lichen.node.errors import ApiError
 from lichen.node.net.connect import parse_peer_address, refuse_blocked
+from lichen.node.net.listening import listening_time
 from lichen.node.runtime import limits
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.service import Service
@@ -44,8 +45,10 @@ class SyncRun:
         """Record the initial state. Raises ApiError for an invalid peer in the goal."""
         self._service = service
         self._goal = goal
-        self._now = asyncio.get_running_loop().time
-        self._began = self._quiet_since = self._now()
+        self._loop = asyncio.get_running_loop()
+        self._ends_at = self._loop.time() + goal.timeout
+        """The user's time limit, in real time. Waits for peers use the listening clock."""
+        self._began = self._quiet_since = listening_time()
         self._sequence = service.store.log.received(service.keyring.id)
         self._others_before = self._count_others()
         self._named = dict(map(self._parse_peer, goal.peers))
@@ -84,7 +87,7 @@ class SyncRun:
             while True:
                 self._poll()
                 is_over = self._is_over() and not await self._apps_want_more()
-                if is_over or self._now() >= self._began + self._goal.timeout:
+                if is_over or self._loop.time() >= self._ends_at:
                     yield self._report(is_done=True, is_timed_out=not is_over)
                     return
                 if (report := self._report()) != previous:
@@ -105,7 +108,7 @@ class SyncRun:
         count_before = own_count()
         is_settled = False
         with suppress(TimeoutError), automatic():
-            async with asyncio.timeout_at(self._began + self._goal.timeout):
+            async with asyncio.timeout_at(self._ends_at):
                 is_settled = await service.circle_feeds.settle()
                 is_settled &= not service.context.catch_up.check()  # duties wait for that
                 self._app_answers.append(service.circle_feeds.needs)
@@ -128,7 +131,7 @@ class SyncRun:
         """Test the open connections, and dial all addresses without waiting for their back-off."""
         shell = self._service.shell
         status = shell.core.snapshot()
-        if status.peers or any((each.next_at or 0) > self._now() for each in status.addresses):
+        if status.peers or any((each.next_at or 0) > listening_time() for each in status.addresses):
             shell.deliver(events.Resumed())
         known = shell.core.snapshot().addresses
         asked = [events.Address(address, peer) for peer, address in self._named.items() if address]
@@ -171,7 +174,7 @@ class SyncRun:
         else:
             self._unanswered &= {each.connection for each in awaited if each.is_asked}
         if not self._has_asked or self._unanswered or not all(each.has_begun for each in awaited):
-            self._quiet_since = self._now()
+            self._quiet_since = listening_time()
 
     def _poll_dials(self, status: NodeStatus) -> None:
         """Record the pending dials. An address that has failed once is not waited for."""
@@ -179,7 +182,7 @@ class SyncRun:
         for each in status.addresses:
             if not each.is_dialling and each.next_at is None:
                 continue
-            if each.last_error is not None and (each.next_at or 0) > self._now():
+            if each.last_error is not None and (each.next_at or 0) > listening_time():
                 self._failed.add(each.address)
                 self._reasons[each.peer] = each.last_error
             elif each.address not in self._failed:
@@ -199,7 +202,7 @@ class SyncRun:
         return self._open
 
     def _is_over(self) -> bool:
-        quiet_s = self._now() - self._quiet_since
+        quiet_s = listening_time() - self._quiet_since
         # The guard lifts only while a peer runs, so a brief one must wait for it.
         quiet_s_min = QUIET_S + GUARD_QUIET_S if self._is_guard_due else QUIET_S
         if quiet_s < quiet_s_min or self._broken_off:
@@ -212,7 +215,7 @@ class SyncRun:
         )
         if self._dialled or (is_storing and (not is_met or quiet_s < STRAGGLERS_S_MAX)):
             return False
-        has_waited_for_lan = self._now() - self._began > limits.LAN_ANNOUNCE_S + QUIET_S
+        has_waited_for_lan = listening_time() - self._began > limits.LAN_ANNOUNCE_S + QUIET_S
         return has_waited_for_lan or not self._service.lan.is_open
 
     def _state(self, peer: FeedId) -> PeerState:

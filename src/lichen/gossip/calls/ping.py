@@ -102,5 +102,5 @@ class Pings(CallPart):
 
     def _send(self, session: Session, ping: PingCall, now: float) -> None:
         """Send the time, in milliseconds."""
-        body = b"%d" % int(self._state.clock_ms + now * 1000)
+        body = b"%d" % int(self._state.clock_ms + self._state.with_stalls(now) * 1000)
         session.send(self._state.out, SendItems(ping.call, BodyType.JSON, (body,)))

@@ -90,7 +90,8 @@ class Attendance(CallPart):
         """Apply the items of a list, and return the last change among them."""
         last = None
         for item in event.items:
-            if not session.count_call(now, 1 + len(item) // NOTICE_BYTES_PER_CALL):
+            calls = 1 + len(item) // NOTICE_BYTES_PER_CALL
+            if not session.count_call(self._state.with_stalls(now), calls):
                 self._state.close(session, "room-flood")
                 break
             try:

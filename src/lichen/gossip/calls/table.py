@@ -165,7 +165,7 @@ class Calls:
     def _serve(self, session: Session, event: CallReceived, now: float) -> None:
         method = self.methods.get(event.name)
         count = session.count_history_call if event.name == HISTORY else session.count_call
-        if not count(now):
+        if not count(self._state.with_stalls(now)):
             self._state.close(session, "call-flood")
         elif method is None:
             session.end_call(self._state.out, event.call, missing_method(event.name))

@@ -33,12 +33,20 @@ class Whoami(CallPart):
         """Probe a peer. An outstanding probe stays, but its deadline may come closer."""
         if session.test_call and patience_s >= session.patience_s:
             return
-        session.test_call = session.test_call or session.open_call(
-            self._state.out, _WHOAMI, b"[]", CallKind.ASYNC, self._listener
-        )
+        if not session.test_call:
+            session.test_call = session.open_call(
+                self._state.out, _WHOAMI, b"[]", CallKind.ASYNC, self._listener
+            )
+            session.is_probe_queued = self._is_reading_for(session)
         session.tested_at = now
         session.patience_s = patience_s
         self._state.timers.set("test", now + patience_s + TEST_S_MAX, session.connection)
+
+    def _is_reading_for(self, session: Session) -> bool:
+        """Return whether the shell reads messages or a blob for a peer, which later calls await."""
+        blob_peer = self._state.blobs.peers.get(session.connection)
+        is_reading_blob = blob_peer is not None and blob_peer.in_flight is not None
+        return session.in_flight is not None or is_reading_blob
 
     def _pass(self, session: Session, _event: object, now: float) -> None:
         if now < session.tested_at + PATIENCE_S:

@@ -7,10 +7,14 @@ Each direction has one rule, implemented only here:
   limits are higher for a trusted peer.
 - Out: optional data is held back once more than ``QUEUED_BYTES_LOW`` were sent since the last
   report on the send buffer. Sending resumes when the buffer has drained.
+
+A peer is not blamed for its silence during a pause, whether that is for the store or for a tunnel.
+Its deadlines do not end during the pause, and it has time to answer afterwards.
 """
 
 from collections import deque
 from dataclasses import dataclass, field
+from math import inf
 
 from lichen.feed.message import FeedId, RawMessage
 from lichen.gossip.effects import (
@@ -24,6 +28,7 @@ from lichen.gossip.effects import (
 )
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.limits import (
+    AFTER_PAUSE_S,
     INGEST_BATCH_MAX,
     PENDING_BYTES_HIGH,
     PENDING_BYTES_LOW,
@@ -47,6 +52,12 @@ class FlowControl:
     """The size of each pending batch, in the order of completion."""
     pending_factor: int = 1
     is_paused: bool = False
+    """We do not read what the peer sends, for either of the next two reasons."""
+    _awaits_store: bool = False
+    """We have paused reading, because too many messages are pending."""
+    _is_held: bool = False
+    """The shell has paused reading, as ``ReadingHeld`` says."""
+    _resumed_at: float = -inf
     in_flight: SendMessages | None = None
     """The one run of messages that is being sent."""
     awaits_drain: bool = False
@@ -69,31 +80,49 @@ class FlowControl:
             self._pending_bytes.append(sum([len(raw.data) for raw in part]))
         self.pending += len(batch)
         factor = self.pending_factor = 1 if verifies_all else PENDING_TRUSTED_FACTOR
-        if not self.is_paused and (
+        if not self._awaits_store and (
             self.pending > PENDING_MESSAGES_HIGH * factor
             or sum(self._pending_bytes) > PENDING_BYTES_HIGH * factor
         ):
-            self.is_paused = True
+            self.is_paused = self._awaits_store = True
             out.append(PauseReading(self.connection))
 
-    def decided(self, out: list[Effect], count: int) -> None:
+    def decided(self, out: list[Effect], count: int, now: float) -> None:
         """Record a finished batch, and resume reading if few enough messages are pending."""
         self.pending -= count
         if self._pending_bytes:
             self._pending_bytes.popleft()
         if (
-            self.is_paused
+            self._awaits_store
             and self.pending <= PENDING_MESSAGES_LOW * self.pending_factor
             and sum(self._pending_bytes) <= PENDING_BYTES_LOW * self.pending_factor
         ):
-            self.is_paused = False
+            self._awaits_store = False
+            self._update_pause(now)
             out.append(ResumeReading(self.connection))
 
+    def set_held(self, now: float, *, is_held: bool) -> None:
+        """Record that the shell has paused or resumed reading."""
+        self._is_held = is_held
+        self._update_pause(now)
+
+    def _update_pause(self, now: float) -> None:
+        was_paused = self.is_paused
+        self.is_paused = self._awaits_store or self._is_held
+        if was_paused and not self.is_paused:
+            self.received_at = self._resumed_at = now
+
     def heard_at(self, now: float) -> float:
-        """Return when the peer was last heard from. Silence while paused does not count."""
-        if self.is_paused:
-            self.received_at = now
-        return self.received_at
+        """Return from when the peer counts as silent: its last data, or the end of our pause."""
+        return now if self.is_paused else self.received_at
+
+    def read_since(self, now: float) -> float:
+        """Return when our last pause ended: ``now`` during one, and ``-inf`` if there was none."""
+        return now if self.is_paused else self._resumed_at
+
+    def excused_until(self, now: float) -> float:
+        """Return the time before which an answer may be missing only because of our pause."""
+        return self.read_since(now) + AFTER_PAUSE_S
 
     def send(self, out: list[Effect], command: Command) -> None:
         """Put a command on the wire."""

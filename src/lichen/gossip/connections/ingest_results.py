@@ -56,7 +56,7 @@ class IngestResults:
 
         History streams have moved past the lost messages, so they are restarted.
         """
-        session = self._count_pending(event)
+        session = self._count_pending(event, now)
         retry_at = now + INGEST_RETRY_S
         self._state.timers.set("stalls", retry_at)
         if session is not None and session.caller is not None:
@@ -65,7 +65,7 @@ class IngestResults:
     def on_ingested(self, event: Ingested, now: float) -> None:
         """Forward new messages, add their contacts, and handle rejected messages."""
         state = self._state
-        session = self._count_pending(event)
+        session = self._count_pending(event, now)
         self._member_receipts.ingested(session, event, now)
         for progress in event.progress:
             audited = min(state.log.audited(progress.feed), progress.last)
@@ -132,11 +132,11 @@ class IngestResults:
                 if session and not session.is_in_process and session.connection != event.connection:
                     state.close(session, "blocked")
 
-    def _count_pending(self, event: Ingested | IngestFailed) -> Session | None:
+    def _count_pending(self, event: Ingested | IngestFailed, now: float) -> Session | None:
         state = self._state
         session = None if event.connection is None else state.sessions.get(event.connection)
         if session is not None:
-            session.decided(state.out, event.count)
+            session.decided(state.out, event.count, now)
             self._receipts.ingested(session, event)
         return session
 

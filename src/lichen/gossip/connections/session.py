@@ -125,6 +125,8 @@ class Session(FlowControl):
     saved_count: int = 0
     test_call: int = 0
     """The outstanding liveness probe; 0 for none."""
+    is_probe_queued: bool = False
+    """The probe has not left yet: it is behind data that the shell is still reading from disk."""
     patience_s: float = 0.0
     """The extra time that the probe has; 0 if there is a reason to doubt the connection."""
     silent_s: float = 0.0
@@ -196,7 +198,15 @@ class Session(FlowControl):
 
     def awaited_since(self, now: float) -> float:
         """Return from when a probe's deadlines count. It or its answer may be behind other data."""
-        return max(self.tested_at, self.heard_at(now)) + self.patience_s
+        sent_at = now if self.is_probe_queued else self.tested_at
+        return max(sent_at, self.heard_at(now)) + self.patience_s
+
+    def report_drained(self, queued_bytes: int, now: float) -> None:
+        """Record the size of the send buffer, which a queued probe has now reached."""
+        FlowControl.report_drained(self, queued_bytes, now)  # slots=True breaks super()
+        if self.is_probe_queued:
+            self.is_probe_queued = False
+            self.tested_at = now
 
     def open_call(
         self,
@@ -222,7 +232,7 @@ class Session(FlowControl):
         self.send(out, Answer(call, BodyType.JSON, body))
 
     def count_call(self, now: float, calls: int = 1) -> bool:
-        """Count a call of the remote peer; False if it calls too fast."""
+        """Count a call of the remote peer; False if it calls too fast. ``now`` includes stalls."""
         self._refill_calls(now)
         self._calls_left -= calls
         return self._calls_left >= 0

@@ -12,6 +12,7 @@ from lichen.feed.refs import is_feed_id
 from lichen.gossip.payloads import first_option
 from lichen.node.errors import ApiError
 from lichen.node.net.links import Link, LinkOwner
+from lichen.node.net.listening import Deadline
 from lichen.node.runtime import limits
 from lichen.wire.events import Answer, BodyType, CallKind, CallReceived, EndCall, MuxrpcEvent
 from lichen.wire.packets import missing_method
@@ -44,7 +45,7 @@ class Guests(LinkOwner):
         """Answers for posters."""
         self.invitations: Host | None = None
         """Answers for open invitations."""
-        self._links: dict[Link, asyncio.TimerHandle] = {}
+        self._links: dict[Link, Deadline] = {}
         self._uses: dict[Link, asyncio.Task[None]] = {}
 
     def expects(self, key: FeedId) -> bool:
@@ -69,8 +70,7 @@ class Guests(LinkOwner):
     def ready(self, link: Link) -> None:
         """Take over a link, and close it after ``GUEST_S_MAX``."""
         link.owner = self
-        loop = asyncio.get_running_loop()
-        self._links[link] = loop.call_later(limits.GUEST_S_MAX, link.close, "idle")
+        self._links[link] = Deadline.after(limits.GUEST_S_MAX, lambda: link.close("idle"))
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
         """Serve a call."""

@@ -25,6 +25,7 @@ from lichen.node.invites import websites
 from lichen.node.invites.errors import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, room_errors
 from lichen.node.net.connect import reach
 from lichen.node.net.http import HttpClient
+from lichen.node.net.listening import peer_timeout
 from lichen.node.net.relays import RefusalError
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
@@ -146,7 +147,7 @@ class Rooms:
         if self._presence(room.peer) is Presence.AWAY:
             await self._reach(room)
         with room_errors(TRY_LATER):
-            async with asyncio.timeout(limits.ANSWER_S_MAX):
+            async with peer_timeout(limits.ANSWER_S_MAX):
                 await context.hub.until(lambda: self._presence(room.peer) is not Presence.ENTERING)
             if self._presence(room.peer) is Presence.AWAY:
                 raise ConnectionError("closed-by-peer")

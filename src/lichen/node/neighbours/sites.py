@@ -5,13 +5,12 @@ sooner that they have moved out, so any other site goes by what the caller says.
 caller from a mistake; it is no access control, since the caller has the key anyway.
 """
 
-import asyncio
-
 from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, parse_net_address
 from lichen.feed.sites import MOVED_OUT
 from lichen.gossip.events import FROM_SITE
 from lichen.node.neighbours.public import PublicRoute
 from lichen.node.net.endpoints import dial_reason
+from lichen.node.net.listening import peer_timeout
 from lichen.node.net.transports.route import Socket
 from lichen.node.net.transports.transport import Transport
 from lichen.node.net.transports.websocket import websocket_over
@@ -53,7 +52,7 @@ async def try_site(context: Context, address: str) -> str:
     [transport] = site_transports(context, address)
     failure = ""
     try:
-        async with asyncio.timeout(limits.DIAL_S_MAX):
+        async with peer_timeout(limits.DIAL_S_MAX):
             endpoints = await transport.look_up(parse_net_address(address))
     except (OSError, ValueError) as error:
         return dial_reason(error)

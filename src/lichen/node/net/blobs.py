@@ -19,6 +19,7 @@ from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.consent import require_consent
 from lichen.node.errors import ApiError, cannot_read, store_errors
 from lichen.node.net.blob_waits import TransferWait as TransferWait  # noqa: PLC0414 (for apps)
+from lichen.node.net.listening import listening_clock
 from lichen.node.values import finish
 from lichen.store.blobs import EMPTY_BLOB, BlobDraft
 from lichen.store.errors import DISK_FULL, BlobMissing, BlobRefused, StoreError, StoreWriteFailed
@@ -192,7 +193,7 @@ class PeerBlobs:
 
     def begin_wait(self, patience_s: float, deadline_s: float | None = None) -> TransferWait:
         """Start timing a wait for blobs that are received or sent."""
-        return TransferWait(self, self._loop.time, patience_s, deadline_s)
+        return TransferWait(self, listening_clock().now, patience_s, deadline_s)
 
     async def read(self, blob: BlobId, start: int = 0, end: int | None = None) -> bytes | None:
         """Return a blob's bytes from ``start`` up to ``end``, or None if it is not stored.

@@ -13,6 +13,7 @@ from lichen.gossip import events
 from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import find_parts
 from lichen.node.net.failures import explain_failure, next_step
+from lichen.node.net.listening import peer_timeout
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.words import N_
@@ -29,7 +30,7 @@ async def reach(context: Context, address: events.Address) -> None:
     waiting = asyncio.ensure_future(context.shell.connected(address.peer))
     context.shell.deliver(events.AddressAdded(address))
     try:
-        async with asyncio.timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
+        async with peer_timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
             await waiting
     except (ConnectionError, TimeoutError) as error:
         is_tunnel = room_of(address.address) is not None

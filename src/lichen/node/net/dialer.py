@@ -15,6 +15,7 @@ from lichen.feed.message import FeedId
 from lichen.gossip.connections.schedule import MAYBE_DENIED, NO_ANSWER, NO_WAY
 from lichen.node.net.endpoints import dial_reason, find_parts
 from lichen.node.net.links import Handshakes, Link, LinkOwner
+from lichen.node.net.listening import peer_timeout
 from lichen.node.net.transports.route import Endpoint
 from lichen.node.net.transports.transport import AnyAddress, Transport
 from lichen.node.runtime import limits
@@ -60,7 +61,7 @@ class Dial(LinkOwner):
         """Dial; return the failure reason, or "" if a link is ready."""
         reasons = []
         try:
-            async with asyncio.timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
+            async with peer_timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
                 parts = find_parts(self.address, self.peer, transports)
                 reasons = await self._try_all(parts)
         except (OSError, ValueError) as error:

@@ -3,6 +3,7 @@
 import asyncio
 import socket
 
+from lichen.node.net.listening import peer_timeout
 from lichen.wire.limits import GREETING_BYTES_MAX
 from lichen.wire.tls_greeting import Greeting, parse_greeting
 
@@ -18,7 +19,7 @@ async def peek_greeting(sock: socket.socket) -> Greeting:
     another OSError if the client has left.
     """
     pause_s = PAUSE_S_MIN
-    async with asyncio.timeout(GREETING_S_MAX):
+    async with peer_timeout(GREETING_S_MAX):
         await _until_readable(sock)
         # Unread bytes keep a socket readable, so the event loop cannot report further ones.
         while (greeting := parse_greeting(_peek(sock))) is None:

@@ -36,6 +36,7 @@ from lichen.feed.invites import LOOPBACK_HOSTS
 from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import dial_reason
 from lichen.node.net.failures import explain_failure
+from lichen.node.net.listening import listening_time, peer_timeout
 from lichen.node.net.transports.route import (
     NEEDS_TOR,
     NOT_PUBLIC,
@@ -167,10 +168,10 @@ class HttpClient:
         except AddressError as error:
             words = N_("The server gave an invalid peer address.")
             raise ApiError("invalid", words, _ASK_AGAIN) from error
-        ends_at = asyncio.get_running_loop().time() + REQUEST_S_MAX
+        ends_at = listening_time() + REQUEST_S_MAX
         for part in parts:
             if isinstance(part, NetAddress) and not is_onion_host(part.host):
-                async with _request_errors(part.host), asyncio.timeout_at(ends_at):
+                async with _request_errors(part.host), peer_timeout(ends_at - listening_time()):
                     await self._find_public(part.host, part.port)
 
     async def _find_public(self, host: str, port: int) -> list[Socket]:
@@ -211,7 +212,7 @@ def interface_addresses() -> set[str]:
 async def _request_errors(host: str) -> AsyncIterator[None]:
     """Apply the timeout, and raise ApiError on failure. Links may be secret: name only the host."""
     try:
-        async with asyncio.timeout(REQUEST_S_MAX):
+        async with peer_timeout(REQUEST_S_MAX):
             yield
     except (OSError, ValueError) as error:
         reason = dial_reason(error)

@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import Protocol, cast
 
 from lichen.feed.message import FeedId
+from lichen.node.net.listening import Deadline, listening_time
 from lichen.node.runtime import limits
 from lichen.system.tcp import release_buffer, tcp_option
 from lichen.wire.connection import Connection
@@ -70,14 +71,35 @@ class Link(asyncio.Protocol):
         self._remote_call_last = 0
         self._may_reuse_numbers = False
         self._transport: asyncio.Transport | None = None
-        self._timer: asyncio.TimerHandle | None = None
+        self._timer: Deadline | None = None
         self._is_paused = False
+        self._is_held = False
+        self._resumed_at = 0.0
         self._resuming: asyncio.Handle | None = None
 
     @property
     def is_open(self) -> bool:
         """Return whether commands still reach the peer."""
         return not self.is_lost and not self._reason
+
+    @property
+    def is_paused(self) -> bool:
+        """Return whether reading is paused, for this link or for the one that carries it."""
+        return self._is_paused or self._is_held
+
+    @property
+    def read_since(self) -> float:
+        """Return since when the link was read without a pause, on the listening clock.
+
+        A deadline for the peer counts from then. During a pause, it is the present.
+        """
+        return listening_time() if self.is_paused else self._resumed_at
+
+    def set_held(self, *, is_held: bool) -> None:
+        """Record whether the link that carries this one's tunnel is paused."""
+        if self._is_held and not is_held:
+            self._resumed_at = listening_time()
+        self._is_held = is_held
 
     def allow_calls(self, calls_max: int) -> None:
         """Set how many calls the peer may have open at once."""
@@ -122,8 +144,8 @@ class Link(asyncio.Protocol):
         if not self.address:
             name = transport.get_extra_info("peername")
             self.address = f"{name[0]}:{name[1]}" if isinstance(name, tuple) else ""
-        loop = asyncio.get_running_loop()
-        self._timer = loop.call_later(limits.HANDSHAKE_S_MAX, self.close, "handshake-timeout")
+        self._resumed_at = listening_time()
+        self._timer = Deadline(self._resumed_at + limits.HANDSHAKE_S_MAX, self._check_handshake)
         self._handle(self._connection.receive_data(b""))
         self.flush()
 
@@ -210,6 +232,7 @@ class Link(asyncio.Protocol):
         """
         if self._is_paused:
             self._is_paused = False
+            self._resumed_at = listening_time()
             self._resuming = asyncio.get_running_loop().call_soon(self._resume)
 
     def _resume(self) -> None:
@@ -245,8 +268,14 @@ class Link(asyncio.Protocol):
         """Abort after a short time, since the peer may never read the remaining bytes."""
         if self._timer is not None:
             self._timer.cancel()
-        loop = asyncio.get_running_loop()
-        self._timer = loop.call_later(limits.CLOSE_S_MAX, self.transport.abort)
+        self._timer = Deadline.after(limits.CLOSE_S_MAX, self.transport.abort)
+
+    def _check_handshake(self) -> None:
+        ends_at = self.read_since + limits.HANDSHAKE_S_MAX
+        if listening_time() < ends_at:
+            self._timer = Deadline(ends_at, self._check_handshake)
+        else:
+            self.close("handshake-timeout")
 
     def _handle(self, events: list[WireEvent]) -> None:
         for event in events:

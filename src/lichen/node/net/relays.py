@@ -13,6 +13,7 @@ from lichen.gossip import effects, events
 from lichen.gossip.calls.introducer import AWAY, TUNNEL_CONNECT
 from lichen.gossip.events import ConnectionId
 from lichen.node.net.links import Link
+from lichen.node.net.listening import listening_time, peer_timeout
 from lichen.node.net.transports.tunnel import NOT_IN_ROOM, ROOM_AWAY, IntroducedTunnel, Tunnel
 from lichen.node.runtime import limits
 from lichen.wire.events import (
@@ -47,6 +48,20 @@ def value_of(answer: MuxrpcEvent) -> JsonValue:
     return value
 
 
+async def _next_answer(
+    received: asyncio.Queue[MuxrpcEvent | None], carrier: Link
+) -> MuxrpcEvent | None:
+    """Wait for a call's first event. Raises TimeoutError after ``ANSWER_S_MAX`` without a pause."""
+    while True:
+        began_at = listening_time()
+        try:
+            async with peer_timeout(limits.ANSWER_S_MAX):
+                return await received.get()
+        except TimeoutError:
+            if carrier.read_since <= began_at:
+                raise
+
+
 class RelayedCall:
     """One open call on the link ``carrier``."""
 
@@ -56,6 +71,8 @@ class RelayedCall:
         self.on_event: Callable[[MuxrpcEvent | None], None] = lambda _event: None
         """Receives the call's events, and None when the carrier is lost."""
         self.drained: Callable[[], None] = lambda: None
+        self.tunnelled: Link | None = None
+        """The link that runs through this call, if it is a tunnel that ends here."""
         self._shell = shell
         self._connection = connection
         self._is_held = False
@@ -79,6 +96,10 @@ class RelayedCall:
             self.carrier.pause_reading()
         elif was_held and not any(each._is_held for each in self._siblings.values()):
             self.carrier.resume_reading()
+        if is_held != was_held:
+            is_any_held = any(call._is_held for call in self._siblings.values())
+            self._shell.report_held(self.carrier, is_held=is_any_held)
+            self._shell.relays.report_reading(self._connection)
 
     def drop(self) -> None:
         """End the call and ignore its further events."""
@@ -107,7 +128,7 @@ class Relays:
         received: asyncio.Queue[MuxrpcEvent | None] = asyncio.Queue()
         call.on_event = received.put_nowait
         try:
-            answer = await asyncio.wait_for(received.get(), limits.ANSWER_S_MAX)
+            answer = await _next_answer(received, call.carrier)
         finally:
             call.drop()
         if answer is None:
@@ -132,7 +153,15 @@ class Relays:
     def attach(self, call: RelayedCall, link: Link) -> None:
         """Let a link run through the call of a tunnel."""
         is_introduced = call.carrier.peer in self._shell.core.introducers()
+        call.tunnelled = link
         (IntroducedTunnel if is_introduced else Tunnel)(call, link)
+
+    def report_reading(self, connection: ConnectionId) -> None:
+        """Tell the links in a connection's tunnels, and the core, whether that one is paused."""
+        for call in list(self.calls.get(connection, {}).values()):
+            if call.tunnelled is not None:
+                call.tunnelled.set_held(is_held=call.carrier.is_paused)
+                self._shell.report_held(call.tunnelled, is_held=call.carrier.is_paused)
 
     def open(
         self, peer: FeedId, name: tuple[str, ...], kind: CallKind, *args: JsonValue

@@ -7,9 +7,9 @@ reconnect.
 """
 
 from math import inf
-from time import monotonic
 from typing import Generic, Protocol, Self, TypeVar
 
+from lichen.node.net.listening import listening_time
 from lichen.wire.events import BodyType, ItemsReceived, SendItems
 
 TOO_SLOW = "the other end of the tunnel reads too slowly"
@@ -87,7 +87,7 @@ class Tunnels(Generic[P]):
                 return
             end.excess_bytes += size
             if end.excess_bytes > self._trickle_bytes_max:
-                self._stalled.setdefault(end, monotonic())
+                self._stalled.setdefault(end, listening_time())
                 end.party.hold(end)
         self.passed_bytes += size
         items = event.items
@@ -100,8 +100,9 @@ class Tunnels(Generic[P]):
         for end in receiver.ends.values():
             self._release(end.other)
 
-    def check_stalls(self, now: float, stall_s_max: float, alone_s_max: float) -> None:
+    def check_stalls(self, stall_s_max: float, alone_s_max: float) -> None:
         """End the tunnels that have held up their senders for too long."""
+        now = listening_time()
         for end, since in list(self._stalled.items()):
             limit_s = alone_s_max if len(end.party.ends) == 1 else stall_s_max
             if end in self._stalled and now - since > limit_s:

@@ -18,6 +18,7 @@ import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.node.items import NotYetError
+from lichen.node.net.listening import listening_time
 from lichen.node.runtime import limits
 from lichen.node.runtime.automatic import is_automatic
 from lichen.node.runtime.loops import start_job
@@ -200,7 +201,7 @@ class CatchUp:
 
     def _measure(self, backlog: _Backlog) -> Progress:
         before = self.progress or Progress()
-        now = asyncio.get_running_loop().time()
+        now = listening_time()
         members = backlog.members()
         if self.progress is None or before.missing or members != self._members:
             self._last_no = backlog.last_no()

@@ -2,7 +2,8 @@
 
 There is one inbox. Each event is handled completely before the next, effects are performed in
 order, and sockets are flushed once the inbox is empty. Protocol decisions, such as retries,
-back-off, timeouts and the choice of peers, belong to the core.
+back-off, timeouts and the choice of peers, belong to the core. It runs on the listening clock
+(``node/net/listening.py``).
 """
 
 import asyncio
@@ -28,6 +29,7 @@ from lichen.node.net.blobs import UNSENT, PeerBlobs
 from lichen.node.net.dialer import Dialer
 from lichen.node.net.endpoints import TRANSPORTS
 from lichen.node.net.links import Handshakes, Link
+from lichen.node.net.listening import Deadline, listening_clock
 from lichen.node.net.relays import Relays
 from lichen.node.net.sender import Remote, Sender
 from lichen.node.net.transports.transport import Transport
@@ -37,6 +39,7 @@ from lichen.node.runtime import limits
 from lichen.node.runtime.automatic import AutomaticSigning
 from lichen.node.runtime.hub import Hub, notify_ingested
 from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.pacing import PacedQueue
 from lichen.node.runtime.phone_clocks import PhoneClocks
 from lichen.node.runtime.receipts import Copies
 from lichen.node.runtime.uptimes import save_uptime
@@ -57,7 +60,7 @@ OWN_AT_ONCE = 10
 class Shell:
     """Connects the core to the store and the sockets."""
 
-    def __init__(self, store: Store, keyring: Keyring, core: Node, hub: Hub) -> None:
+    def __init__(self, store: Store, keyring: Keyring, core: Node, hub: Hub) -> None:  # noqa: PLR0915 (one a field)
         self.store = store
         self.keyring = keyring
         self.core = core
@@ -75,12 +78,16 @@ class Shell:
         self.links_max = limits.CONNECTIONS_MAX
         self._is_stopped = False
         self._loop = asyncio.get_running_loop()
+        self._clock = listening_clock()
+        self._stalled_s = 0.0
+        """The length of the loop's stalls, as the core knows it."""
+        self._store_results = PacedQueue()
         self._inbox: deque[Event] = deque()
         self._is_handling = False
         self._remotes: dict[ConnectionId, Remote] = {}
         self._connections: dict[Link, ConnectionId] = {}
         self._connection_last = 0
-        self._timer: asyncio.TimerHandle | None = None
+        self._timer: Deadline | None = None
         self._dialer = Dialer(keyring, self, self.handshakes, self._dial_failed, self.transports)
         self._waiters: dict[FeedId, list[asyncio.Future[None]]] = {}
         self._all_lost: asyncio.Event | None = None
@@ -124,12 +131,19 @@ class Shell:
         self._is_handling = True
         try:
             while self._inbox:
-                for effect in self.core.handle(self._inbox.popleft(), self._loop.time()):
-                    self._perform(effect)
+                now, stalled_s = self._clock.read()
+                if stalled_s != self._stalled_s:
+                    self._stalled_s = stalled_s
+                    self._handle(events.Stalled(stalled_s), now)
+                self._handle(self._inbox.popleft(), now)
         finally:
             self._is_handling = False
         self._sender.flush()
         self.on_handled()
+
+    def _handle(self, event: Event, now: float) -> None:
+        for effect in self.core.handle(event, now):
+            self._perform(effect)
 
     def _deliver_of_blob(self, event: Event) -> None:
         self.deliver(event)
@@ -204,11 +218,13 @@ class Shell:
             self.on_own_contacts()
 
     def audited(self, news: AuditNews) -> None:
-        """Report a result of the signature audit to the core."""
+        """Report a result of the signature audit to the core, after the ingests before it."""
+        event: Event
         if isinstance(news, FeedsAudited):
-            self.deliver(events.Audited(news.feeds))
+            event = events.Audited(news.feeds)
         else:
-            self.deliver(events.AuditFailed(news.feed, news.sequence, news.source))
+            event = events.AuditFailed(news.feed, news.sequence, news.source)
+        self._store_results.add(partial(self.deliver, event))
 
     def lift_guard(self) -> None:
         """Lift the publishing guard at the user's request."""
@@ -245,6 +261,11 @@ class Shell:
         if connection in self._remotes:
             self._sender.send(connection, command)
             self.link_of(connection).flush()
+
+    def report_held(self, link: Link, *, is_held: bool) -> None:
+        """Tell the core that a link is not read, or read again, because of a tunnel."""
+        if (connection := self._connections.get(link)) is not None:
+            self.deliver(events.ReadingHeld(connection, is_held))
 
     def remote_hosts(self) -> set[str]:
         """Return the IP addresses of the connected peers."""
@@ -384,7 +405,7 @@ class Shell:
             case effects.WakeAt():
                 if self._timer is not None:
                     self._timer.cancel()
-                self._timer = self._loop.call_at(effect.at, self.deliver, events.Woke())
+                self._timer = Deadline(effect.at, partial(self.deliver, events.Woke()))
             case effects.Dial():
                 self._dial(effect.address, effect.peer)
             case effects.Reached():
@@ -438,12 +459,14 @@ class Shell:
         remote = self._remotes.get(effect.connection)
         if remote is None:
             return
+        if isinstance(effect, effects.Close):
+            remote.link.close(effect.reason)
+            return
         if isinstance(effect, effects.PauseReading):
             remote.link.pause_reading()
-        elif isinstance(effect, effects.ResumeReading):
-            remote.link.resume_reading()
         else:
-            remote.link.close(effect.reason)
+            remote.link.resume_reading()
+        self.relays.report_reading(effect.connection)
 
     def _ingest(self, effect: effects.Ingest) -> None:
         remote = self._remotes.get(effect.connection)
@@ -463,9 +486,14 @@ class Shell:
         try:
             result = done.result()
         except StoreError as error:
-            self.deliver(events.IngestFailed(connection, count, str(error)))
-        else:
-            self.ingested(result, connection)
+            failure = events.IngestFailed(connection, count, str(error))
+            self._store_results.add(partial(self.deliver, failure))
+            return
+        # A pub may get a thousand results at once, and sends each of them to a thousand members.
+        self._store_results.add(partial(self.ingested, result, connection))
+        # Own messages from a peer raise the guard, which must not wait while we could sign.
+        if any(grown.feed == self.keyring.id for grown in result.progress):
+            self._store_results.run_all()
 
     def _dial_failed(self, address: str, peer: FeedId, reason: str) -> None:
         self.deliver(events.DialFailed(address, reason))

@@ -1,6 +1,5 @@
 """The Network page: open connections, nearby peers, and addresses with their next attempt."""
 
-import asyncio
 from collections.abc import Iterable
 
 import msgspec
@@ -27,6 +26,7 @@ from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, digest_of
 from lichen.node.neighbours import reasons
 from lichen.node.neighbours.reasons import Choice, Choices
 from lichen.node.net.failures import DENIAL
+from lichen.node.net.listening import listening_time
 from lichen.system import local_network
 from lichen.web.map import Neighbour, draw_map
 from lichen.words import Words
@@ -130,7 +130,7 @@ async def show_network(visit: OwnVisit) -> Answer:
 
 
 def _choices(visit: OwnVisit) -> Choices:
-    return visit.service.shell.core.choices(asyncio.get_running_loop().time())
+    return visit.service.shell.core.choices(listening_time())
 
 
 def _why(choice: Choice | None, words: Words) -> str:
@@ -144,7 +144,7 @@ def _why(choice: Choice | None, words: Words) -> str:
 
 def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
     """Return the best candidates that are known only from ``pub`` messages."""
-    began_s = visit.now - asyncio.get_running_loop().time()
+    began_s = visit.now - listening_time()
     return [
         AddressRow(
             peer=each.peer,
@@ -181,7 +181,7 @@ def _given(visit: OwnVisit) -> list[IssuedLink]:
 def _rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[NearbyRow]]:
     """Return the rows for connections, addresses and nearby peers."""
     status = visit.service.shell.core.snapshot()
-    loop_now = asyncio.get_running_loop().time()
+    core_now = listening_time()
     sources = (
         (peer, "room" if room_of(peer.address) and peer.source != "introducer" else peer.source)
         for peer in status.peers
@@ -192,7 +192,7 @@ def _rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Nea
             way=_WAYS.get(source, "friend"),
             met=_met(source, visit.words),
             address=peer.address,
-            since_s=visit.now - (loop_now - peer.since_s),
+            since_s=visit.now - (core_now - peer.since_s),
             received=peer.messages_received,
             sent=peer.messages_sent,
             fault=describe_failure(peer.last_error, visit.words),
@@ -232,7 +232,7 @@ async def watch_network(visit: OwnVisit) -> JsonValue:
 def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
     """Return a short text that changes when the network page's rows do."""
     status = visit.service.shell.core.snapshot()
-    now = asyncio.get_running_loop().time()
+    now = listening_time()
     choices = choices or _choices(visit)
     shown: Iterable[object] = (
         msgspec.structs.replace(choices, candidates=()),

@@ -16,6 +16,7 @@ import msgspec
 from lichen.feed.lent_names import SECRET_BYTES, SERVING, Loan, Refusal, Ticket
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
+from lichen.node.net.listening import peer_timeout
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
 from lichen.rooms.lending.crowd import Crowd
@@ -138,9 +139,10 @@ class Forwarder:
         secret = secrets.token_bytes(SECRET_BYTES)
         dialled = self._tickets[secret] = asyncio.get_running_loop().create_future()
         try:
-            with waiting.joined(pipe.network):
+            with waiting.joined(pipe.network), suppress(TimeoutError):
                 host.send_json(call, [msgspec.json.encode(Ticket(secret, pipe.ip))])
-                await asyncio.wait([dialled], timeout=limits.TICKET_S_MAX)
+                async with peer_timeout(limits.TICKET_S_MAX):
+                    await asyncio.wait([dialled])
             if dialled.done():
                 await pipe.run(dialled.result(), partial(self._pace, host))
             return dialled.done()

@@ -8,8 +8,8 @@ import asyncio
 import socket
 from collections.abc import Callable
 from contextlib import suppress
-from time import monotonic
 
+from lichen.node.net.listening import listening_time, peer_timeout
 from lichen.rooms import limits
 from lichen.system.tcp import tcp_option
 
@@ -34,7 +34,7 @@ class Pipe:
 
     def stalled_s(self) -> float:
         """Return for how long the browser has not taken the current piece."""
-        return 0.0 if self._sending_since is None else monotonic() - self._sending_since
+        return 0.0 if self._sending_since is None else listening_time() - self._sending_since
 
     async def run(self, server: socket.socket, pace: Pace = lambda _count: 0.0) -> None:
         """Copy until the server ends the connection, or soon after the browser does."""
@@ -51,7 +51,7 @@ class Pipe:
 
     async def _download(self, server: socket.socket, pace: Pace) -> None:
         while piece := await _receive(server):
-            self._sending_since = monotonic()
+            self._sending_since = listening_time()
             await _send(self.browser, piece)
             self._sending_since = None
             await asyncio.sleep(pace(len(piece)))
@@ -63,7 +63,11 @@ class Pipe:
                 await asyncio.sleep(0)  # neither call yields while its socket is ready
         with suppress(OSError):
             server.shutdown(socket.SHUT_WR)
-        deadline.reschedule(asyncio.get_running_loop().time() + limits.LAST_ANSWER_S_MAX)
+        # ``run`` cancels this task when the server has finished.
+        with suppress(TimeoutError):
+            async with peer_timeout(limits.LAST_ANSWER_S_MAX):
+                await asyncio.Event().wait()
+        deadline.reschedule(asyncio.get_running_loop().time())
 
 
 async def _receive(sock: socket.socket) -> bytes:
@@ -71,7 +75,7 @@ async def _receive(sock: socket.socket) -> bytes:
 
 
 async def _send(sock: socket.socket, piece: bytes) -> None:
-    async with asyncio.timeout(limits.PIECE_S_MAX):
+    async with peer_timeout(limits.PIECE_S_MAX):
         await asyncio.get_running_loop().sock_sendall(sock, piece)
 
 

@@ -14,6 +14,7 @@ from lichen.gossip.exchange.ping import PingAction
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.net.links import Handshakes, Link
+from lichen.node.net.listening import listening_time
 from lichen.node.net.tunnels import Tunnels
 from lichen.node.runtime.keyring import Keyring
 from lichen.rooms import limits
@@ -135,17 +136,18 @@ class Room(Server):
 
     def tick(self, now: float) -> None:
         """Check stalled tunnels, pings and silent peers."""
-        self.tunnels.check_stalls(now, limits.STALL_S_MAX, limits.STALL_ALONE_S_MAX)
+        self.tunnels.check_stalls(limits.STALL_S_MAX, limits.STALL_ALONE_S_MAX)
         self._check_buffers()
+        listened_until = listening_time()
         for visitor in self.visitors.values():
             if visitor.ball and visitor.serves_at is not None and now >= visitor.serves_at:
                 visitor.serves_at = None
                 visitor.ball.serve()
                 visitor.send_json(visitor.ball.call, [b"%d" % now_ms()])
-            silent_s = 0 if visitor.holds else now - visitor.received_at
+            silent_s = listened_until - max(visitor.heard_at, visitor.read_since)
             if silent_s > limits.SILENT_S and not visitor.test_call:
                 visitor.test_call = visitor.call("whoami", CallKind.ASYNC)  # any reply will do
-                visitor.received_at = now - limits.SILENT_S
+                visitor.heard_at = listened_until - limits.SILENT_S
             elif silent_s > limits.SILENT_S_MAX:
                 visitor.abort("idle")
 

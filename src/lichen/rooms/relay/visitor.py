@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Hashable, Sequence
+from contextlib import suppress
 from time import monotonic
 
 import orjson
@@ -10,6 +11,7 @@ from lichen.feed.lent_names import SECRET_BYTES
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.ping import PingCall
 from lichen.node.net.links import Link, LinkOwner
+from lichen.node.net.listening import listening_time, peer_timeout
 from lichen.node.net.tunnels import End
 from lichen.rooms import limits
 from lichen.rooms.limits import TokenBucket
@@ -33,6 +35,9 @@ class Visitor(Link):
         """``redeem`` gets the first bytes, and returns whether they were a ticket's secret."""
         super().__init__(owner, connection, is_client=False)
         self.received_at = now = monotonic()
+        """When it last sent data, in real time, for the rate limits."""
+        self.heard_at = listening_time()
+        """The same on the listening clock, for the timeout of a silent peer."""
         self.is_member = False
         self.is_announced = False
         """Whether it has asked to be listed. This counts only while it is a member."""
@@ -85,6 +90,7 @@ class Visitor(Link):
             if self._redeem(self, self._first_bytes):
                 return
         self.received_at = now = monotonic()
+        self.heard_at = listening_time()
         super().data_received(data)
         wait_s = max(self.frames.spend(0, now), self.spend_bytes(len(data), now))
         if not self._below_bulk.take(now, len(data)):
@@ -105,7 +111,6 @@ class Visitor(Link):
         """Resume reading unless another reason remains."""
         self.holds.discard(reason)
         if not self.holds:
-            self.received_at = monotonic()
             self.resume_reading()
 
     def perform(self, command: Command) -> None:
@@ -148,7 +153,9 @@ class Visitor(Link):
         call = self.call(name, CallKind.ASYNC, *args)
         answer = self.questions[call] = asyncio.get_running_loop().create_future()
         try:
-            await asyncio.wait([answer], timeout=limits.SOLUTION_S_MAX)
+            with suppress(TimeoutError):
+                async with peer_timeout(limits.SOLUTION_S_MAX):
+                    await asyncio.wait([answer])
         finally:
             self.questions.pop(call, None)
             self.send(EndCall(call))

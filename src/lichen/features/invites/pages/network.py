@@ -14,6 +14,7 @@ from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import feed_of, message_of, segment_of
 from lichen.node.neighbours import reasons
 from lichen.node.net.failures import FAILURES, next_step
+from lichen.node.net.listening import listening_time
 from lichen.text.lines import clean_line
 from lichen.words import N_, Words
 
@@ -42,7 +43,7 @@ class AddressRow(msgspec.Struct, frozen=True):
 def address_rows(visit: OwnVisit) -> list[AddressRow]:
     """Return the saved addresses of the peers that are not connected."""
     status = visit.service.shell.core.snapshot()
-    loop_now = asyncio.get_running_loop().time()
+    core_now = listening_time()
     connected = {peer.peer for peer in status.peers}
     return [
         AddressRow(
@@ -50,7 +51,7 @@ def address_rows(visit: OwnVisit) -> list[AddressRow]:
             address=entry.address,
             met=visit.words.translate(reasons.describe_source(entry.source)),
             failures=entry.failures,
-            next_s=None if entry.next_at is None else visit.now + entry.next_at - loop_now,
+            next_s=None if entry.next_at is None else visit.now + entry.next_at - core_now,
             fault=describe_failure(entry.last_error, visit.words),
             is_dialling=entry.is_dialling,
             advice=visit.words.translate(next_step(entry.last_error or "", entry.address)),

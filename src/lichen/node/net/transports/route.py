@@ -20,6 +20,7 @@ from weakref import WeakSet
 
 from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, join_host
 from lichen.node.net.links import Link
+from lichen.node.net.listening import peer_timeout
 from lichen.node.net.transports.socks import Proxy, ProxyError, ask_for, greet
 from lichen.node.runtime import limits
 from lichen.system import sockets
@@ -109,7 +110,7 @@ class SocketAddress(NamedTuple):
         sock = socket.socket(self.family, socket.SOCK_STREAM, socket.IPPROTO_TCP)
         try:
             sock.setblocking(False)
-            async with asyncio.timeout(limits.DIAL_S_MAX):
+            async with peer_timeout(limits.DIAL_S_MAX):
                 await sockets.connect(sock, self.sockaddr)
         except BaseException as error:
             sock.close()
@@ -137,7 +138,7 @@ class Socket(NamedTuple):
         sock = await (self.target.open() if self.proxy is None else open_proxy(self.proxy))
         try:
             if self.proxy is not None:
-                async with asyncio.timeout(PROXIED_S_MAX):
+                async with peer_timeout(PROXIED_S_MAX):
                     await ask_for(sock, *self.target.sockaddr)
             self.require_current()
         except BaseException:
@@ -165,7 +166,7 @@ class Socket(NamedTuple):
 async def open_proxy(proxy: Proxy) -> socket.socket:
     """Return a socket to a proxy that is ready for a request. Raises ``ProxyError``."""
     try:
-        async with asyncio.timeout(GREETING_S_MAX):
+        async with peer_timeout(GREETING_S_MAX):
             sock = await open_any(await _look_up(proxy.host, proxy.port))
             try:
                 await greet(sock, proxy)
@@ -187,7 +188,7 @@ async def open_any(
     """Return a socket to the first target that connects. The last one has no extra timeout."""
     for target in targets[:-1]:
         with suppress(OSError):
-            async with asyncio.timeout(timeout_s):
+            async with peer_timeout(timeout_s):
                 return await target.open()
     return await targets[-1].open()
 

@@ -15,6 +15,7 @@ from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.net.monitor import global_ipv6, local_ipv4
 from lichen.node.net.transports.route import Endpoint, Route, Socket
+from lichen.node.runtime import limits
 from lichen.node.runtime.home import Settings
 from lichen.words import N_
 
@@ -49,6 +50,9 @@ class Listener:
                 server = await loop.create_server(new_protocol, each, self.port, backlog=128)
             except OSError as error:
                 raise self._error(each, error) from error
+            # asyncio also accepts ``backlog`` connections in one turn, so only the queue is longer.
+            with server.sockets[0].dup() as listening_socket:
+                listening_socket.listen(limits.UNACCEPTED_MAX)
             self._servers.append(server)
             self._hosts.append(each)
             self.port = server.sockets[0].getsockname()[1]

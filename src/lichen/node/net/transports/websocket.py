@@ -12,6 +12,7 @@ from typing import NamedTuple
 from lichen.feed.addresses import WEB_PORTS, NetAddress, join_host
 from lichen.feed.hosts import local_host
 from lichen.feed.sites import PATH as SITE_PATH
+from lichen.node.net.listening import peer_timeout
 from lichen.node.net.transports.route import AnyProtocol, Route, Socket, tls_context, unchecked_tls
 from lichen.node.net.transports.transport import Listener, Transport, net_over
 from lichen.node.runtime import limits
@@ -37,7 +38,7 @@ class WebSocket(NamedTuple):
         frames = ClientFrames(authority, self.address.path or "/", self.headers)
         sock = await self.below.open()
         protocol = None
-        async with asyncio.timeout(limits.HANDSHAKE_S_MAX):
+        async with peer_timeout(limits.HANDSHAKE_S_MAX):
             await asyncio.get_running_loop().create_connection(
                 lambda: frames,
                 sock=sock,
