@@ -17,6 +17,7 @@ from lichen.node.invites.errors import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, quo
 from lichen.node.invites.guests import INVITE_USE
 from lichen.node.net.dialer import Dialer
 from lichen.node.net.links import Handshakes, Link, LinkOwner
+from lichen.node.net.listening import peer_timeout
 from lichen.node.net.relays import RefusalError, value_of
 from lichen.node.net.transports.tunnel import tunnel_transport
 from lichen.node.runtime import limits
@@ -71,7 +72,8 @@ class _Guest(LinkOwner):
         self.link.perform(OpenCall(self._call, METADATA, b"[]", CallKind.ASYNC))
         self.link.flush()
         with suppress(TimeoutError, RefusalError):
-            result = await asyncio.wait_for(self.results.get(), limits.ANSWER_S_MAX)
+            async with peer_timeout(limits.ANSWER_S_MAX):
+                result = await self.results.get()
             return not isinstance(result, str) and isinstance(value_of(result), dict)
         return False
 
@@ -111,7 +113,7 @@ def _dialling(context: Context, guest: _Guest, host: PeerAddress, seed: bytes) -
 
 async def _answer_to(guest: _Guest, offline_hint: str) -> bytes:
     try:
-        async with asyncio.timeout(limits.DIAL_S_MAX + limits.ANSWER_S_MAX):
+        async with peer_timeout(limits.DIAL_S_MAX + limits.ANSWER_S_MAX):
             result = await guest.results.get()
     except TimeoutError as error:
         raise unreachable(error, offline_hint) from error

@@ -6,7 +6,6 @@ counts as connected. A restored host cannot be sure who is a stranger: see ``unk
 
 import asyncio
 import re
-import time
 from contextlib import ExitStack
 
 from starlette.requests import Request
@@ -19,6 +18,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.sites import MOVED_OUT, SiteRefusal
 from lichen.gossip.events import AT_OWN_SITE
 from lichen.node.net.links import Link, LinkOwner
+from lichen.node.net.listening import listening_time
 from lichen.node.net.transports.frames import ServerFrames
 from lichen.node.tasks import wait_at_most
 from lichen.web.connections import parse_visitor
@@ -91,8 +91,8 @@ class Caller(Link, LinkOwner):
 
     async def _stay_while_unknown(self, unknown: UnknownCaller, peer: FeedId) -> None:
         """Take what the caller has, and then either admit them or close the connection."""
-        ends_at = time.monotonic() + limits.UNKNOWN_CALLER_S_MAX
-        while self.is_open and self._may_only_give(peer) and time.monotonic() < ends_at:
+        ends_at = listening_time() + limits.UNKNOWN_CALLER_S_MAX
+        while self.is_open and self._may_only_give(peer) and listening_time() < ends_at:
             self._changed.clear()
             await unknown.advance()
             await wait_at_most(limits.UNKNOWN_CALLER_CHECK_S, self._changed.wait())

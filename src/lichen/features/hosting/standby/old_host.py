@@ -11,6 +11,7 @@ from lichen.feed.circles import Circle
 from lichen.node.errors import ApiError
 from lichen.node.neighbours.sites import SiteRoute
 from lichen.node.net.http import HttpClient
+from lichen.node.net.listening import peer_timeout
 from lichen.node.runtime.service import Service
 
 
@@ -30,7 +31,7 @@ async def _is_running(service: Service, origin: str) -> bool:
         SiteRoute(service.context), allows_loopback=service.settings.allows_loopback
     )
     with suppress(ApiError, TimeoutError):
-        async with asyncio.timeout(limits.OLD_HOST_S_MAX):
+        async with peer_timeout(limits.OLD_HOST_S_MAX):
             response = await client.send("GET", origin + sites.PATH, b"", {})
         # Up to 0.4.0, a site shows its page to sign in.
         is_older = response.status == HTTPStatus.UNAUTHORIZED and b'"/sign-in"' in response.body
