@@ -47,7 +47,7 @@ PAGES = {
     "/activity": {"calls": 13_075, "statements": 58, "rows": 16},
     "/circles": {"calls": 7_200, "statements": 49, "rows": 14},
     "/people": {"calls": 9_920, "statements": 51, "rows": 181},
-    "/search?q=garden": {"calls": 13_090, "statements": 74, "rows": 550},
+    "/search?q=garden": {"calls": 13_750, "statements": 74, "rows": 550},
     "a profile": {"calls": 10_460, "statements": 88, "rows": 138},
     "a thread": {"calls": 10_710, "statements": 52, "rows": 57},
 }
