@@ -20,7 +20,7 @@ CPU_S_MAX = 30
 OUTPUT_BYTES_MAX = 64 << 20
 WAITS_PER_CPU_S = 3
 """The wall-clock limit as a multiple of the CPU limit, to allow for a busy machine."""
-_ERROR_BYTES_MAX = 64 * 1024
+ERROR_BYTES_MAX = 64 * 1024
 _READ_BYTES = 1 << 16
 
 
@@ -74,7 +74,7 @@ async def run_limited(
 async def _communicate(group: ProcessGroup, data: bytes, output_bytes: int) -> ProcessResult:
     output, errors, _ = await asyncio.gather(
         _read(group.process.stdout, output_bytes, group.kill),
-        _read(group.process.stderr, _ERROR_BYTES_MAX),
+        _read(group.process.stderr, ERROR_BYTES_MAX),
         _feed(group.process.stdin, data),
     )
     code = await group.process.wait()
@@ -91,10 +91,10 @@ async def _read(
     pieces: list[bytes] = []
     size = 0
     while piece := await pipe.read(_READ_BYTES):
+        if size < bytes_max:
+            pieces.append(piece[: bytes_max - size])
         size += len(piece)
-        if size <= bytes_max:
-            pieces.append(piece)
-        elif on_more is not None:
+        if size > bytes_max and on_more is not None:
             on_more()
     return b"".join(pieces)
 

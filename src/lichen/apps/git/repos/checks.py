@@ -14,7 +14,8 @@ from pathlib import Path
 
 from lichen.apps.git import limits
 from lichen.apps.git.content import EMPTY_TREE, File, is_sha
-from lichen.apps.git.process import error_line, lines_of, read_git, run_git
+from lichen.apps.git.process import lines_of, read_git, run_git
+from lichen.apps.git.repos import complaints
 from lichen.apps.git.repos.bare import scratch
 from lichen.feed.boxes.blobs import unbox_blob
 from lichen.sdk import ApiError, Peer, ProcessResult
@@ -26,11 +27,6 @@ TOO_LARGE = N_("a file is larger than 100 MiB, or unpacking takes too much time 
 NO_PACK = N_("the data is not a pack, or its checksum is wrong")
 NO_MODULES = N_("its .gitmodules is missing")
 _LACKS = ("unresolved delta", "did not receive expected object", NO_MODULES)
-_HARMLESS_ERRORS = (
-    "zeroPaddedFilemode", "zeroPaddedDate", "badTimezone", "badDate", "badEmail", "badName",
-    "missingEmail", "missingNameBeforeEmail", "missingSpaceBeforeDate", "missingSpaceBeforeEmail",
-)  # fmt: skip
-"""Harmless format errors that old programs left in many real histories."""
 
 
 class PackGoneError(Exception):
@@ -71,13 +67,14 @@ async def add_packs(
         size = await asyncio.to_thread(_close, joined, count)
         cpu_s = limits.CHECK_S_MIN + (0 if is_stranger else size // limits.CHECK_BYTES_PER_S)
         ended = await _index(staging, joined, cpu_s, "--fsck-objects")
-        if ended.code and any(name.encode() in ended.errors for name in _HARMLESS_ERRORS):
-            allowed = ",".join(f"{name}=ignore" for name in _HARMLESS_ERRORS)
-            ended = await _index(staging, joined, cpu_s, f"--strict={allowed}")
+        if ended.code and complaints.may_be_tolerated(ended.errors):
+            ended = await _index(staging, joined, cpu_s, await complaints.tolerant_option(staging))
+            if complaint := complaints.refused_url(ended.errors):
+                return complaint
         if ended.code is None or b"attempting to allocate" in ended.errors:
             return TOO_LARGE
         if ended.code:
-            return error_line(ended) or NO_PACK
+            return complaints.reason_of(ended) or NO_PACK
         if len(ended.output.splitlines()) > 1:  # git lists the .gitmodules that it could not check
             return NO_MODULES
         growth = limits.STRANGER_GROWTH_BYTES_MAX if is_stranger else limits.OBJECT_BYTES_MAX

@@ -1,0 +1,83 @@
+"""Which complaints of git's check of objects are tolerated, in every supported version of git.
+
+Each peer checks packs with its own git. If two versions disagree, one person can push a history
+that another cannot clone. They differ in three ways:
+
+- One fault has two names. A negative date is ``badDateOverflow`` in 2.39 and ``badDate`` in 2.42.
+- A later version has a new check, such as ``largePathname``. Older ones let that fault pass, so it
+  has to be tolerated. Git stops at a name that it does not know, so it is asked for its names.
+- ``gitmodulesUrl`` has become stricter. In 2.45 it also stands for a mistyped web address, which
+  2.42 lets pass. Its other cases can run commands, and so each address is judged here.
+"""
+
+import re
+from pathlib import Path
+
+from lichen.apps.git.process import ERROR_CHARACTERS_MAX, run_git
+from lichen.node.interface.processes import ERROR_BYTES_MAX
+from lichen.sdk import ProcessResult
+from lichen.text.lines import clean_line
+
+HARMLESS = (
+    "badDate",
+    "badDateOverflow",
+    "badEmail",
+    "badName",
+    "badTimezone",
+    "missingEmail",
+    "missingNameBeforeEmail",
+    "missingSpaceBeforeDate",
+    "missingSpaceBeforeEmail",
+    "zeroPaddedDate",
+    "zeroPaddedFilemode",
+)
+"""Faults that old programs left in many real histories. Every supported git knows these names."""
+UNCHECKED_BY_OLDER_GITS = (
+    "gitattributesBlob",
+    "gitattributesLarge",
+    "gitattributesLineLength",
+    "gitattributesMissing",
+    "largePathname",
+)
+SUBMODULE_URL = "gitmodulesUrl"
+
+_URL_COMPLAINT = re.compile(
+    rb"gitmodulesUrl: disallowed submodule url: (.*?)(?=\n(?:warning|error|fatal): |\n?\Z)",
+    re.DOTALL,
+)
+_WEB_ADDRESS = re.compile(
+    rb"(?i)(?!.*(\n|%0a))(https?|ftps?)://([^/?#@]*@)?+[^/?#@][^/?#]*([/?#].*)?"
+)
+"""What older gits accept of such addresses: one with a host, and with no line break."""
+
+
+def may_be_tolerated(errors: bytes) -> bool:
+    """Return whether a pack that git has refused may pass a check with ``tolerant_option``."""
+    names = (*HARMLESS, *UNCHECKED_BY_OLDER_GITS, SUBMODULE_URL)
+    return any(name.encode() in errors for name in names)
+
+
+async def tolerant_option(path: Path) -> str:
+    """Return the option of ``index-pack`` for such a check. Ask ``refused_url`` afterwards."""
+    settings = (await run_git(path, "help", "--config")).output.decode().split()
+    known = [name for name in UNCHECKED_BY_OLDER_GITS if f"fsck.{name}" in settings]
+    ignored = ",".join(f"{name}=ignore" for name in (*HARMLESS, *known))
+    return f"--strict={ignored},{SUBMODULE_URL}=warn"
+
+
+def refused_url(warnings: bytes) -> str | None:
+    """Return git's complaint about a submodule's address that is not tolerated, if there is one."""
+    for complaint in _URL_COMPLAINT.finditer(warnings):
+        if not _WEB_ADDRESS.fullmatch(complaint[1]):
+            return clean_line(complaint[0].decode("utf-8", "replace"), ERROR_CHARACTERS_MAX)
+    # Harmless warnings could otherwise push a harmful one out of what is read.
+    if len(warnings) >= ERROR_BYTES_MAX:
+        return f"{SUBMODULE_URL}: too many warnings to check"
+    return None
+
+
+def reason_of(ended: ProcessResult) -> str:
+    """Return why git has refused a pack, without the warnings that would crowd that out."""
+    lines = ended.errors.decode("utf-8", "replace").splitlines()
+    errors = (line for line in lines if not line.startswith("warning: "))
+    return clean_line("\n".join(errors), ERROR_CHARACTERS_MAX)
