@@ -6,6 +6,7 @@ import subprocess
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
+from lichen.apps.git.content import PROPOSALS
 from lichen.sdk import ApiError
 from lichen.words import N_
 
@@ -41,6 +42,19 @@ def current_branch(commands: Sequence[Sequence[str]]) -> str:
     local = ask_git("for-each-ref", "--format=%(refname)", "refs/heads").splitlines()
     renamed = [ref for ref in at_head if ref not in local]  # the others are separate branches
     return name if name in at_head or not renamed else renamed[0]
+
+
+def copied_proposals(commands: Sequence[Sequence[str]]) -> set[str]:
+    """Return the pushed refs that are only the clone's copies of proposals, as with ``--mirror``.
+
+    Lichen derives such refs from people's pushes, so nobody can publish one. Any other push to
+    such a name is a mistake, which the peer refuses.
+    """
+    pushed = {(new, ref) for _old, new, ref in commands if ref.startswith(PROPOSALS)}
+    if not pushed:
+        return set()
+    local = ask_git("for-each-ref", "--format=%(objectname) %(refname)", PROPOSALS).split("\n")
+    return {ref for new, ref in pushed if f"{new} {ref}" in local}
 
 
 def tracked_branches() -> list[str]:
