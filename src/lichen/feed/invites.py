@@ -117,9 +117,16 @@ class LinkedCircle(Hidden, frozen=True):
 
     id: MsgId
     creator: FeedId
-    """Whom a newcomer must follow: the creator of its group, or the founder of a public circle."""
+    """The creator of its group, or the founder of a public circle. It begins in their feed."""
     group: str | None = None
     name: str = ""
+    is_creator_removed: bool = False
+    """The creator was removed for good, so a newcomer does not follow them."""
+
+    def feeds_to_follow(self, inviter: FeedId) -> list[FeedId]:
+        """Return whom the user of a link to this circle follows in public."""
+        is_inviter_enough = self.is_creator_removed or self.creator == inviter
+        return [inviter] if is_inviter_enough else [inviter, self.creator]
 
 
 class LinkedPoster(Hidden, frozen=True):
@@ -194,6 +201,7 @@ def encode_friend_link(link: FriendLink) -> str:
         "title": circle.name if circle else "",
         "group": circle.group if circle else "",
         "creator": circle.creator if circle else "",
+        "removed": "creator" if circle and circle.is_creator_removed else "",
         "until": str(poster.until_ms) if poster else "",
         "doors": ",".join(poster.doors) if poster else "",
         "tag": poster.tag if poster else "",
@@ -358,7 +366,8 @@ def _parse_poster(fields: Mapping[str, str]) -> LinkedPoster | None:
 def _parse_circle(fields: Mapping[str, str]) -> LinkedCircle | Flaw:
     key, creator, group = map(fields.get, ("circle", "creator", "group"))
     if is_msg_id(key) and is_feed_id(creator) and (group is None or is_cloaked_id(group)):
-        return LinkedCircle(key, creator, group, fields.get("title", ""))
+        is_removed = group is not None and fields.get("removed") == "creator"
+        return LinkedCircle(key, creator, group, fields.get("title", ""), is_removed)
     return Flaw.INCOMPLETE
 
 

@@ -74,7 +74,8 @@ class Join(OwnRequest[Joined]):
     invite: str
     joins_circle: bool = False
     """A circle link is a plain friend link, unless this is true: then the peer also follows the
-    creator that the link names, and asks to join the circle as soon as it can."""
+    creator that the link names, unless the link says that they were removed, and asks to join the
+    circle as soon as it can."""
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:

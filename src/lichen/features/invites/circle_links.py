@@ -1,6 +1,6 @@
 """Takes the user of a circle link into the circle, once both sides have agreed.
 
-    newcomer   follows inviter and creator
+    newcomer   follows inviter and creator, unless the creator was removed for good
     inviter    sends the key of the group, if the circle is private
     newcomer   accepts the key, and asks to join
     inviter    admits the newcomer as steward, or else names them to the steward
@@ -122,8 +122,10 @@ class CircleLinks(Part):
     async def linked(self, circle: Circle) -> LinkedCircle:
         """Return what a newcomer needs to find a circle."""
         group = await asyncio.to_thread(self._groups.get, circle.group) if circle.group else None
-        creator = group.creator if group else circle.founder
-        return LinkedCircle(circle.id, creator, circle.group, circle.name)
+        if group is None:
+            return LinkedCircle(circle.id, circle.founder, circle.group, circle.name)
+        is_removed = bool(await asyncio.to_thread(self._groups.removed_creator, group.id))
+        return LinkedCircle(circle.id, group.creator, circle.group, circle.name, is_removed)
 
     async def _can_invite(self, circle: Circle) -> bool:
         # The deputy's peer would admit whoever enters the old circle, without asking its owner.
@@ -178,7 +180,9 @@ class CircleLinks(Part):
         assert info is not None, "only a member of the group can invite"
         if feed == info.creator:
             return True
-        follows = ((own, feed), (feed, own), (feed, info.creator))
+        follows = [(own, feed), (feed, own)]
+        if not await asyncio.to_thread(self._groups.removed_creator, group):
+            follows.append((feed, info.creator))
         if any(graph.value(*pair) != FOLLOWS for pair in follows):
             return False
         if not await self._groups.memberships.caught_up():  # the key may have been sent already
@@ -260,7 +264,7 @@ class CircleLinks(Part):
         if BLOCKS in relations or time.time() > pending.accepted_s + AWAITED_S_MAX:
             return None
         if pending.awaits == "follows":
-            await self._follow(pending.inviter, pending.creator)
+            await self._follow(*pending.feeds_to_follow(pending.inviter))
             return replace(pending, awaits="key" if pending.group else "circle")
         if pending.awaits == "key" and pending.group is not None:
             if not await asyncio.to_thread(self._has_key, pending, pending.group):

@@ -281,7 +281,8 @@ async def _befriend(
     if friend.peer == service.keyring.id:
         raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))
     hosted = service.settings.hosted
-    if hosted and hosted.host in (friend.peer, circle and circle.creator):
+    followed = circle.feeds_to_follow(friend.peer) if circle else [friend.peer]
+    if hosted and hosted.host in followed:
         words = N_("With this link you would follow your host, which everybody can see.")
         raise ApiError("refused", words, N_("Ask a member for an invitation."))
     if circle or short or service.context.relation(friend.peer) != FOLLOWS:

@@ -67,6 +67,8 @@ class AddMember(Hidden, frozen=True):
     group: Group
     members: tuple[FeedId, ...]
     text: str | None = None
+    creator: FeedId | None = None
+    """Whose feed has the group's root, if the sender does not expect the members to follow it."""
 
 
 class ExcludeMember(msgspec.Struct, frozen=True):
@@ -135,7 +137,12 @@ def encode_group_init() -> bytes:
 
 
 def encode_add_member(
-    group: Group, members: Sequence[FeedId], tips: Tips, text: str | None = None
+    group: Group,
+    members: Sequence[FeedId],
+    tips: Tips,
+    text: str | None = None,
+    *,
+    creator: FeedId | None = None,
 ) -> bytes:
     """Write the content that gives feeds the key; box it for the group, then for each of them."""
     content: dict[str, JsonValue] = {
@@ -148,6 +155,8 @@ def encode_add_member(
         raise BoxError("nobody is named who would be added to the group")
     if text:
         content["text"] = text
+    if creator:
+        content["creator"] = creator
     return encode_for_group(content, group, tips, members)
 
 
@@ -195,7 +204,13 @@ def _parse_add_member(
     secret = read_group_key(key)
     if content.get("version") != "v1" or secret is None or not is_msg_id(root) or not members:
         return None
-    return AddMember(Group(group, secret, root), members, text if isinstance(text, str) else None)
+    creator = content.get("creator")
+    return AddMember(
+        Group(group, secret, root),
+        members,
+        text=text if isinstance(text, str) else None,
+        creator=creator if is_feed_id(creator) else None,
+    )
 
 
 def _read_feeds(ids: JsonValue) -> tuple[FeedId, ...]:

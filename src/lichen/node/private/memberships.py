@@ -24,6 +24,7 @@ from lichen.feed.boxes.later_keys import FIRST_KEY, LaterKey
 from lichen.feed.boxes.recipients import Recipient
 from lichen.feed.message import ChainedMessage, FeedId, MsgId
 from lichen.gossip import events
+from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.private.access import GroupAccess
@@ -55,6 +56,8 @@ OFFERS_CACHED_MAX: Final = 1_000
 """Decrypted invitations that are cached: decrypting one tries the keys of all groups."""
 ANSWERS_CACHED_MAX: Final = 200
 """Answers on members that are cached: pages, counters and duties all ask for the same ones."""
+SOUGHT_INVITATIONS_MAX: Final = 10
+"""The newest invitations by followed people, for which the feed of a group's creator is fetched."""
 Work = Callable[[], Coroutine[None, None, None]]
 
 
@@ -282,14 +285,38 @@ class Memberships:
         return (offer for stored in asked if (offer := self._offer(stored)) is not None)
 
     def _offer(self, stored: Stored) -> Offer | None:
+        content = self._unverified_offer(stored)
+        return None if content is None else self._verified(stored, content, self._context.store.log)
+
+    def _unverified_offer(self, stored: Stored) -> AddMember | None:
         offered = self._offered
         number = stored.received_no
         if number not in offered:
             if len(offered) >= OFFERS_CACHED_MAX:
                 offered = self._offered = {}
             offered[number] = self._parse_offer(stored)
-        content = offered[number]
-        return None if content is None else self._verified(stored, content, self._context.store.log)
+        return offered[number]
+
+    def _creators_of_invitations(self, joined: Collection[GroupId]) -> set[FeedId]:
+        """Return the creators whom open invitations name, to be fetched without trust.
+
+        An invitation can be verified only with the group's root, which is in its creator's feed.
+        It names a creator who was removed for good, since a newcomer does not follow that person.
+        Only people whom the owner follows are heeded, so no stranger causes a fetch.
+        """
+        edges = self._context.shell.core.graph.edges(self._context.keyring.id)
+        followed = [feed for feed, value in [*edges.items()] if value == FOLLOW]
+        views = self.private.views
+        numbers = tables.offers(views, SOUGHT_INVITATIONS_MAX, followed, are_theirs=True)
+        creators = set()
+        for stored in self._context.store.log.at_numbers(numbers):
+            content = self._unverified_offer(stored)
+            if content is None or content.creator is None or content.group.id in joined:
+                continue
+            offer = self._offer(stored)
+            if offer is None or not self.is_declined(offer):
+                creators.add(content.creator)
+        return creators
 
     def offer_held_by(self, other: "Memberships", group: str) -> Offer | None:
         """Return the owner's newest invitation to a group from the log of another peer."""
@@ -448,7 +475,8 @@ class Memberships:
         def read() -> tuple[bool, tuple[FeedId, ...], set[FeedId], list[GroupId]]:
             joined = self.joined()
             waits = self._awaits_feeds(joined)
-            return waits, self._fetched(joined), self._silenced(joined), self._unreached(joined)
+            untrusted = self._silenced(joined) | self._creators_of_invitations(joined)
+            return waits, self._fetched(joined), untrusted, self._unreached(joined)
 
         is_waiting, members, sought, unreached = await asyncio.to_thread(read)
         self._settled_at = None if is_waiting else basis

@@ -170,7 +170,7 @@ async def _confirm_circle(
 ) -> None:
     """Say what a circle link does. Raises ApiError unless the user agrees."""
     out = session.out
-    followed = dict.fromkeys((inviter, circle.creator))
+    followed = circle.feeds_to_follow(inviter)
     async with session.client() as client:
         names = Names(client)
         await names.learn(followed)
