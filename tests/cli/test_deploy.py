@@ -54,10 +54,26 @@ def test_the_images_copy_only_what_their_build_is_given() -> None:
         assert (DEPLOY.parent / name).exists()
 
 
+@pytest.mark.parametrize("name", ["lichen-host.service", "lichen-mirror.service"])
+def test_a_peers_unit_can_write_to_the_places_of_the_guides_examples(name: str) -> None:
+    unit = dict(re.findall(r"(?m)^(\w+)=(.*)", (DEPLOY / name).read_text()))
+    _data_folder, *other_folders = unit["StateDirectory"].split()
+    writable = [f"/var/lib/{folder}" for folder in other_folders]
+    writable += [path.removeprefix("-") for path in unit["ReadWritePaths"].split()]
+    # The backup of a room or pub is written by the command, not by the service.
+    pages = (page for page in DEPLOY.parent.glob("docs/guides/*.md") if page.name != "rooms.md")
+    guides = "".join(page.read_text("utf-8") for page in pages)
+    hands_over = r"(?:backups?|backups set|restore|host move|bundle \w+|--clock) (/[\w./-]+)"
+    examples = re.findall(hands_over, guides)
+    assert "/mnt/backup/lichen" in examples
+    assert "/var/lib/lichen-backups" in writable
+    assert [path for path in examples if not any(map(Path(path).is_relative_to, writable))] == []
+
+
 def test_the_unit_of_a_host_allows_what_the_guide_does() -> None:
     unit = dict(re.findall(r"(?m)^(\w+)=(.*)", (DEPLOY / "lichen-host.service").read_text()))
     guide = "".join(blocks_of("guides/street.md"))
-    program, home = unit["ExecStart"].split()[0], f"/var/lib/{unit['StateDirectory']}"
+    program, home = unit["ExecStart"].split()[0], f"/var/lib/{unit['StateDirectory'].split()[0]}"
     assert unit["Environment"] == f"LICHEN_HOME={home}"
     script = dict(re.findall(r"(?m)^([A-Z]+)=(.*)", (DEPLOY / "install-host.sh").read_text()))
     assert (f"{script['PROGRAM']}/bin/lichen", script["DATA"]) == (program, home)

@@ -14,6 +14,7 @@ from lichen.cli import session
 from lichen.cli.main import run
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
+from lichen.node.interface.shared_paths import locate
 
 FIRST_STATUS = {
     "version": "0.1.0",
@@ -93,6 +94,7 @@ class FakeClient:
             "moderation.previewBlock": NO_CONSEQUENCES,
             "lichen.resolve": [],
             "lichen.folding": None,
+            "lichen.locatePath": lambda request: msgspec.to_builtins(locate(request["path"])),
             "lichen.health": {"status": "ok"},
             "status": dict(FIRST_STATUS),
         }

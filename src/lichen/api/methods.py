@@ -11,7 +11,7 @@ from functools import partial
 
 import msgspec
 
-from lichen.api import health, stop
+from lichen.api import health, shared_paths, stop
 from lichen.api.call import OwnCall, own_methods
 from lichen.api.ignored import is_wrapper
 from lichen.api.requests import Number
@@ -211,7 +211,8 @@ MODULES = ("connections", "status", "ssb_server.methods", "blobs", "pause")
 def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
     """Return every method of a peer with these apps. Each app's methods get that app's ``Peer``."""
     return MethodTable(
-        METHODS | health.METHODS | stop.METHODS,  # imported already, so they work after an update
+        # These are imported already, so they work after an update.
+        METHODS | health.METHODS | stop.METHODS | shared_paths.METHODS,
         core=[later(f"lichen.api.{module}:METHODS") for module in MODULES],
         features=[feature.methods for feature in load_features()],
         apps={app.name: later(partial(_methods_for, app)) for app in apps},

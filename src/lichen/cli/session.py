@@ -31,6 +31,9 @@ class Session:
 
     __slots__ = ("_files", "_has_told_retirement", "_outdated", "_values", "out")
 
+    is_live = True
+    """``call`` may reach a running peer, so a request that is sent through it checks its paths."""
+
     def __init__(self, out: Output, values: Mapping[str, object]) -> None:
         self.out = out
         self._values = values

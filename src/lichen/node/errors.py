@@ -191,6 +191,11 @@ def parse_error(name: str, words: str, details: bytes = b"") -> ApiError:
     )
 
 
+def is_missing_method(error: ApiError) -> bool:
+    """Return whether a running peer has answered that it does not have the called method."""
+    return error.message.endswith("is not in list of allowed methods")
+
+
 def stopped_error() -> ApiError:
     """Return the error for a call whose peer has stopped."""
     return ApiError("unreachable", N_("The peer has stopped."), N_("Start it again."))

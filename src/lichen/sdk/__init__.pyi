@@ -73,7 +73,10 @@ from lichen.sdk.checks import check_message_id as check_message_id
 from lichen.sdk.checks import check_size as check_size
 from lichen.sdk.entries import message_json as message_json
 from lichen.node.interface.methods import method_table as method_table
+from lichen.node.interface.requests import CommandToRun as CommandToRun
 from lichen.node.interface.requests import Json as Json
+from lichen.node.interface.requests import PathToRead as PathToRead
+from lichen.node.interface.requests import PathToWrite as PathToWrite
 from lichen.node.interface.requests import Published as Published
 from lichen.node.interface.requests import Request as Request
 from lichen.node.interface.requests import StreamRequest as StreamRequest

@@ -93,7 +93,7 @@ def _is_added(mount: Mount) -> bool:
 def _mounts() -> list[Mount]:
     if sys.platform == "linux":  # psutil would add a megabyte to every running peer
         rows = (
-            [_unescaped(word) for word in line.split(b" ")[1:4]]
+            [unescape_mount_field(word) for word in line.split(b" ")[1:4]]
             for line in MOUNTS.read_bytes().splitlines()
         )
     else:
@@ -106,7 +106,8 @@ def _mounts() -> list[Mount]:
     ]
 
 
-def _unescaped(word: bytes) -> str:
+def unescape_mount_field(word: bytes) -> str:
+    r"""Decode a field of a Linux table of mounts, which writes a space as ``\040``."""
     return os.fsdecode(re.sub(rb"\\([0-3][0-7]{2})", lambda code: bytes([int(code[1], 8)]), word))
 
 

@@ -9,6 +9,7 @@ from lichen.api.requests.arguments import OptionsRequest, OptionsStreamRequest
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId
+from lichen.node.interface.requests import PathToRead
 
 
 class AddFile(OptionsRequest[BlobId]):
@@ -16,7 +17,7 @@ class AddFile(OptionsRequest[BlobId]):
 
     METHOD = "blobs.addFile"
 
-    path: str
+    path: PathToRead
 
 
 class PushBlob(OptionsRequest[bool]):
@@ -91,7 +92,7 @@ class AttachFile(OptionsRequest[AttachedFile]):
 
     METHOD = "blobs.attach"
 
-    path: str
+    path: PathToRead
     private: bool = False
     """Encrypt the file."""
     description: str = ""

@@ -6,7 +6,7 @@ from lichen.appkit.dated_text import with_readable_dates
 from lichen.apps.activity.rules import GATHERING
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Json, Request
+from lichen.sdk import CommandToRun, Json, Request
 from lichen.sdk.web import segment_of
 from lichen.words import Words
 
@@ -239,7 +239,7 @@ class Hook(Request[HookStatus]):
     """Return, set or test the program that the peer runs when there is new activity."""
 
     METHOD = "activity.hook"
-    command: list[str] | None = None
+    command: CommandToRun | None = None
     """The program and its arguments; an empty list removes it."""
     test: bool = False
     """Run it once."""

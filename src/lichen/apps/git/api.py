@@ -11,7 +11,7 @@ import msgspec
 from lichen.apps.git.content import Refs, Repo
 from lichen.apps.git.rules import Claim, Conflict
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import N_, ApiError, Json, Request, StreamRequest
+from lichen.sdk import N_, ApiError, Json, PathToRead, Request, StreamRequest
 from lichen.words import Phrase
 
 Result = TypeVar("Result")
@@ -338,7 +338,7 @@ class CreateRelease(RepoChange[ListedRelease]):
     title: str = ""
     text: str = ""
     """Markdown."""
-    files: list[str] = []
+    files: list[PathToRead] = []
     """Absolute paths on the peer's machine. The files are published unchanged."""
 
 

@@ -10,7 +10,7 @@ from lichen.features.https.api import Port, SiteAddress, SiteStatus
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.interface.requests import Json, members_in
+from lichen.node.interface.requests import Json, PathToRead, members_in
 from lichen.words import N_
 
 
@@ -109,8 +109,8 @@ class SetListener(OwnRequest[ListenerStatus], forbid_unknown_fields=True):
     """0 keeps the port."""
     host: str = ""
     url: str = ""
-    certificate: str = ""
-    key: str = ""
+    certificate: PathToRead = ""
+    key: PathToRead = ""
     is_proxied: bool = False
 
     @classmethod

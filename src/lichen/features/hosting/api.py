@@ -11,6 +11,7 @@ from lichen.features.hosting import limits
 from lichen.features.https.api import Port, SiteAddress, SiteStatus
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
+from lichen.node.interface.requests import PathToRead, PathToWrite
 from lichen.store.maintenance.report import Progress
 
 Question = Literal["elsewhere", "removals"]
@@ -335,7 +336,7 @@ class RestoreMembers(OwnRequest[int]):
 
     METHOD = "lichen.restoreMembers"
 
-    folder: str
+    folder: PathToRead
     """The folder of the host's automatic backups."""
 
 
@@ -370,7 +371,7 @@ class CheckHostMove(OwnRequest[bool], forbid_unknown_fields=True):
 
     METHOD = "lichen.checkHostMove"
 
-    folder: str | None = None
+    folder: PathToWrite | None = None
 
 
 class MoveHost(OwnStreamRequest[Progress | HostMoved], forbid_unknown_fields=True):
@@ -381,7 +382,7 @@ class MoveHost(OwnStreamRequest[Progress | HostMoved], forbid_unknown_fields=Tru
 
     METHOD = "lichen.moveHost"
 
-    folder: str | None = None
+    folder: PathToWrite | None = None
     """It becomes the folder of the automatic backups. Null: their present one."""
 
     def _type_of(self, record: Mapping[str, JsonValue]) -> type[Progress | HostMoved]:

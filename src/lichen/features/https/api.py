@@ -6,7 +6,7 @@ import msgspec
 
 from lichen.api.requests import Number, Record
 from lichen.node.errors import ApiError
-from lichen.node.interface.requests import Json
+from lichen.node.interface.requests import Json, PathToRead
 from lichen.words import parse_phrase
 
 LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
@@ -28,9 +28,9 @@ class SiteAddress(Record, frozen=True, forbid_unknown_fields=True):
     """The IP address to listen on. Empty: that of the peer."""
     port: Port = 0
     """The port to listen on. 0: the one that browsers use."""
-    certificate: str = ""
+    certificate: PathToRead = ""
     """A PEM file. Empty: the certificate is obtained from ``authority``."""
-    key: str = ""
+    key: PathToRead = ""
     is_proxied: bool = False
     """A reverse proxy provides HTTPS, and the site speaks plain HTTP on loopback."""
     authority: str = LETS_ENCRYPT

@@ -13,7 +13,7 @@ from lichen.api.requests import OwnRequest, OwnStreamRequest, Record
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId
 from lichen.node.interface.disk_usage import FeedSize, Space
-from lichen.node.interface.requests import Json
+from lichen.node.interface.requests import Json, PathToWrite
 from lichen.store.maintenance.manifest import Manifest
 from lichen.store.maintenance.report import Progress, RepairResult, RestoredMembers
 from lichen.store.maintenance.servers import RestoredServer
@@ -111,7 +111,7 @@ class BackUp(OwnStreamRequest[Progress | BackedUp]):
 
     METHOD = "lichen.backup"
 
-    path: str
+    path: PathToWrite
     """The absolute path of its folder."""
     with_secret: bool = False
     """Copy the secret key, too."""

@@ -4,7 +4,10 @@ import os
 import re
 from pathlib import Path
 
+from lichen.api.shared_paths import is_private_place, writable_folders
 from lichen.node.errors import ApiError
+from lichen.node.interface.shared_paths import not_shared, suggest_folder
+from lichen.system.mounts import is_hidden_from_system
 from lichen.system.names import is_text, path_of_uri
 from lichen.words import N_
 
@@ -35,6 +38,29 @@ def parse_folder(typed: str) -> Path:
             N_("Check the spelling, and that the disk is connected."),
         )
     return path
+
+
+def parse_backup_folder(typed: str, data_folder: Path) -> Path:
+    """Like ``parse_folder``, for a folder in which a backup outlasts the peer. Blocks.
+
+    A page has no command to compare places with, so the peer judges by its own mounts.
+    """
+    path = parse_path(typed)
+    if is_private_place(path, data_folder):
+        raise _private_place(path, data_folder)
+    return parse_folder(typed)
+
+
+def refuse_hidden(path: Path, data_folder: Path) -> None:
+    """Raise ApiError if the peer's service cannot see what its owner has at a path. Blocks."""
+    if is_hidden_from_system(path) and not is_hidden_from_system(data_folder):
+        raise _private_place(path, data_folder)
+
+
+def _private_place(path: Path, data_folder: Path) -> ApiError:
+    folders = writable_folders(data_folder)
+    hint = N_("Choose a disk or volume that the service or container of Lichen may use.")
+    return ApiError("refused", not_shared(path), suggest_folder(folders[0]) if folders else hint)
 
 
 def refuse_archive(path: Path) -> None:

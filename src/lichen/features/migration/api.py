@@ -9,7 +9,7 @@ from lichen.api.requests import OwnStreamRequest, Record
 from lichen.api.requests.health import Pause
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.interface.requests import members_in
+from lichen.node.interface.requests import PathToRead, members_in
 from lichen.node.migration.findings import ImportNote, Rejection, UnreadableRange
 from lichen.words import N_
 
@@ -58,7 +58,7 @@ class ImportFile(OwnStreamRequest[ImportReport | FolderReport]):
 
     METHOD = "lichen.importFile"
 
-    path: str
+    path: PathToRead
     no_views: bool = False
     """Index the messages later."""
     wait_audit: bool = False

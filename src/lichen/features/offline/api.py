@@ -8,6 +8,7 @@ from msgspec import UNSET, UnsetType
 from lichen.api.requests import OwnRequest, OwnStreamRequest, Record
 from lichen.api.requests.health import Pause, PublishingState
 from lichen.feed.message import FeedId
+from lichen.node.interface.requests import PathToRead, PathToWrite
 
 PeerState = Literal[
     "has-all", "behind", "other-branch", "not-replicating", "no-feeds", "unreachable"
@@ -134,7 +135,7 @@ class MakeClock(OwnRequest[ClockFile]):
 
     METHOD = "lichen.makeClock"
 
-    path: str
+    path: PathToWrite
     force: bool = False
     """Replace the file if it exists."""
 
@@ -144,8 +145,8 @@ class MakeBundle(OwnStreamRequest[WriteReport]):
 
     METHOD = "lichen.makeBundle"
 
-    path: str
-    clock: str | None = None
+    path: PathToWrite
+    clock: PathToRead | None = None
     """The path of the friend's clock file. Give either this or ``recipient``."""
     recipient: str | None = None
     """The friend's id."""
@@ -159,6 +160,6 @@ class ReadBundle(OwnStreamRequest[ReadReport]):
 
     METHOD = "lichen.readBundle"
 
-    path: str
+    path: PathToRead
     force: bool = False
     """Accept a bundle that was made for somebody else."""

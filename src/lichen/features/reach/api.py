@@ -6,6 +6,7 @@ import msgspec
 
 from lichen.api.requests import OwnRequest
 from lichen.api.requests.ways import Ways
+from lichen.node.interface.requests import PathToRead
 
 
 class GetReach(OwnRequest[Ways]):
@@ -29,7 +30,7 @@ class SetReach(OwnRequest[Ways]):
     """The most seconds to wait for the way's result."""
     control: str | None = None
     """For the onion: the control port or socket of Tor."""
-    password_file: str | None = None
+    password_file: PathToRead | None = None
     """For the onion: the absolute path of a file with the password of the control port."""
     limit: int | str | None = None
     """For the introducer: bytes a day, as a number or as a text such as ``1 GB``."""

@@ -11,7 +11,7 @@ from collections.abc import Generator, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from lichen.features.maintenance.folders import parse_folder
+from lichen.features.maintenance.folders import parse_backup_folder
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError, cannot_write
 from lichen.node.logs import log
@@ -54,7 +54,7 @@ class OtherDisk(ApiError):  # noqa: N818 (the name states the problem)
 
 def mark(typed: str, directory: Path) -> tuple[Path, str, bool]:
     """Mark a folder. Return it, its marker, and whether the data folder is on the same disk."""
-    folder = parse_folder(typed)
+    folder = parse_backup_folder(typed, directory)
     if folder.resolve().is_relative_to(directory.resolve()):
         message = N_("A backup inside {path} would be lost with it.", path=directory)
         raise ApiError("refused", message, OTHER_PLACE_HINT)

@@ -6,11 +6,27 @@ parses arguments into it, commands send it, and the API reference is generated f
 Parsing accepts what JavaScript callers send: null, 0 and 1 for a boolean, a number for a text, and
 null for a member that is left out. Unknown members are ignored, except those that ask for privacy
 or a dry run, or are named like a flag of the method's command; see ``api/wishes.py``.
+
+A member that names a file or folder has the type ``PathToRead`` or ``PathToWrite``. The request is
+then sent only if a running peer sees the same place as the sender; see ``shared_paths.py``.
 """
 
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from enum import Enum
 from functools import cache
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, Literal, Protocol, Self, TypeVar, get_args
+from typing import (
+    TYPE_CHECKING,
+    Annotated,
+    Any,
+    ClassVar,
+    Generic,
+    Literal,
+    Protocol,
+    Self,
+    TypeVar,
+    cast,
+    get_args,
+)
 
 import msgspec
 from msgspec import inspect
@@ -29,8 +45,29 @@ else:
     """Any JSON value, as the type of a member: msgspec cannot read the recursive ``JsonValue``."""
 
 
-class _Caller(Protocol):
-    async def call(self, name: str, /, *args: JsonValue) -> JsonValue: ...
+class PathUse(Enum):
+    """What the peer does with the path in a member of a request."""
+
+    READ = "read"
+    WRITE = "write"
+    RUN = "run"
+    """The member is a command line, and only its first word is a path."""
+
+
+PathToRead = Annotated[str, PathUse.READ]
+"""As the type of a request's member: a path that the peer reads. A command sends the request only
+if the running peer, which may be a service or in a container, sees the same file there."""
+PathToWrite = Annotated[str, PathUse.WRITE]
+"""Like ``PathToRead``, for a path that the peer writes to. It need not exist yet."""
+CommandToRun = Annotated[list[str], PathUse.RUN]
+"""A program's path, which is checked like a ``PathToRead``, and then its arguments."""
+
+
+class Caller(Protocol):
+    """A client, as far as a request needs it."""
+
+    async def call(self, name: str, /, *args: JsonValue) -> JsonValue:
+        """Call an async method. Raises ApiError."""
 
 
 class _Streamer(Protocol):
@@ -72,6 +109,15 @@ class BaseRequest(msgspec.Struct, Generic[Result], rename="camel", omit_defaults
         members = with_lists(msgspec.to_builtins(self, enc_hook=str))
         return [members] if members else []
 
+    async def _require_shared_paths(self, client: object) -> None:
+        """Raise ApiError if the client's peer is another process that cannot use a path."""
+        if not getattr(client, "is_live", False):
+            return
+        for path, use in paths_in(self):
+            from lichen.node.interface.shared_paths import require_shared  # noqa: PLC0415 (a cycle)
+
+            await require_shared(cast("Caller", client), path, use)
+
     def _parse_result(self, value: JsonValue) -> Result:
         result: Result = msgspec.convert(value, result_type(type(self)))
         return result
@@ -80,8 +126,9 @@ class BaseRequest(msgspec.Struct, Generic[Result], rename="camel", omit_defaults
 class Request(BaseRequest[Result]):
     """The request of a method that returns one ``Result``."""
 
-    async def call(self, client: _Caller) -> Result:
+    async def call(self, client: Caller) -> Result:
         """Send the request and return its result. Raises ApiError."""
+        await self._require_shared_paths(client)
         return self._parse_result(await client.call(self.METHOD, *self.to_args()))
 
 
@@ -90,6 +137,7 @@ class StreamRequest(BaseRequest[Result]):
 
     async def stream(self, client: _Streamer) -> AsyncIterator[Result]:
         """Send the request and yield its results. Raises ApiError."""
+        await self._require_shared_paths(client)
         async for item in client.source(self.METHOD, *self.to_args()):
             yield self._parse_result(item)
 
@@ -123,6 +171,26 @@ def result_type(request: type[BaseRequest[Any]]) -> Any:
             if (args := get_args(base)) and not isinstance(args[0], TypeVar):
                 return None if args[0] is type(None) else args[0]
     raise TypeError(f"{request.__name__} names no result; derive it from Request[...]")
+
+
+def paths_in(struct: msgspec.Struct) -> Iterator[tuple[str, PathUse]]:
+    """Yield the paths in a request and in the structs among its members, except empty ones."""
+    for field in msgspec.structs.fields(struct):
+        value = getattr(struct, field.name)
+        use = path_use_of(field.type)
+        items = value if isinstance(value, list | tuple) else [value]
+        for item in items[:1] if use is PathUse.RUN else items:
+            if isinstance(item, msgspec.Struct):
+                yield from paths_in(item)
+            elif use and item:
+                yield item, use
+
+
+def path_use_of(annotation: object) -> PathUse | None:
+    """Return the use that an annotation declares, also in a list or union; None for no path."""
+    if isinstance(annotation, PathUse):
+        return annotation
+    return next(filter(None, map(path_use_of, get_args(annotation))), None)
 
 
 def members_in(args: Sequence[JsonValue], positional: Sequence[str]) -> dict[str, JsonValue]:

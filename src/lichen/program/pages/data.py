@@ -9,7 +9,7 @@ import msgspec
 from lichen.api import tokens
 from lichen.api.client import OfflineClient
 from lichen.features.maintenance.api import BackedUp, BackUp
-from lichen.features.maintenance.folders import parse_folder, spell_path
+from lichen.features.maintenance.folders import parse_backup_folder, spell_path
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.node.values import to_json
@@ -70,7 +70,9 @@ async def act_on_data(visit: OwnVisit) -> Answer:
 async def _back_up(visit: OwnVisit) -> None:
     """Make a backup in a new folder inside the one that the form names. Raises ApiError."""
     async with visit.peer.lock(BACKUP):
-        path = await asyncio.to_thread(_new_folder, visit.form.get("folder", ""), _day(visit))
+        typed = visit.form.get("folder", "")
+        parent = await asyncio.to_thread(parse_backup_folder, typed, visit.service.home.directory)
+        path = await asyncio.to_thread(_new_folder, parent, _day(visit))
         request = BackUp(str(path), with_secret=bool(visit.form.get("secret")))
         async for record in request.stream(OfflineClient(visit.service)):
             if isinstance(record, BackedUp):
@@ -78,8 +80,7 @@ async def _back_up(visit: OwnVisit) -> None:
                     visit.service.store.local.set_setting(BACKUP, to_json(record))
 
 
-def _new_folder(typed: str, day: str) -> Path:
-    parent = parse_folder(typed)
+def _new_folder(parent: Path, day: str) -> Path:
     path = parent / f"lichen-{day}"
     number = 1
     while os.path.lexists(path):

@@ -3,15 +3,11 @@
 from pathlib import Path
 
 import click
-import msgspec
 
+from lichen.appkit.commands.pictures import attach_picture
 from lichen.apps.circles import api
 from lichen.apps.circles.commands.dialogue import FINDS, PUBLISHES, report, suggest, wording_for
 from lichen.sdk.cli import Session, _, command, safe_line, short_id, usage_error, warn_if_incomplete
-
-
-class _Attached(msgspec.Struct):
-    link: str
 
 
 @command("people", examples=("lichen circle people mill",), exits=FINDS)
@@ -71,8 +67,7 @@ async def profile_command(
     async with session.client() as client:
         image = "" if no_photo else None
         if photo is not None:
-            attached = await client.call("blobs.attach", {"path": str(photo), "private": True})
-            image = msgspec.convert(attached, _Attached).link
+            image = await attach_picture(client, photo, is_private=True)
         done = await api.SetProfile(circle, image=image, **texts).call(client)
     report(session.out, done)
     suggest(session.out, done.id, "circle people ID")

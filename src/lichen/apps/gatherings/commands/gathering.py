@@ -3,16 +3,16 @@
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import click
 from msgspec.structs import replace
 
+from lichen.appkit.commands.pictures import attach_picture
 from lichen.apps.gatherings import api, times
 from lichen.apps.gatherings.content import END, START, parse_fields
 from lichen.apps.gatherings.doubts import doubts_of
 from lichen.feed.canonical import encode_compact
-from lichen.sdk import Json, cli, local_zone
+from lichen.sdk import cli, local_zone
 from lichen.sdk.cli import WORDS, Names, Session, _, command
 
 FINDS = (*cli.DATA_EXITS, cli.Exit.NOT_FOUND)
@@ -330,9 +330,8 @@ async def _publish(
             # A dry run tells whether the picture must be encrypted.
             trial = await replace(request, image=None, dry_run=True).call(client)
             is_private = bool(trial.group or trial.recipients)
-            file: Json = {"path": str(Path.cwd() / picture), "private": is_private}
-            attached: Any = await client.call("blobs.attach", file)
-            request = replace(request, image=attached["link"])
+            link = await attach_picture(client, Path(picture), is_private=is_private)
+            request = replace(request, image=link)
         published, out = await request.call(client), session.out
     if published.notices and isinstance(request, api.WriteRequest):
         for notice in doubts_of(request, published):  # the peer's are in English

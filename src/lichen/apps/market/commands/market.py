@@ -8,6 +8,7 @@ from typing import Any
 import click
 from msgspec.structs import replace
 
+from lichen.appkit.commands.pictures import attach_picture
 from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.market.accounts.rules import Entry
 from lichen.apps.market.accounts.wording import ADVICE
@@ -24,7 +25,7 @@ from lichen.apps.market.offers.wording import describe_offer
 from lichen.cli.files import atomic_file, refuse_existing
 from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId
-from lichen.sdk import Json, cli
+from lichen.sdk import cli
 from lichen.sdk.cli import WORDS, Names, Session, _, command
 
 _KIND = click.option(
@@ -250,11 +251,9 @@ async def _add(
         if replaces is not None:
             request.replaces = await cli.resolve_id(client, replaces, cli.MESSAGE)
         if request.image:
-            path = str(Path.cwd() / request.image)
             trial = await replace(request, image="", dry_run=True).call(client)
-            file: Json = {"path": path, "private": "recps" in trial.contents[0]}
-            attached: Any = await client.call("blobs.attach", file)
-            request.image = attached["link"]
+            is_private = "recps" in trial.contents[0]
+            request.image = await attach_picture(client, Path(request.image), is_private=is_private)
         _report(session, await request.call(client), is_dry_run)
 
 

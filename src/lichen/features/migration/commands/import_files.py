@@ -3,9 +3,8 @@
 import contextlib
 import shutil
 import sys
-import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import AsyncIterator
 from pathlib import Path
 
 import click
@@ -17,11 +16,13 @@ from lichen.cli.exits import Exit
 from lichen.cli.notices import translated, warn_if_paused
 from lichen.cli.output import Output
 from lichen.cli.session import Session
+from lichen.cli.spool import spool_file
 from lichen.cli.terminal import short_id
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.features.migration import api
 from lichen.node.logs import log
 from lichen.node.migration.findings import Rejection, UnreadableRange
+from lichen.node.runtime.home import Home
 from lichen.system import shell
 
 SHOWN_MAX = 10
@@ -70,7 +71,7 @@ async def import_command(
     async with session.client() as client:
         meter = _Meter(session.out)
         for number, path in enumerate(found, 1):
-            with _spooled(path) as there:
+            async with _spooled(path, session.home) as there:
                 request = api.ImportFile(
                     str(there),
                     no_views=no_views,
@@ -117,14 +118,13 @@ def warn_or_log(out: Output, words: str) -> None:
         out.warning(words)
 
 
-@contextlib.contextmanager
-def _spooled(path: Path) -> Iterator[Path]:
+@contextlib.asynccontextmanager
+async def _spooled(path: Path, home: Home) -> AsyncIterator[Path]:
     """Copy standard input to a temporary file, so that a running peer can read it."""
     if path != _STDIN:
         yield path
         return
-    with tempfile.TemporaryDirectory(prefix="lichen-import-", ignore_cleanup_errors=True) as folder:
-        spool = Path(folder, "input")
+    async with spool_file(home) as spool:
         with spool.open("wb") as file:
             shutil.copyfileobj(sys.stdin.buffer, file)
         yield spool

@@ -7,6 +7,7 @@ from lichen.api.requests import OwnRequest, OwnStreamRequest
 from lichen.api.requests.backups import BackupStatus
 from lichen.features.recovery.api import first_object
 from lichen.feed.canonical import JsonValue
+from lichen.node.interface.requests import PathToWrite
 from lichen.store.maintenance.report import Progress
 
 
@@ -32,7 +33,7 @@ class SetBackups(OwnRequest[BackupStatus]):
     METHOD = "lichen.setBackups"
     POSITIONAL = ("isOn",)
 
-    folder: str | None = None
+    folder: PathToWrite | None = None
     every: str | None = None
     """``daily`` or ``weekly``."""
     is_on: bool = True

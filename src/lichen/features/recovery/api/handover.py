@@ -7,6 +7,7 @@ from lichen.api.requests import OwnStreamRequest
 from lichen.features.maintenance.api import Restored
 from lichen.features.recovery.api import first_object, parse_members
 from lichen.feed.canonical import JsonValue
+from lichen.node.interface.requests import PathToRead
 from lichen.store.maintenance.report import Progress
 
 
@@ -28,7 +29,7 @@ class ImportIdentity(OwnStreamRequest[Progress | ImportedBackup]):
 
     secret: str
     """The text of a secret file."""
-    backup: str = ""
+    backup: PathToRead = ""
     """The path of a backup to restore."""
     has_words: bool = False
     """The owner has the recovery words."""

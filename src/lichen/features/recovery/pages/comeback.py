@@ -7,7 +7,13 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from lichen.appkit.forms import form_page, shown_form
-from lichen.features.maintenance.folders import parse_folder, parse_path, refuse_archive, spell_path
+from lichen.features.maintenance.folders import (
+    parse_folder,
+    parse_path,
+    refuse_archive,
+    refuse_hidden,
+    spell_path,
+)
 from lichen.features.recovery.handover import refuse_if_used
 from lichen.features.recovery.pages.publishing import PROGRESS
 from lichen.feed.canonical import JsonValue
@@ -86,6 +92,8 @@ async def read_key(visit: OwnVisit) -> Answer:
     elif file := visit.uploads.get("secret"):
         arrival = await asyncio.to_thread(comeback.parse_key_file, file.data, file.name)
     if folder.strip():
+        data_folder = visit.service.home.directory
+        await asyncio.to_thread(lambda: refuse_hidden(parse_path(folder), data_folder))
         await asyncio.to_thread(lambda: refuse_archive(parse_path(folder)))
         await asyncio.to_thread(lambda: comeback.refuse_closed_folder(parse_path(folder)))
         path = await asyncio.to_thread(parse_folder, folder)
