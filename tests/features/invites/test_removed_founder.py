@@ -1,6 +1,7 @@
 """A newcomer joins a circle whose founder was removed for good, and does not follow the founder."""
 
 import asyncio
+import json
 from functools import partial
 from typing import Any
 
@@ -11,6 +12,7 @@ from lichen.appkit.invitations import AcceptCircle
 from lichen.apps.circles import api
 from lichen.apps.groups.invitations import invited_circle
 from lichen.features.invites import circle_links
+from lichen.lab.world.peers import lab_feed_id
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 
@@ -88,5 +90,28 @@ def test_a_newcomer_does_not_follow_a_removed_founder(
                 (welcome,) = await ben.publish([content])
                 await until(lambda: cy.peer_for("groups").private.get(welcome.key))
                 await until(lambda: founder not in cy.groups.memberships.fetched)
+
+    asyncio.run(scene())
+
+
+@pytest.mark.parametrize("is_followed", [False, True])
+def test_only_somebody_who_is_followed_can_have_a_creator_fetched(
+    peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch, is_followed: bool
+) -> None:
+    named = lab_feed_id(1)
+
+    async def scene() -> None:
+        async with peer("ben") as ben, peer("cy") as cy:
+            if is_followed:
+                await call(cy, "social.follow", ben.keyring.id)
+            monkeypatch.setattr(ben.groups.memberships, "removed_creator", lambda _group: named)
+            group = await ben.groups.create()
+            await ben.groups.invite(group.id, [cy.keyring.id])
+            for stored in ben.store.log.run(ben.keyring.id, 1, 3, 1 << 20):
+                await call(cy, "add", json.loads(stored.data))
+            await until(cy.groups.invitations)
+            cy.groups.memberships.refresh()
+            await cy.groups.memberships.caught_up()
+            assert (named in cy.groups.memberships._sought) == is_followed
 
     asyncio.run(scene())

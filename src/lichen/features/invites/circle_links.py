@@ -124,8 +124,10 @@ class CircleLinks(Part):
         group = await asyncio.to_thread(self._groups.get, circle.group) if circle.group else None
         if group is None:
             return LinkedCircle(circle.id, circle.founder, circle.group, circle.name)
-        is_removed = bool(await asyncio.to_thread(self._groups.removed_creator, group.id))
-        return LinkedCircle(circle.id, group.creator, circle.group, circle.name, is_removed)
+        removed = await asyncio.to_thread(self._groups.memberships.removed_creator, group.id)
+        return LinkedCircle(
+            circle.id, group.creator, circle.group, circle.name, is_creator_removed=bool(removed)
+        )
 
     async def _can_invite(self, circle: Circle) -> bool:
         # The deputy's peer would admit whoever enters the old circle, without asking its owner.
@@ -181,7 +183,7 @@ class CircleLinks(Part):
         if feed == info.creator:
             return True
         follows = [(own, feed), (feed, own)]
-        if not await asyncio.to_thread(self._groups.removed_creator, group):
+        if not await asyncio.to_thread(self._groups.memberships.removed_creator, group):
             follows.append((feed, info.creator))
         if any(graph.value(*pair) != FOLLOWS for pair in follows):
             return False

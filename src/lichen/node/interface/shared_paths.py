@@ -85,13 +85,6 @@ async def require_shared(peer: Caller, path: str, use: PathUse) -> None:
         raise ApiError("refused", message, await _remedy(peer))
 
 
-async def require_same_data_folder(peer: Caller, path: str) -> None:
-    """Raise ApiError unless the caller can use a path that the peer has sent."""
-    if not await is_shared(peer, path):
-        hint = N_("Run this where Lichen runs, or mount its data folder there at the same path.")
-        raise ApiError("refused", not_shared(path), hint)
-
-
 async def is_shared(peer: Caller, path: str) -> bool:
     """Return whether a path leads to the same place for the peer. True if the peer cannot tell."""
     peers_place = await _locate_for(peer, path)

@@ -274,7 +274,7 @@ class Groups:
                 raise ApiError("refused", reason)
         await check_readers(self._context.keyring.id, [{"recps": [group]}])
         await check_newcomers(self._context.keyring.id, people)
-        creator = await asyncio.to_thread(self.removed_creator, group)
+        creator = await asyncio.to_thread(self.memberships.removed_creator, group)
         # JavaScript peers ignore an invitation with this member, so it is sent only where needed.
         graph = self._context.shell.core.graph
         if creator and all(graph.value(feed, creator) == FOLLOW for feed in people):
@@ -307,7 +307,7 @@ class Groups:
         if reason := self.why_not_invite_to_new(feed):
             return reason
         has_root = is_lichen or graph.value(feed, membership.creator) == FOLLOW
-        if not has_root and self.removed_creator(group):
+        if not has_root and self.memberships.removed_creator(group):
             # The invitation names the creator then, and a peer heeds that from those it follows.
             is_creator_blocked = graph.value(feed, membership.creator) == BLOCK
             if graph.value(feed, own) == FOLLOW and not is_creator_blocked:
@@ -323,15 +323,6 @@ class Groups:
                 "then. Only the creator can invite this person."
             )
         return None
-
-    def removed_creator(self, group: str) -> FeedId | None:
-        """Return the creator of a group if its circle has removed them for good, else None.
-
-        No newcomer has to follow such a creator; see ``Memberships._creators_of_invitations``.
-        """
-        membership = self.memberships.joined().get(GroupId(group))
-        removed = self.memberships.access.restrictions(GroupId(group)).rules.removed
-        return membership.creator if membership and membership.creator in removed else None
 
     def why_not_invite_to_new(self, feed: FeedId) -> Phrase | None:
         """Return why somebody cannot be invited to any group, not even to a new one."""

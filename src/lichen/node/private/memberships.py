@@ -269,6 +269,15 @@ class Memberships:
         has_circle = self.saved.get(group).has_circle or self.access.get(group).circle is not None
         return SavedGroup(saved.name, saved.people, secrets, has_circle)
 
+    def removed_creator(self, group: str) -> FeedId | None:
+        """Return the creator of a group if its circle has removed them for good, else None.
+
+        No newcomer has to follow such a creator; see ``_creators_of_invitations``.
+        """
+        membership = self.joined().get(GroupId(group))
+        removed = self.access.restrictions(GroupId(group)).rules.removed
+        return membership.creator if membership and membership.creator in removed else None
+
     def mark_left(self, group: GroupId) -> None:
         """Record that the owner has just left a group, before that is folded."""
         self._left.add(group)
