@@ -14,6 +14,7 @@ from typing import Any, Literal
 
 import click
 
+from lichen.appkit.peer_paths import require_same_data_folder
 from lichen.apps.git.api import Get
 from lichen.apps.git.commands.working_copy import (
     EXITS,
@@ -626,6 +627,7 @@ async def checkout_command(session: Session, key: str, revision: str) -> None:
     """Fetch a revision into the current folder, and switch to a branch for it."""
     with _explaining_wait(session):
         found = await api.Locate(key, revision).call(session)
+    await require_same_data_folder(session, found.path)
     commit = found.commit
     branch = f"review-{segment_of(found.id)[:8]}-{found.commit[:12]}"
     _git("-c", "protocol.version=2", "fetch", "-q", "--no-tags", found.path, commit)

@@ -21,8 +21,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO
 
 from lichen.api.socket_client import running_peer
+from lichen.appkit.peer_paths import require_same_data_folder
 from lichen.apps.git.process import find_git
 from lichen.apps.git.remote import checks
+from lichen.apps.git.remote.hook_folder import hook_folder
 from lichen.node.runtime.home import Settings, find_home
 from lichen.sdk import ApiError, log
 from lichen.words import N_, language_of_environment, parse_phrase, words_for
@@ -36,7 +38,6 @@ _SETTINGS = (
     "receive.procReceiveRefs=refs",
     "receive.unpackLimit=1",
     "receive.autogc=false",
-    "core.hooksPath=hooks",
     "core.fsync=none",
 )
 
@@ -131,6 +132,8 @@ async def _open(client: "Client", url: str, is_quiet: bool, **members: Any) -> d
             *(each for each in state.get("warnings", ()) if each not in state.get("unmerged", ()))
         )
         opened |= state
+    if client.is_live:
+        await require_same_data_folder(client, opened["path"])
     return opened
 
 
@@ -186,6 +189,9 @@ async def _publish(
     ``unmerged`` are the warnings from before the push, which still hold if it fails.
     """
     names = [name for _old, _new, name in request["commands"]]
+    if left_out := checks.copied_proposals(request["commands"]):
+        _print(N_("The refs under refs/proposals are left out: Lichen makes them from pushes."))
+        request["commands"] = [move for move in request["commands"] if move[2] not in left_out]
     if not is_quiet:
         _print(N_("Packing and publishing…"))
     try:
@@ -258,11 +264,15 @@ class Hook:
 @contextmanager
 def receive_pack(path: Path, environment: Mapping[str, str]) -> Iterator[Hook]:
     """Run ``receive-pack`` on standard input and output, and wait for it after the block."""
+    settings = (*_SETTINGS, f"core.hooksPath={hook_folder(path)}")
     (incoming, to_us) = os.pipe()
     (from_us, outgoing) = os.pipe()
-    _write_hook(path, "proc-receive", f"cat /dev/fd/{from_us} &\nexec cat >/dev/fd/{to_us}")
-    _write_hook(path, "update", "exit 1")
-    options = (word for each in _SETTINGS for word in ("-c", each))
+    environment = {
+        **environment,
+        "LICHEN_FROM_HELPER": str(from_us),
+        "LICHEN_TO_HELPER": str(to_us),
+    }
+    options = (word for setting in settings for word in ("-c", setting))
     command = ["git", *options, "receive-pack", str(path)]
     with (
         subprocess.Popen(command, env=environment, pass_fds=(to_us, from_us)),  # noqa: S603 (our path)
@@ -272,10 +282,3 @@ def receive_pack(path: Path, environment: Mapping[str, str]) -> Iterator[Hook]:
         os.close(to_us)
         os.close(from_us)
         yield Hook(reader, writer)
-
-
-def _write_hook(path: Path, name: str, commands: str) -> None:
-    script = path / "hooks" / name
-    script.parent.mkdir(exist_ok=True)
-    script.write_text(f"#!/bin/sh\n{commands}\n")
-    script.chmod(0o700)
