@@ -2,7 +2,6 @@
 
 import asyncio
 import sys
-import tempfile
 from contextlib import suppress
 from pathlib import Path
 
@@ -13,6 +12,7 @@ from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group
 from lichen.cli.exits import Exit
 from lichen.cli.files import atomic_file, refuse_existing
 from lichen.cli.session import Session
+from lichen.cli.spool import spool_file
 from lichen.cli.words import WORDS, _
 from lichen.feed.message import BlobId
 from lichen.feed.pasted import clean_pasted
@@ -42,8 +42,7 @@ async def add_command(session: Session, file: str) -> None:
     if file != STDIN:
         await _add(session, Path(file))
         return
-    with tempfile.TemporaryDirectory(prefix="lichen-") as folder:
-        path = Path(folder) / "blob"
+    async with spool_file(session.home) as path:
         path.write_bytes(sys.stdin.buffer.read(STDIN_BYTES_MAX))
         await _add(session, path)
 
