@@ -63,6 +63,8 @@ def test_odd_commits_are_accepted(visit: Any, project: Any, writer: Any) -> None
         b"https://a/%0A",
         b'"https://a\\nhost=b"',
         b"../:x",
+        pytest.param(b'"https://a/\\nwarning: \\nhost=b"', id="imitates a warning"),
+        pytest.param(b"https://a/" + b"a" * 5000 + b"%0A", id="beyond the end of the warning"),
     ],
 )
 def test_a_harmful_address_is_refused_beside_harmless_faults(

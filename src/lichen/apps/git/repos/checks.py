@@ -69,7 +69,9 @@ async def add_packs(
         ended = await _index(staging, joined, cpu_s, "--fsck-objects")
         if ended.code and complaints.may_be_tolerated(ended.errors):
             ended = await _index(staging, joined, cpu_s, await complaints.tolerant_option(staging))
-            if complaint := complaints.refused_url(ended.errors):
+            if ended.code == 0 and (
+                complaint := await complaints.url_complaint(staging, ended.errors)
+            ):
                 return complaint
         if ended.code is None or b"attempting to allocate" in ended.errors:
             return TOO_LARGE

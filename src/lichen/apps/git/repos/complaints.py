@@ -45,6 +45,9 @@ _URL_COMPLAINT = re.compile(
     rb"gitmodulesUrl: disallowed submodule url: (.*?)(?=\n(?:warning|error|fatal): |\n?\Z)",
     re.DOTALL,
 )
+_COMPLAINED_FILE = re.compile(rb"object ([0-9a-f]{40}): gitmodulesUrl: ")
+URL_BYTES_MAX = 2000
+"""Git cuts a warning off at 4,096 bytes, which would hide the end of a longer address."""
 _WEB_ADDRESS = re.compile(
     rb"(?i)(?!.*(\n|%0a))(https?|ftps?)://([^/?#@]*@)?+[^/?#@][^/?#]*([/?#].*)?"
 )
@@ -58,15 +61,33 @@ def may_be_tolerated(errors: bytes) -> bool:
 
 
 async def tolerant_option(path: Path) -> str:
-    """Return the option of ``index-pack`` for such a check. Ask ``refused_url`` afterwards."""
+    """Return the option of ``index-pack`` for such a check. Ask ``url_complaint`` afterwards."""
     settings = (await run_git(path, "help", "--config")).output.decode().split()
     known = [name for name in UNCHECKED_BY_OLDER_GITS if f"fsck.{name}" in settings]
     ignored = ",".join(f"{name}=ignore" for name in (*HARMLESS, *known))
     return f"--strict={ignored},{SUBMODULE_URL}=warn"
 
 
+async def url_complaint(path: Path, warnings: bytes) -> str | None:
+    """Return why the submodules' addresses of which git has warned are not tolerated, or None.
+
+    ``path`` is the repository that has the checked objects.
+    """
+    if complaint := refused_url(warnings):
+        return complaint
+    # A warning can show less than the address: a line break in it may pass for the warning's end.
+    for blob in set(_COMPLAINED_FILE.findall(warnings)):
+        listed = await run_git(
+            path, "config", "--no-includes", "--null", "--list", "--blob", blob.decode()
+        )
+        values = [entry.partition(b"\n")[2] for entry in listed.output.split(b"\0")]
+        if listed.code != 0 or any(b"\n" in text or len(text) > URL_BYTES_MAX for text in values):
+            return f"{SUBMODULE_URL}: an address has a line break, or is too long"
+    return None
+
+
 def refused_url(warnings: bytes) -> str | None:
-    """Return git's complaint about a submodule's address that is not tolerated, if there is one."""
+    """Return the first warning that shows an address which is not tolerated, if there is one."""
     for complaint in _URL_COMPLAINT.finditer(warnings):
         if not _WEB_ADDRESS.fullmatch(complaint[1]):
             return clean_line(complaint[0].decode("utf-8", "replace"), ERROR_CHARACTERS_MAX)
