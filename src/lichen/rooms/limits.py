@@ -4,6 +4,13 @@ from lichen.words.words import DAY_S
 
 TICK_S = 0.5  # between checks of the database and the connections; a ban takes this long
 BUSY_MS_MAX = 5000  # a command and the server wait this long for each other's transaction
+REOPEN_S = 1.0  # between two attempts to open the database on a full disk
+DISK_CHECK_S = 2.0  # between two checks that the disk takes a write
+DISK_CHECK_BYTES = 256 << 10  # written by a check: more than a change of the database needs
+PUB_RESERVE_BYTES = 4 << 20  # freed for a pub's start, which writes to five databases
+LOGGED_AT_ONCE = 100  # joins and bans in one tick: a new pub adopts thousands
+INDEXING_S_MAX = 60.0  # a deletion waits this long to learn which messages name which files
+ABSENT_FILES_MAX = 10_000  # refused for one feed without being stored: spam can name millions
 
 NOTICES_S = 0.1  # arrivals and departures are batched this long, and sent in one write
 LISTS_S = 10.0  # between two full lists: 1,000 lists of 1,000 ids are 56 MB

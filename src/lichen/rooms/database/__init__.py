@@ -23,6 +23,7 @@ from lichen.rooms.database.names import Names
 from lichen.rooms.database.sessions import Sessions
 from lichen.rooms.database.settings import Notices, ServerSettings, never_started
 from lichen.rooms.database.sqlite import Database
+from lichen.rooms.database.unlogged import Unlogged
 from lichen.rooms.database.unpublished import Unpublished
 from lichen.rooms.site import ROOM
 from lichen.store.lock import is_locked
@@ -48,11 +49,12 @@ class ServerDatabase:
         self.links = Links(db, self.settings, self.members)
         self.notices = Notices(db)
         self.sessions = Sessions(db)
+        self.unlogged = Unlogged(db)
 
     @property
     def version(self) -> int:
         """Return a number that changes when another thread or process has written."""
-        return int(self._db.one("PRAGMA data_version"))
+        return self._db.version
 
     def transaction(self) -> AbstractContextManager[None]:
         """Run a block that changes several tables in one transaction."""
