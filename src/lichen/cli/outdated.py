@@ -1,9 +1,9 @@
-"""Why a running peer lacks a method: it is not the installed version of Lichen, or it is a pub."""
+"""Why a running peer lacks a method: it is not the installed version, or it is a server."""
 
 from lichen.api.requests.health import GetHealth
 from lichen.api.socket_client import SocketClient, is_running
 from lichen.node.errors import ApiError
-from lichen.node.runtime.home import Home
+from lichen.node.runtime.home import Home, NotForServer, not_for_room
 from lichen.node.runtime.installation import RESTART, replaced_error
 from lichen.version import __version__
 from lichen.words import N_
@@ -53,11 +53,17 @@ def explain(error: ApiError, outdated: ApiError) -> None:
         error.hint = outdated.hint
 
 
-def explain_pub(error: ApiError, home: Home) -> None:
-    """Reword the error for a missing method if the peer is a pub, which has no apps."""
-    if _is_missing_method(error) and (home.directory / "pub.db").exists():
-        error.message = N_("This is the folder of a pub, which does not have this command.")
-        error.hint = N_("For the commands of a pub, see: lichen pub --help")
+def server_refusal(error: ApiError, home: Home) -> NotForServer | None:
+    """Return the error to show if a method is missing because a server answered, else None."""
+    if not _is_missing_method(error) or home.server_kind is None:
+        return None
+    if home.server_kind == "room":
+        return not_for_room()
+    return NotForServer(
+        error.slug,
+        N_("This is the folder of a pub, which does not have this command."),
+        N_("For the commands of a pub, see: lichen pub --help"),
+    )
 
 
 def _is_missing_method(error: ApiError) -> bool:

@@ -41,6 +41,10 @@ def offer_retry(
     try:
         yield
     except ApiError as error:
+        from lichen.node.runtime.home import NotForServer  # noqa: PLC0415 (not for --help)
+
+        if isinstance(error, NotForServer):
+            raise
         if is_dry_run or (piped is None and _has_wrong_arguments(error)):
             raise
         line = " ".join(map(_quoted, ["lichen", *session.named_home, *words]))

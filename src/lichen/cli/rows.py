@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING, TypeVar
 from msgspec import Struct
 
 from lichen.cli.ids import Names
-from lichen.cli.session import Session
-from lichen.cli.words import _
+from lichen.cli.session import Session, not_running_words
 
 if TYPE_CHECKING:
     from lichen.node.interface.requests import Request
@@ -43,8 +42,7 @@ async def print_rows(
     elif rows:
         out.table(header, [cells(row, names) for row in rows])
     elif needs_peer and not client.is_live:
-        next_step = _("Next: {command}").format(command="lichen start")
-        out.info(_("No peer is running here.") + " " + next_step)
+        out.info(not_running_words(session))
     else:
         out.info(empty)
     return rows

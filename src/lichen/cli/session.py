@@ -158,7 +158,7 @@ class Session:
         Also say so if opening the client created an identity.
         """
         from lichen.api.socket_client import SocketClient  # noqa: PLC0415 (not for --help)
-        from lichen.cli.outdated import explain, explain_pub, find_outdated  # noqa: PLC0415
+        from lichen.cli.outdated import explain, find_outdated, server_refusal  # noqa: PLC0415
 
         if getattr(client, "is_new_identity", False):
             warn_of_new_identity(self.out, self.home)
@@ -171,8 +171,8 @@ class Session:
         except ApiError as error:
             if self._outdated is not None:
                 explain(error, self._outdated)
-            else:
-                explain_pub(error, self.home)
+            elif refusal := server_refusal(error, self.home):
+                raise refusal from error
             raise
 
 
@@ -202,6 +202,17 @@ def warn_if_retired(out: Output, home: "Home") -> None:
 
     if error := retirement_of(home):
         out.alert(" ".join(error.translate(WORDS)))
+
+
+def not_running_words(session: Session) -> str:
+    """Return the sentence that nothing runs on the data folder, with the command that starts it."""
+    from lichen.system import shell  # noqa: PLC0415 (not for --help)
+
+    kind = session.home.server_kind
+    if kind is None:
+        return _("No peer is running here. Next: lichen start")
+    start = shell.join(["lichen", *session.named_home, kind, "start"])
+    return _("The server is not running.") + " " + _("Next: {command}").format(command=start)
 
 
 def warn_of_new_identity(out: Output, home: "Home") -> None:

@@ -139,6 +139,14 @@ class Home(msgspec.Struct, frozen=True):
         return os.path.exists(self.directory / TERMS_FILE)  # noqa: PTH110 (never raises)
 
     @property
+    def server_kind(self) -> Literal["pub", "room"] | None:
+        """Return the server whose folder this is, or None. A pub can take over a room's folder."""
+        for kind in ("pub", "room"):
+            if os.path.exists(self.directory / f"{kind}.db"):  # noqa: PTH110 (never raises)
+                return kind
+        return None
+
+    @property
     def has_secret(self) -> bool:
         """Return whether the secret file exists."""
         return os.path.exists(self.secret)  # noqa: PTH110 (never raises)
@@ -210,6 +218,25 @@ def refuse_member(home: Home) -> None:
     if os.path.exists(home.directory / MEMBER_FILE):  # noqa: PTH110 (never raises)
         message = N_("{path} belongs to a hosted member.", path=home.directory)
         raise ApiError("refused", message, N_("Choose another one with --home."))
+
+
+class NotForServer(ApiError):  # noqa: N818 (the name states the problem)
+    """The error for a peer's command in the folder of a room or a pub. No retry can help."""
+
+
+def not_for_room() -> NotForServer:
+    """Return the error for a command that needs a log, in the folder of a room, which has none."""
+    return NotForServer(
+        "refused",
+        N_("This is the folder of a room, which does not have this command."),
+        N_("Use “lichen room status” or “lichen health”. For more, see: lichen room --help"),
+    )
+
+
+def refuse_room(home: Home) -> None:
+    """Raise ``NotForServer`` for the folder of a room, so that no log is created there."""
+    if home.server_kind == "room":
+        raise not_for_room()
 
 
 def retirement_of(home: Home) -> ApiError | None:

@@ -9,9 +9,10 @@ from lichen.api.requests.health import GetHealth, Health, Problem
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
 from lichen.cli.notices import BACKLOG, warn_if_paused
-from lichen.cli.session import Session, warn_if_retired
+from lichen.cli.session import Session, not_running_words, warn_if_retired
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
+from lichen.program.commands.peer.stop import silent_server_error
 
 ANSWER_S_MAX = 20
 """A peer that is silent for this long counts as hung. Docker's own timeout is 30 seconds."""
@@ -27,7 +28,7 @@ _EXITS = {"ok": Exit.DONE, "indexing": Exit.PARTLY_DONE, "unreachable": Exit.UNR
 )
 @click.option("--ready", is_flag=True, help=_("Also require that the views are complete."))
 async def health_command(session: Session, ready: bool) -> int:
-    """Print the state of the running peer: ok, failing, paused, indexing or unreachable.
+    """Print the state of the peer, room or pub: ok, failing, paused, indexing or unreachable.
 
     The exit code is 0 only for ok. Paused: the data folder is a copy, or your feed is forked. For
     causes and remedies, run lichen doctor.
@@ -36,6 +37,9 @@ async def health_command(session: Session, ready: bool) -> int:
     session.out.value(health, health.status)
     warn_if_paused(session.out, health.paused)
     warn_if_retired(session.out, session.home)
+    if health.status == "unreachable" and session.home.server_kind is not None:
+        error = silent_server_error(session)
+        session.out.info(error.words if error else not_running_words(session))
     if health.backlog:
         session.out.info(BACKLOG)
     problems = [health.disk] if isinstance(health.disk, Problem) else []

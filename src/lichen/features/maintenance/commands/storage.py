@@ -64,7 +64,9 @@ async def storage_command(session: Session, limit: int, per_feed: int | None) ->
         out.text(_("There is no limit per feed."))
     out.flush()
     report_unused(out, usage.unused_bytes)
-    if usage.feeds:
+    if usage.feeds and session.home.server_kind == "pub":
+        out.info(_("To remove a feed: lichen pub ban ID, then lichen pub delete ID"))
+    elif usage.feeds:
         out.info(_("To remove a feed: lichen block ID --remove"))
 
 

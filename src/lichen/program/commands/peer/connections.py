@@ -12,7 +12,7 @@ from lichen.cli.notices import translated
 from lichen.cli.output import Output
 from lichen.cli.rendering import describe_failure
 from lichen.cli.rows import print_rows
-from lichen.cli.session import Session
+from lichen.cli.session import Session, not_running_words
 from lichen.cli.settings import LAN_MODES
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _, ngettext
@@ -253,7 +253,7 @@ async def _explain_peers(session: Session) -> None:
                 out.line_of_json(members)
             return
         if not client.is_live:
-            out.info(_("No peer is running here. Next: lichen start"))
+            out.info(not_running_words(session))
             return
         names = Names(client)
         await names.learn(each.peer for each in (*links, *candidates))

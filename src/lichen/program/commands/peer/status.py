@@ -19,7 +19,7 @@ from lichen.cli.notices import (
     words_and_remedy,
 )
 from lichen.cli.output import Output
-from lichen.cli.session import Session
+from lichen.cli.session import Session, not_running_words
 from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.node.errors import ApiError
@@ -35,6 +35,11 @@ _VERDICT_STYLES = {"ok": "green", "warn": "yellow", "fail": "red"}
 @command("whoami", examples=("lichen whoami", "lichen whoami --json | jq -r .id"))
 async def whoami_command(session: Session) -> None:
     """Print your id. It is public: give it to people who want to follow you."""
+    from lichen.node.runtime.home import load_identity  # noqa: PLC0415 (slow, and not for --help)
+
+    if session.home.server_kind == "room" and (identity := load_identity(session.home)):
+        session.out.value({"id": identity.id}, identity.id)
+        return
     owner = await session.ask(Whoami())
     session.out.value(owner, owner.id)
 
@@ -60,7 +65,7 @@ async def status_command(session: Session) -> None:
 
         warn_of_lan(session.out, status.lan)
     if not (status.is_running or session.home.is_retired):
-        session.out.info(_("No peer is running here. Next: lichen start"))
+        session.out.info(not_running_words(session))
 
 
 def _status_rows(status: "Status") -> list[tuple[str, str]]:

@@ -24,13 +24,36 @@ POLL_S = 0.05
     exits=(Exit.UNREACHABLE, Exit.REFUSED),
 )
 async def stop_command(session: Session) -> None:
-    """Stop the running peer, and wait until it has ended.
+    """Stop the running peer, room or pub, and wait until it has ended.
 
     It is no error if none is running. A peer that starts at login does so again at the next login.
     """
     was_running = await stop_peer(session)
-    words = _("The peer has stopped.") if was_running else _("No peer is running here.")
+    if session.home.server_kind is None:
+        words = _("The peer has stopped.") if was_running else _("No peer is running here.")
+    elif was_running:
+        words = _("The server has stopped.")
+    elif error := silent_server_error(session):
+        raise error
+    else:
+        words = _("The server is not running.")
     session.out.value({"wasRunning": was_running}, words)
+
+
+def silent_server_error(session: Session) -> ApiError | None:
+    """Return what to say of a server's folder in which nobody answered; None if it is unused.
+
+    Rooms up to version 0.5.0 have no socket for commands.
+    """
+    from lichen.store.lock import is_locked  # noqa: PLC0415 (slow, and not for --help)
+
+    if not is_locked(session.home.directory):
+        return None
+    return ApiError(
+        Exit.UNREACHABLE.slug,
+        _("The server's folder is in use, but the server does not answer."),
+        _("It may be starting, or of an older version. If this lasts, end its process."),
+    )
 
 
 async def stop_peer(session: Session) -> bool:
