@@ -11,7 +11,7 @@ from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 from math import inf
 from pathlib import Path
 
-from lichen.feed.message import BlobId
+from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
 from lichen.gossip.effects import DropBlob, FinishBlob, SavePush, WriteBlob
 from lichen.gossip.events import ConnectionId, Event
@@ -49,6 +49,8 @@ RELEASED = "released blob "
 """The prefix of the settings that make a file ordinary cache on a host; its id follows."""
 DRAFTED = "drafted blob "
 """The prefix of the settings with the time at which a draft last named a member's upload."""
+REFUSED = "refused blob "
+"""The prefix of the settings that keep a blob from being fetched for others; its id follows."""
 
 Deliver = Callable[[Event], None]
 BlobEffect = WriteBlob | FinishBlob | DropBlob | SavePush
@@ -72,6 +74,8 @@ class PeerBlobs:
         """Called when a blob has arrived from another peer."""
         self.moved_at: Callable[[Iterable[BlobId]], float] = lambda _blobs: -inf
         """When bytes of any of some blobs were last transferred, by the event loop's clock."""
+        self._is_blocked: Callable[[FeedId], bool] = lambda _feed: False
+        """Returns whether the owner blocks a feed. Called from any thread."""
         self.earlier: frozenset[BlobId] = frozenset()
         """The blobs stored by an earlier release, until ``BlobQuota.sort_earlier`` is done."""
         if store.local.setting(SORTED) is None:
@@ -111,7 +115,7 @@ class PeerBlobs:
                 blob = await self._loop.run_in_executor(None, blobs.add, data, self.bytes_max)
                 if blob != EMPTY_BLOB and (is_shared or self.mark(blob) is None):
                     self.set_mark(blob, ADDED if is_shared else UNSENT)
-                self._forget(blob, RELEASED, DRAFTED)
+                self._forget(blob, RELEASED, DRAFTED, REFUSED)
         if is_shared:
             self.share(blob)
         return blob
@@ -174,6 +178,7 @@ class PeerBlobs:
         """
         if self.size(blob) is not None:
             return True
+        self._forget(blob, REFUSED)
         self._deliver(events.BlobWanted(blob))
         return False
 
@@ -238,6 +243,20 @@ class PeerBlobs:
         self._deliver(events.BlobRemoved(blob))
         return was_here
 
+    # For a pub
+
+    def refuse(self, blob: BlobId, *, while_blocked: FeedId | None) -> None:
+        """Fetch a blob for no peer while the owner blocks a feed, or for good if that is None.
+
+        The refusal also ends when the owner adds or wants the blob.
+        """
+        self._store.local.set_setting(REFUSED + blob, while_blocked or True)
+
+    def is_refused(self, blob: BlobId) -> bool:
+        """Return whether ``refuse`` is in effect for a blob. Thread-safe."""
+        refusal = self._store.local.setting(REFUSED + blob)
+        return self._is_blocked(FeedId(refusal)) if isinstance(refusal, str) else refusal is True
+
     # For the shell
 
     def perform(self, effect: BlobEffect) -> None:
@@ -251,6 +270,10 @@ class PeerBlobs:
 
     def _perform(self, effect: WriteBlob | FinishBlob | DropBlob) -> None:
         event = self._incoming.perform(effect, self.bytes_max)
+        # A download may have begun before its blob was refused.
+        if isinstance(event, events.BlobStored) and self.is_refused(event.blob):
+            with suppress(StoreError):
+                self._store.blobs.remove(event.blob)
         if event is not None:
             self._loop.call_soon_threadsafe(self.report, event)
 

@@ -69,6 +69,7 @@ from lichen.node.runtime.home import (
     refuse_member,
     refuse_opening,
     refuse_retired,
+    refuse_room,
     sharing_warning,
 )
 from lichen.node.runtime.hub import Notice
@@ -216,6 +217,7 @@ class Service:
         network key or a damaged secret. A retired directory opens only offline.
         """
         refuse_opening()
+        refuse_room(self.home)
         if is_online:
             refuse_retired(self.context.root_home)
         if self.settings.hosted is None:
@@ -615,6 +617,7 @@ class Service:
         self._close_later(self.shell.stop, close_loops, self.groups.memberships.close)
         self.shell.on_own_searched = private.note
         self.shell.blobs.bytes_max = blob_limit - 1
+        self.shell.blobs._is_blocked = lambda feed: core.graph.value(self.keyring.id, feed) == BLOCK
         if hosted := self.settings.hosted:
             self.store.blobs.share_disk(hosted.shared_blobs, DISK_RESERVE_BYTES)
             self.shell.blobs._admit = self.quota.admit_upload
