@@ -35,7 +35,8 @@ def backlog_of(service: Service) -> Literal["circles", "views"] | None:
     return "views" if health_of(service.store, needs_views=True) == "indexing" else None
 
 
-def _disk_problem(store: Store) -> Problem | None:
+def disk_problem(store: Store) -> Problem | None:
+    """Return the damage that the store has found, or else why its writes fail, or None."""
     if damage := store.health.damage:
         words = N_("Data on disk is damaged: {words}.", words=phrase_of(damage))
     elif (trouble := store.trouble) is not None:
@@ -82,7 +83,7 @@ async def get_health(service: Service, request: GetHealth) -> Health:
         version=__version__ if request.version else UNSET,
         is_replaced=is_replaced() if request.version else UNSET,
         backlog=backlog_of(service) or UNSET,
-        disk=_disk_problem(service.store) or UNSET,
+        disk=disk_problem(service.store) or UNSET,
         **problems,
     )
 

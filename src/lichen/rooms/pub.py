@@ -7,6 +7,7 @@ what the feed lacks. So a claim that was stored just before a crash is followed 
 import asyncio
 from collections.abc import Mapping
 
+from lichen.api.requests.health import Problem
 from lichen.features.invites.friend_links import REFUSALS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, Message
@@ -19,6 +20,7 @@ from lichen.node.runtime.service import Service
 from lichen.node.signing.status import publishing_of
 from lichen.rooms import adoption, limits
 from lichen.rooms.database import ServerDatabase
+from lichen.rooms.pub_health import problems_of_peer
 from lichen.rooms.server import Server
 from lichen.store.maintenance.servers import DOUBTS_PUB_FILE
 from lichen.store.views.rows import decode_row
@@ -79,12 +81,14 @@ class Pub(Server):
             self._is_waiting = False
             self.spawn(self.db.write(self.db.settings.put, adoption.WAITS, ""))
 
-    @property
-    def is_healthy(self) -> bool:
-        """Return whether the database is applied and messages can be stored and published."""
-        store = self._service.store
-        can_write = store.trouble is None and store.pause is None
-        return super().is_healthy and can_write and not self._service.context.loops.problems()
+    def problems(self) -> list[Problem]:
+        """Return the problems of the server, and why messages cannot be stored or published."""
+        return super().problems() + problems_of_peer(self._service)
+
+    def retry_writing(self) -> None:
+        """Give the store something to write: only a write that works ends its trouble."""
+        if self._service.store.trouble is not None:
+            self._service.store.flush()
 
     def figures(self) -> dict[str, int]:
         """Return the current metrics by name."""

@@ -4,14 +4,26 @@ import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Coroutine, Mapping
 from time import monotonic
+from typing import Protocol
 
+from lichen.api.requests.health import Problem
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.logs import log
 from lichen.node.runtime.loops import Loops, start_job
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
+from lichen.rooms.requests import Deleted
 from lichen.words import N_
+
+
+class Deleting(Protocol):
+    """What the website needs of ``deletion.py``, which imports a whole peer."""
+
+    async def preview(self, pasted_id: str) -> Deleted:
+        """Return what ``delete`` would delete now. Raises ApiError."""
+
+    async def delete(self, pasted_id: str) -> Deleted:
+        """Delete a banned feed with its files, or one file. Raises ApiError."""
 
 
 class Server(ABC):
@@ -22,7 +34,13 @@ class Server(ABC):
         self.site = db.settings.site
         self.wait_notice = ""
         """What the operator has to do before the server works fully, as of its start."""
-        self._last_error = ""
+        self.deletion: Deleting | None = None
+        """Set by ``pub_methods.add_methods``. None for a room, which stores no messages."""
+        self.disk_error: ApiError | None = None
+        """Why the disk refused the last trial write of the ``Monitor``; None if it took it."""
+        self._apply_error: ApiError | None = None
+        self._applied_version: int | None = None
+        self._applying = asyncio.Lock()
         self._tasks: set[asyncio.Task[None]] = set()
         self.loops = Loops()
         self.loops.start("server", N_("Network"), self._watch)
@@ -50,6 +68,15 @@ class Server(ABC):
     def tick(self, now: float) -> None:  # noqa: B027 (a pub has the timers of a peer)
         """Run periodic work."""
 
+    def retry_writing(self) -> None:  # noqa: B027 (a room remembers no failed write)
+        """Find out whether writes that failed work again. Called while the disk has space."""
+
+    def problems(self) -> list[Problem]:
+        """Return why the health check fails; an empty list if the server is healthy."""
+        errors = {"disk": self.disk_error, "members": self._apply_error}
+        problems = [Problem.of(check, error) for check, error in errors.items() if error]
+        return problems + [Problem.of("tasks", failure.error) for failure in self.loops.problems()]
+
     @property
     def version(self) -> object:
         """Return a value that changes whenever ``apply_database`` has to run again."""
@@ -57,8 +84,16 @@ class Server(ABC):
 
     @property
     def is_healthy(self) -> bool:
-        """Return whether the database has been applied, and no loop keeps failing."""
-        return not self._last_error and not self.loops.problems()
+        """Return whether the server has no ``problems``."""
+        return not self.problems()
+
+    async def catch_up(self) -> None:
+        """Apply the database if it has changed since it was last applied. Raises ApiError."""
+        async with self._applying:
+            version = self.version
+            if version != self._applied_version:
+                await self.apply_database()
+            self._applied_version = version
 
     def spawn(self, work: Coroutine[object, object, None]) -> asyncio.Task[None]:
         """Run a coroutine as a task that is cancelled when the server closes."""
@@ -75,17 +110,11 @@ class Server(ABC):
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
     async def _watch(self) -> None:
-        applied = None
         while True:
             self.tick(monotonic())
             try:
-                version = self.version
-                if version != applied:
-                    await self.apply_database()
-                applied = version
-                self._last_error = ""
+                await self.catch_up()
+                self._apply_error = None
             except ApiError as error:
-                if error.words not in {self._last_error, self.wait_notice}:
-                    log.warning("book-not-applied", words=error.words)
-                self._last_error = error.words
+                self._apply_error = error
             await asyncio.sleep(limits.TICK_S)
