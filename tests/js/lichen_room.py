@@ -31,11 +31,12 @@ class LichenRoom:
         has_tls: bool = True,
         lends_names: bool = False,
         pass_to: int = 0,
+        home: Path | None = None,
     ) -> None:
         """With ``lends_names``, its domain is ``localhost``."""
         folder.mkdir(parents=True, exist_ok=True)
         self.kind = kind
-        self.home = folder / "home"
+        self.home = home or folder / "home"
         self.feed = self.address = self.listening = ""
         self.port, self.web_port = port_for(self), port_for(self)
         domain = "localhost" if lends_names else "127.0.0.1"
@@ -89,6 +90,15 @@ class LichenRoom:
     def printed(self) -> str:
         """What it has written to standard error."""
         return self._log.read_text()
+
+    @property
+    def complaints(self) -> list[str]:
+        """The lines of ``printed`` other than log entries of the level ``info``."""
+        return [line for line in self.printed.splitlines() if '"level": "info"' not in line]
+
+    def logged(self) -> list[dict[str, Any]]:
+        """Return the entries of its log."""
+        return [json.loads(line) for line in self.printed.splitlines() if '"level": ' in line]
 
     def start(self, *more: str) -> Self:
         """Start it, again after ``stop`` or ``kill``; return once it answers."""

@@ -18,6 +18,7 @@ from lichen.node.runtime.home import network_key_default
 from lichen.node.runtime.keyring import Keyring
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
+from lichen.rooms.monitor import Monitor
 from lichen.rooms.policy import Role
 from lichen.rooms.relay.room import Room
 from lichen.rooms.site import Site
@@ -45,6 +46,7 @@ class Place:
             self.site = Site("room", keyring.id, url, *peers.getsockname())
             own.settings.put("site", self.site)
             self.room = await stack.enter_async_context(aclosing(Room(own, keyring)))
+            await Monitor(self.room, self._folder).start()
             stack.callback((await loop.create_server(self.room.welcome, sock=peers)).close)
             stack.push_async_callback(
                 WebListener(web, Website(self.room, "token").asgi, None).aclose

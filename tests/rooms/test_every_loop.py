@@ -184,7 +184,8 @@ async def test_every_loop_is_logged_and_goes_on(
     assert {each["task"] for each in logged if each["event"] == "task-failed"} == restarted.keys()
     assert "4711" not in str([each.get("exception") for each in logged])
     left = {each.get_name() for each in asyncio.all_tasks()} & restarted.keys()
-    assert left == {"server", "room-changes", "room-lists", "web-listener"}, "only the room's"
+    server_loops = {"server", "server-disk", "server-log"}
+    assert left == {*server_loops, "room-changes", "room-lists", "web-listener"}, "only the room's"
 
 
 async def test_an_error_right_after_signing_repeats_no_message(

@@ -190,7 +190,7 @@ def test_tls_ends_at_the_member_also_after_a_restart(tmp_path: Path, peer: Any, 
     with LichenRoom(tmp_path / "room", mode="open", lends_names=True) as room:
         asyncio.run(scene())
         assert room.metric("forwarded_bytes_total") > 0
-        assert (room.stop(), room.printed) == (0, "")
+        assert (room.stop(), room.complaints) == (0, [])
     listed = run_command(room.home, "room", "names", "--reserve", "Cloud.localhost").stdout
     assert all(each in listed for each in ("ana.localhost", "cloud.localhost"))
 

@@ -64,7 +64,7 @@ def test_room_keeps_a_claim_and_its_key_over_a_kill(tmp_path: Path, run: Any) ->
         with pytest.raises(ApiError) as second:
             run(room, "start", *here)
         assert second.value.slug == "locked"
-        assert (room.stop(), room.printed) == (0, "")
+        assert (room.stop(), room.complaints) == (0, [])
     assert run(room, "status")[0]["isRunning"] is False
     (room.home / "secret").unlink()
     with pytest.raises(ApiError, match="secret file"):
@@ -95,7 +95,7 @@ def test_pub_takes_more_than_a_peer_and_follows_its_database(tmp_path: Path, run
     with LichenRoom(tmp_path, "pub") as pub:
         wait_until(lambda: pub.metric("messages") == 1)
         asyncio.run(scene())
-        assert (pub.stop(), pub.printed) == (0, "")
+        assert (pub.stop(), pub.complaints) == (0, [])
 
 
 def test_a_guarded_pub_keeps_its_invite_until_the_operator_confirms(

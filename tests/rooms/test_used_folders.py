@@ -101,8 +101,8 @@ def test_the_commands_name_the_wait_until_it_is_over(old: LichenRoom) -> None:
             done = run_command(old.home, "pub", *line.split())
             assert (done.returncode, done.stderr.count(remedy)) == (code, 1)
             assert "This id is not" not in done.stderr
+        wait_until(lambda: "health-failing" in old.printed)
         assert old.printed.count(remedy) == 1
-        assert "book-not-applied" not in old.printed
         shown = run_command(old.home, "allow-publishing").stderr
         assert f"message number 1, with the id {FIRST.key}" in shown
         run_command(old.home, "allow-publishing", SENTENCES["guard"])

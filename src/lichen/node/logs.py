@@ -30,6 +30,10 @@ class _Log:
         if "structlog" in sys.modules:  # an installed app may use it directly
             self._prepare()
 
+    def record(self, event: str, /, **values: object) -> None:
+        """Write an entry of the level ``info`` that an operator gets without ``--verbose``."""
+        self._write("record", event, **values)
+
     def __getattr__(self, level: str) -> Callable[..., None]:
         return partial(self._write, level)
 
@@ -53,7 +57,10 @@ class _Log:
                 logger = structlog.wrap_logger(
                     logging.getLogger("lichen"), [structlog.processors.LogfmtRenderer()]
                 )
-            getattr(logger, level)(event, **values)
+            elif level == "record":
+                unfiltered = structlog.make_filtering_bound_logger("info")
+                logger = structlog.wrap_logger(None, wrapper_class=unfiltered)
+            getattr(logger, "info" if level == "record" else level)(event, **values)
 
 
 def _traceback(exc_info: object) -> str:

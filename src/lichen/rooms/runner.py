@@ -1,4 +1,4 @@
-"""Start a room or a pub with its website, and run it until a signal."""
+"""Start a room or a pub with its website, and run it until a signal or ``lichen stop``."""
 
 import asyncio
 import os
@@ -29,7 +29,9 @@ from lichen.rooms.database.settings import never_started
 from lichen.rooms.lending.https_port import HttpsPort
 from lichen.rooms.lending.pipe import Pipe
 from lichen.rooms.lending.reverse_proxy import ReverseProxy
+from lichen.rooms.monitor import Monitor, release_reserve
 from lichen.rooms.relay.room import Room
+from lichen.rooms.room_socket import serve_commands
 from lichen.rooms.server import Server
 from lichen.rooms.site import ROOM, Site, parse_place, parse_url
 from lichen.rooms.website.application import Website
@@ -60,7 +62,6 @@ class Options(msgspec.Struct, frozen=True):
 
 OnReady = Callable[[ServerDatabase, str, str], None]
 """Gets the database, the origin of the website and the server's ``wait_notice``."""
-"""Called with the database and the origin at which the website listens."""
 
 
 def run_server(
@@ -74,6 +75,8 @@ def run_server(
     """Serve until SIGINT or SIGTERM. ``changes`` update the policy. Raises ApiError."""
     os.umask(0o077)
     url = options.url and parse_url(options.url)
+    if kind != ROOM and home.server_kind == kind:
+        release_reserve(home.directory)
     with closing(open_database(home, kind, may_create=bool(url))) as db:
         run = _Run(kind, db, msgspec.structs.replace(options, url=url), changes, on_ready)
         with store_errors():
@@ -112,17 +115,24 @@ class _Run:
         )
 
     def save_site(self, own: FeedId, port: int) -> None:
-        """Save the policy changes and the server's public addresses."""
+        """Save the policy changes and the server's public addresses.
+
+        A start that changes nothing writes nothing, so that it works on a full disk.
+        """
         host = urlsplit(self._url).hostname or ""
         public_port = None
         if self._address:
             host, public_port = parse_place(self._address)
         settings = self.db.settings
-        settings.change(self._changes)
+        site = Site(self._kind, own, self._url, host, public_port or port)
+        is_new = not settings.get("site")
+        if is_new or settings.policy.changed(self._changes) != settings.policy:
+            settings.change(self._changes)
         self._changes = {}
-        settings.put("url", self._url)
-        settings.put("address", self._address)
-        settings.put("site", Site(self._kind, own, self._url, host, public_port or port))
+        if is_new or site != settings.site or self._address != settings.get("address"):
+            settings.put("url", self._url)
+            settings.put("address", self._address)
+            settings.put("site", site)
 
     def _listen_for_website(self) -> socket.socket:
         options = self._options
@@ -203,12 +213,14 @@ async def _run_room(run: _Run, home: Home, settings: Settings) -> None:
         listener = stack.enter_context(listen(settings.host, settings.port, "--port"))
         run.save_site(keyring.id, listener.getsockname()[1])
         async with aclosing(Room(run.db, keyring, lends_names=run.lends_names)) as room:
+            await Monitor(room, home.directory).start()
             backlog = limits.HANDSHAKES_MAX
             with closing(await loop.create_server(room.welcome, sock=listener, backlog=backlog)):
                 async with (
+                    serve_commands(room, home, keyring.identity, stop=is_over.set),
                     run.website_and_names(room, settings.host)
                     if run.lends_names
-                    else run.website(room)
+                    else run.website(room),
                 ):
                     await is_over.wait()
 
@@ -226,7 +238,7 @@ def _open_keyring(db: ServerDatabase, home: Home, settings: Settings) -> Keyring
         identity = generate_identity(os.urandom(32))
         with opening(home.secret):
             write_secret(home, identity)
-    if settings.network_key:
+    if settings.network_key and settings.network_key.hex() != db.settings.get("network"):
         db.settings.put("network", settings.network_key.hex())
     return Keyring(identity, bytes.fromhex(db.settings.get("network")) or network_key_default())
 
@@ -235,12 +247,16 @@ def _run_pub(run: _Run, home: Home, settings: Settings) -> None:
     from lichen.daemon import run_service  # noqa: PLC0415 (a room needs no store)
     from lichen.node.runtime.service import Service  # noqa: PLC0415
     from lichen.rooms.pub import Pub  # noqa: PLC0415
+    from lichen.rooms.pub_methods import add_methods  # noqa: PLC0415
 
     @asynccontextmanager
     async def frontend(service: Service) -> AsyncIterator[None]:
         assert service.listeners is not None, "it is listening"
         run.save_site(service.keyring.id, service.listeners.port)
-        async with aclosing(Pub(run.db, service)) as pub, run.website(pub):
-            yield
+        async with aclosing(Pub(run.db, service)) as pub:
+            add_methods(service, pub)
+            await Monitor(pub, home.directory, holds_reserve=True).start()
+            async with run.website(pub):
+                yield
 
     run_service(home, settings, (), announce=lambda _notice: None, frontend=frontend)

@@ -1,0 +1,118 @@
+"""Checks the disk of a running server, and writes what its operator wants to know to the log.
+
+A server may have nothing to write for days, so only a trial write shows that its disk is full. The
+log gets each join and ban, each check of the health that begins to fail, and the recovery. It names
+people by their feed id alone: never by an invite, a note or an IP address.
+
+A pub cannot open its store without writing. So it holds a *reserve*, a file that is deleted before
+each start and written again afterwards. A disk without space for the reserve counts as full.
+"""
+
+import asyncio
+import errno
+import os
+import shutil
+import tempfile
+from contextlib import suppress
+from pathlib import Path
+
+from lichen.node.errors import ApiError
+from lichen.node.logs import log
+from lichen.rooms import limits
+from lichen.rooms.database.sqlite import FREE_UP_SPACE
+from lichen.rooms.server import Server
+from lichen.store.errors import DISK_FULL, reason_of
+from lichen.system.files import remove_file
+from lichen.words import N_, phrase_of
+
+RESERVE_FILE = "reserve"
+
+
+class Monitor:
+    """Watches one server whose data is in ``directory``, until that server closes."""
+
+    def __init__(self, server: Server, directory: Path, *, holds_reserve: bool = False) -> None:
+        self._holds_reserve = holds_reserve
+        self._server = server
+        self._directory = directory
+        self._logged_number = 0
+        """The last change that was logged. On a full disk, it stays in the database."""
+        self._failed_checks: set[str] = set()
+        """The checks whose failure was logged since the server was last healthy."""
+
+    async def start(self) -> None:
+        """Begin to watch. Return once the server's health reflects its disk."""
+        await self._check_disk()
+        self._server.loops.start("server-disk", N_("Network"), self._check_disk_forever)
+        self._server.loops.start("server-log", N_("Network"), self._log_forever)
+
+    async def _check_disk_forever(self) -> None:
+        while True:
+            await asyncio.sleep(limits.DISK_CHECK_S)
+            await self._check_disk()
+
+    async def _check_disk(self) -> None:
+        self._server.disk_error = await asyncio.to_thread(self._try_writing)
+        if self._server.disk_error is None:
+            self._server.retry_writing()
+
+    def _try_writing(self) -> ApiError | None:
+        """Write a temporary file, and the reserve if it is missing. Return why that failed."""
+        try:
+            with tempfile.TemporaryFile(dir=self._directory) as file:
+                file.write(os.urandom(limits.DISK_CHECK_BYTES))  # zeros might be compressed
+            if self._holds_reserve:
+                _fill_reserve(self._directory)
+        except OSError as error:
+            reason = reason_of(error)
+            words = N_("Cannot write to disk: {reason}.", reason=phrase_of(reason))
+            hint = FREE_UP_SPACE if reason == DISK_FULL else N_("Check the disk of the server.")
+            return ApiError("failed", words, hint)
+        return None
+
+    async def _log_forever(self) -> None:
+        while True:
+            self._log_health()
+            with suppress(ApiError):  # the health check reports a database that fails
+                await self._log_changes()
+            await asyncio.sleep(limits.TICK_S)
+
+    def _log_health(self) -> None:
+        problems = self._server.problems()
+        if self._failed_checks and not problems:
+            self._failed_checks.clear()
+            log.record("health-ok")
+        for problem in problems:
+            if problem.check not in self._failed_checks:
+                self._failed_checks.add(problem.check)
+                # The start has printed what a pub waits for.
+                is_known = problem.words == self._server.wait_notice
+                cause = {} if is_known else {"words": problem.words, "remedy": problem.remedy}
+                log.warning("health-failing", check=problem.check, **cause)
+
+    async def _log_changes(self) -> None:
+        db = self._server.db
+        changes = db.unlogged.after(self._logged_number)
+        for change in changes:
+            log.record(change.event, id=change.feed)
+            self._logged_number = change.number
+        if changes:
+            await db.write(db.unlogged.drop_until, self._logged_number)
+
+
+def release_reserve(directory: Path) -> None:
+    """Give the space of a pub's reserve back to the disk."""
+    with suppress(OSError):  # opening the store explains a folder that cannot be written
+        remove_file(directory / RESERVE_FILE)
+
+
+def _fill_reserve(directory: Path) -> None:
+    """Write what is missing of the reserve. Raises ``OSError``."""
+    with (directory / RESERVE_FILE).open("ab") as reserve:
+        missing_bytes = limits.PUB_RESERVE_BYTES - reserve.tell()
+        if missing_bytes <= 0:
+            return
+        # A mere attempt would take the last space from the store.
+        if shutil.disk_usage(directory).free < missing_bytes + limits.DISK_CHECK_BYTES:
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+        reserve.write(os.urandom(missing_bytes))

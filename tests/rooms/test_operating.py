@@ -1,0 +1,120 @@
+"""The general commands in the folder of a room or a pub, and what these servers log."""
+
+import json
+from pathlib import Path
+
+import pytest
+from callers import Caller
+from commanding import run_command
+from lichen_room import LichenRoom
+from peers import wait_until
+
+from lichen.store.lock import DirectoryLock, is_locked
+
+pytestmark = pytest.mark.unix("Windows runs no server")
+
+
+@pytest.mark.parametrize("kind", ["room", "pub"])
+def test_health_and_stop_reach_a_running_server(tmp_path: Path, kind: str) -> None:
+    with LichenRoom(tmp_path, kind) as server:
+        health = run_command(server.home, "health")
+        assert (health.returncode, health.stdout, health.stderr) == (0, "ok\n", "")
+        assert run_command(server.home, "whoami").stdout == f"{server.feed}\n"
+        assert json.loads(run_command(server.home, "stop", "--json").stdout) == {"wasRunning": True}
+        assert not is_locked(server.home)
+        assert (server.stop(), server.printed) == (0, "")
+    health = run_command(server.home, "health")
+    assert (health.returncode, health.stdout) == (5, "unreachable\n")
+    assert f"{kind} start" in health.stderr
+    assert run_command(server.home, "stop").stdout == "The server is not running.\n"
+    assert run_command(server.home, "whoami").stdout == f"{server.feed}\n"
+    with DirectoryLock(server.home):  # as a room of version 0.5.0 does, which has no socket
+        for command in ("stop", "health"):
+            ended = run_command(server.home, command)
+            assert (ended.returncode, "does not answer" in ended.stderr) == (5, True)
+
+
+def test_a_room_names_its_commands_and_gets_no_log(tmp_path: Path) -> None:
+    def check_refusals() -> None:
+        for line in ("status", "doctor", "peers", "log", "post hello", "blob room"):
+            ended = run_command(room.home, *line.split())
+            printed = ended.stdout + ended.stderr
+            assert (ended.returncode, "lichen room status" in printed) == (6, True), line
+            assert "run this to publish" not in printed
+
+    with LichenRoom(tmp_path) as room:
+        check_refusals()
+        room.stop()
+    check_refusals()
+    assert not (room.home / "log.db").exists()
+
+
+def test_a_pub_gives_only_advice_that_works_on_a_pub(tmp_path: Path) -> None:
+    with LichenRoom(tmp_path, "pub") as pub:
+        for ended in (
+            run_command(pub.home, "post", "hello"),
+            run_command(pub.home, "post", "-", stdin="hello"),
+        ):
+            assert (ended.returncode, "folder of a pub" in ended.stderr) == (1, True)
+            assert "run this to publish" not in ended.stderr
+        wait_until(lambda: pub.metric("messages") == 1)
+        assert "lichen pub delete" in run_command(pub.home, "storage").stderr
+        pub.stop()
+    for command in ("status", "peers"):
+        assert "pub start" in run_command(pub.home, command).stderr
+
+
+def test_health_fails_with_the_website_while_a_ban_cannot_be_published(tmp_path: Path) -> None:
+    with LichenRoom(tmp_path, "pub") as pub:
+        wait_until(lambda: pub.metric("messages") == 1)
+        pub.stop()
+    (pub.home / "local.db").unlink()
+    run_command(pub.home, "pub", "ban", Caller().id)
+    with pub, pub.browser() as browser:
+        wait_until(lambda: browser.get("/health").status_code == 503)
+        health = run_command(pub.home, "health")
+        assert (health.stdout, "allow-publishing" in health.stderr) == ("failing\n", True)
+
+
+@pytest.mark.parametrize("kind", ["room", "pub"])
+def test_joins_and_bans_are_logged_once_whoever_makes_them(tmp_path: Path, kind: str) -> None:
+    invited, added, on_page, offline = (Caller().id for _ in range(4))
+
+    def change(*words: str) -> None:
+        assert run_command(server.home, kind, *words).returncode == 0
+
+    def events() -> list[tuple[str, str]]:
+        return [(entry["event"], entry["id"]) for entry in server.logged()]
+
+    with LichenRoom(tmp_path, kind) as server, server.browser() as browser:
+        invite = run_command(server.home, kind, "invite", "--json", "--note", "choir").stdout
+        code = json.loads(invite)["url"][-64:]
+        for _ in range(2):
+            browser.post("/invite/consume", json={"id": invited, "invite": code}).raise_for_status()
+        change("add", added)
+        change("add", added, "--role", "moderator")
+        change("ban", added)
+        change("ban", added, "--comment", "choir")
+        token = server.admin_link()[-64:]
+        browser.post("/login", data={"token": token})
+        for part in ("members", "bans"):
+            browser.post(f"/admin/{part}", data={"id": on_page}).raise_for_status()
+        change("unban", added)
+        wait_until(lambda: ("unbanned", added) in events())
+        with server.book() as book:
+            wait_until(lambda: not book.unlogged.after(0))
+        server.stop()
+    change("ban", offline)
+    with server:
+        wait_until(lambda: ("banned", offline) in events())
+    assert events() == [
+        ("joined", invited),
+        ("joined", added),
+        ("banned", added),
+        ("joined", on_page),
+        ("banned", on_page),
+        ("unbanned", added),
+        ("banned", offline),
+    ]
+    for secret in (code, token, "127.0.0.1", "choir"):
+        assert secret not in server.printed
