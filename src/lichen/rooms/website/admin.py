@@ -1,7 +1,8 @@
 """The pages for signed-in members. Each role sees only the parts that it may change.
 
 Members manage their own invites and aliases. Moderators manage everybody's, and ordinary members,
-bans and notices. Admins also give roles and change the settings.
+bans and notices, and delete what a pub stores of the banned. Admins also give roles and change the
+settings.
 """
 
 from collections.abc import Callable, Collection, Sequence
@@ -15,6 +16,7 @@ from lichen.node.errors import ApiError
 from lichen.rooms import limits
 from lichen.rooms.policy import QUOTAS, ROOM_QUOTAS, Role, moderates, parse_feed
 from lichen.rooms.relay.room import Room
+from lichen.rooms.server import Deleting
 from lichen.rooms.site import ROOM
 from lichen.rooms.website.visit import STATUS, Visit, no_page
 from lichen.words import N_
@@ -162,6 +164,7 @@ async def show(visit: Visit, error: ApiError | None = None, code: str = "") -> R
         problem=visit.describe(error) if error else "",
         typed=visit.form if error else {},
         is_saved="saved" in visit.query,
+        is_deleted="deleted" in visit.query,
         code=code,
         server=visit.server,
         member=visit.member,
@@ -180,3 +183,27 @@ async def change(visit: Visit) -> Response:
     except ApiError as error:
         return await show(visit, error)
     return await show(visit, code=code) if code else RedirectResponse(f"/admin/{name}?saved", 303)
+
+
+def _deletion_for(visit: Visit) -> Deleting:
+    if visit.server.deletion is None:
+        raise no_page()
+    if not moderates(visit.role):
+        raise ApiError("refused", _NOT_ALLOWED)
+    return visit.server.deletion
+
+
+async def confirm_deletion(visit: Visit) -> Response:
+    """Show how many messages and files a pub stores of a banned id, and offer to delete them."""
+    if visit.role is None:
+        return RedirectResponse("/login", 303)
+    deleted = await _deletion_for(visit).preview(parse_feed(visit.query.get("id", "")))
+    return await visit.show("admin/delete.html", deleted=deleted)
+
+
+async def delete(visit: Visit) -> Response:
+    """Delete the messages and files of a banned id."""
+    if visit.role is None:
+        return RedirectResponse("/login", 303)
+    await _deletion_for(visit).delete(parse_feed(visit.form.get("id", "")))
+    return RedirectResponse("/admin/bans?deleted", 303)

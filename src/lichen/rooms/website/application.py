@@ -62,6 +62,8 @@ class Website:
             ("GET", "/admin", admin.show),
             ("GET", "/admin/{part}", admin.show),
             ("POST", "/admin/{part}", admin.change),
+            ("GET", "/admin/bans/delete", admin.confirm_deletion),
+            ("POST", "/admin/bans/delete", admin.delete),
             ("GET", "/health", public.health),
             ("GET", "/-/health", public.health),
             ("GET", "/metrics", metrics),
