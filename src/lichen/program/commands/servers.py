@@ -28,6 +28,7 @@ from lichen.feed.addresses import is_public
 from lichen.feed.invites import LOOPBACK_HOSTS
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
+from lichen.program.commands.pub_delete import delete_command
 from lichen.rooms import limits
 from lichen.rooms.policy import NOTICES, QUOTA_MAX, QUOTAS, ROOM_SETTINGS, Mode, Role, parse_feed
 from lichen.store.lock import is_locked
@@ -580,7 +581,7 @@ _COMMANDS = (
 pub_command = _server_group(
     "pub",
     _("Run a pub, which stores its members' messages."),
-    _COMMANDS,
+    [*_COMMANDS, delete_command],
     without=(*ROOM_SETTINGS, "lend_names", "pass_to"),
 )
 room_command = _server_group(
