@@ -151,6 +151,23 @@ def test_a_stopped_pub_deletes_a_feed_that_it_has_yet_to_block(scene: Scene) -> 
     assert (message_count(pub, pub.feed), message_count(pub, spammer.feed)) == (4, 0)
 
 
+def test_the_pictures_of_an_article_are_deleted_unless_they_are_pinned(scene: Scene) -> None:
+    pub, _, spammer, picture, _ = scene
+    illustration = spammer.add_blob(b"illustration")
+    article = spammer.add_blob(f"![]({illustration})".encode())
+    spammer.publish({"type": "blog", "title": "Spam", "blog": article})
+    wait_until(lambda: message_count(pub, spammer.feed) == 4)
+    wait_until(lambda: has_file(pub, article) and has_file(pub, illustration))
+    ask(pub, "blob", "pin", picture)
+    ask(pub, "pub", "ban", spammer.feed)
+    ask(pub, "pub", "delete", spammer.feed, "--yes")
+    assert [has_file(pub, blob) for blob in (article, illustration, picture)] == [
+        False,
+        False,
+        True,
+    ]
+
+
 def test_a_pub_that_cannot_publish_the_ban_deletes_nothing(scene: Scene) -> None:
     pub, _, spammer, picture, _ = scene
     pub.stop()

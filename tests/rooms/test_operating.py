@@ -36,7 +36,15 @@ def test_health_and_stop_reach_a_running_server(tmp_path: Path, kind: str) -> No
 
 def test_a_room_names_its_commands_and_gets_no_log(tmp_path: Path) -> None:
     def check_refusals() -> None:
-        for line in ("status", "doctor", "peers", "log", "post hello", "blob room"):
+        for line in (
+            "status",
+            "doctor",
+            "peers",
+            "log",
+            "post hello",
+            "fsck",
+            "service install --dry-run",
+        ):
             ended = run_command(room.home, *line.split())
             printed = ended.stdout + ended.stderr
             assert (ended.returncode, "lichen room status" in printed) == (6, True), line
@@ -59,9 +67,11 @@ def test_a_pub_gives_only_advice_that_works_on_a_pub(tmp_path: Path) -> None:
             assert "run this to publish" not in ended.stderr
         wait_until(lambda: pub.metric("messages") == 1)
         assert "lichen pub delete" in run_command(pub.home, "storage").stderr
+        assert "pub admin" in run_command(pub.home, "open").stderr
         pub.stop()
-    for command in ("status", "peers"):
-        assert "pub start" in run_command(pub.home, command).stderr
+    for command in ("status", "peers", "doctor"):
+        ended = run_command(pub.home, command)
+        assert "pub start" in ended.stdout + ended.stderr
 
 
 def test_health_fails_with_the_website_while_a_ban_cannot_be_published(tmp_path: Path) -> None:

@@ -308,7 +308,11 @@ def _guard(service: Service) -> Iterator[Finding]:
 
 def _network(service: Service) -> Iterator[Finding]:
     if service.listeners is None:
-        yield Finding("network", "warn", N_("Lichen is not running."), N_("Start it: lichen start"))
+        remedy = N_("Start it: lichen start")
+        if service.home.server_kind == "pub":
+            start = shell.join(["lichen", "--home", str(service.home.directory), "pub", "start"])
+            remedy = N_("Next: {command}", command=start)
+        yield Finding("network", "warn", N_("Lichen is not running."), remedy)
         return
     count = len(service.shell.core.snapshot().peers)
     addresses = ", ".join(service.listeners.addresses())

@@ -8,6 +8,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
+from lichen.system import shell
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -17,6 +18,13 @@ if TYPE_CHECKING:
 async def web_client(session: Session) -> AsyncIterator["Client"]:
     """Connect to the running peer. Raises ApiError unless it has a web app."""
     async with session.client() as client:
+        if session.home.server_kind == "pub" and not (client.is_live and await has_web_app(client)):
+            admin = shell.join(["lichen", *session.named_home, "pub", "admin"])
+            raise ApiError(
+                Exit.UNREACHABLE.slug,
+                _("This is the folder of a pub, which has no web app."),
+                _("Open the admin page: {command}").format(command=admin),
+            )
         if not client.is_live:
             raise ApiError(
                 Exit.UNREACHABLE.slug,

@@ -16,7 +16,7 @@ from lichen.features.maintenance import api
 from lichen.features.maintenance.service import back_up, check, formats_of, found_damage
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, no_data, store_errors
-from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.home import Home, Settings, refuse_room
 from lichen.node.values import to_json
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DataDirLocked, NotWritable
@@ -151,6 +151,7 @@ async def open_maintenance(
             refuse_unfinished_restore(home.directory)
         yield OfflineMaintenance(home, settings)
         return
+    refuse_room(home)
     async with running_peer(home) as client:
         if client is not None:
             yield RepairClient(home, settings, client) if repairs else client

@@ -13,6 +13,7 @@ from lichen.cli.terminal import safe_block
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 from lichen.node.runtime.autostart import lines_of, run, succeeds, unit_for, writing
+from lichen.node.runtime.home import refuse_room
 from lichen.program.commands.health import is_peer_reachable
 from lichen.program.commands.peer.detached import save_given, start_peer
 from lichen.program.commands.peer.stop import stop_peer
@@ -43,6 +44,7 @@ def install_command(session: Session, *, as_ssb_server: bool, dry_run: bool) -> 
     Settings from flags and variables are saved in the config file. Run this command again to
     restart the service.
     """
+    refuse_room(session.home)
     unit = unit_for(session.home.directory, as_ssb_server=as_ssb_server)
     if dry_run:
         record = {"name": unit.name, "path": str(unit.path), "text": unit.text}
