@@ -51,7 +51,7 @@ def takes_a_name(path: str) -> bool:
 def test_no_group_lists_a_second_word_for_a_verb() -> None:
     others = {*VERBS.values(), "make", "init", "info", "delete", "revoke", "destroy"}
     listed = {path for path in TREE.keys() - TOP if path.split()[-1] in others}
-    assert listed == {"host delete"}  # destroys the data that `host remove` keeps
+    assert listed == {"host delete", "pub delete"}  # they destroy the data that `remove` keeps
 
 
 def test_a_more_exact_verb_has_the_common_one_as_a_synonym() -> None:

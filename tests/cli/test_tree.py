@@ -71,6 +71,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("group", name) for name in ("accept", "decline", "invite", "leave", "list", "create")),
         *(("group", name) for name in ("show", "write", "write-anyway")),
         *((kind, name) for kind in ("room", "pub") for name in serving.split()),
+        ("pub", "delete"),
         *(("gathering", name) for name in ("attend", "calendar", "decline", "edit", "list")),
         *(("gathering", name) for name in ("cancel", "create", "reminders", "show")),
         *(("git", name) for name in ("clone", "create", "forget", "fork", "forks", "list")),
