@@ -100,6 +100,7 @@ async def want(call: OwnCall) -> JsonValue:
             N_("A running peer is needed to ask others."),
             N_("Start one: lichen start"),
         )
+    call.service.blob_refusals.lift(blob)
     patience_s = options.get("patience")
     wait = blobs.begin_wait(patience_s if isinstance(patience_s, int | float) else inf)
     while not options.get("nowait") and (left_s := wait.left_s([blob])):

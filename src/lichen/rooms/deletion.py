@@ -2,7 +2,7 @@
 
 A deleted feed stays away because the pub blocks it, at any number of hops. So a feed is deleted
 only once the ban is published as a block. Files need more, since a pub fetches whatever a member
-wants or pushes. They are *refused* (``PeerBlobs.refuse``): a feed's files while the block lasts,
+wants or pushes. They are *refused* (``blob_refusals.py``): a feed's files while the block lasts,
 and a single file for good.
 
 A file belongs to a feed if that feed names it anywhere in a message or an article, and no other
@@ -64,11 +64,10 @@ class Deletion:
             plan = await self._plan(pasted_id)
             if plan.feed is not None:
                 await self._require_block(plan.feed)
-            blobs = self._service.blobs
             for blob in (*plan.stored_files, *plan.absent_files):
-                blobs.refuse(blob, while_blocked=plan.feed)
+                self._service.blob_refusals.add(blob, while_blocked=plan.feed)
             for blob in plan.stored_files:
-                await blobs.remove(blob)
+                await self._service.blobs.remove(blob)
             # The messages go last: after an interruption, only they tell which files are left.
             if plan.feed is not None:
                 await self._service.peer_for("").storage.cut(plan.feed, 1)

@@ -11,13 +11,14 @@ from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 from math import inf
 from pathlib import Path
 
-from lichen.feed.message import BlobId, FeedId
+from lichen.feed.message import BlobId
 from lichen.gossip import events
 from lichen.gossip.effects import DropBlob, FinishBlob, SavePush, WriteBlob
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.consent import require_consent
 from lichen.node.errors import ApiError, cannot_read, store_errors
+from lichen.node.net.blob_refusals import REFUSED
 from lichen.node.net.blob_waits import TransferWait as TransferWait  # noqa: PLC0414 (for apps)
 from lichen.node.net.listening import listening_clock
 from lichen.node.values import finish
@@ -49,8 +50,6 @@ RELEASED = "released blob "
 """The prefix of the settings that make a file ordinary cache on a host; its id follows."""
 DRAFTED = "drafted blob "
 """The prefix of the settings with the time at which a draft last named a member's upload."""
-REFUSED = "refused blob "
-"""The prefix of the settings that keep a blob from being fetched for others; its id follows."""
 
 Deliver = Callable[[Event], None]
 BlobEffect = WriteBlob | FinishBlob | DropBlob | SavePush
@@ -62,6 +61,8 @@ class PeerBlobs:
     def __init__(self, store: Store, deliver: Deliver) -> None:
         self._admit: Callable[[int], AbstractAsyncContextManager[object]] = nullcontext
         """Holds space for an added blob of this size, or raises ApiError."""
+        self._is_refused: Callable[[BlobId], bool] = lambda _blob: False
+        """Returns whether a blob must not be kept (``blob_refusals.py``). Thread-safe."""
         self._store = store
         self._deliver = deliver
         self._loop = asyncio.get_running_loop()
@@ -74,8 +75,6 @@ class PeerBlobs:
         """Called when a blob has arrived from another peer."""
         self.moved_at: Callable[[Iterable[BlobId]], float] = lambda _blobs: -inf
         """When bytes of any of some blobs were last transferred, by the event loop's clock."""
-        self._is_blocked: Callable[[FeedId], bool] = lambda _feed: False
-        """Returns whether the owner blocks a feed. Called from any thread."""
         self.earlier: frozenset[BlobId] = frozenset()
         """The blobs stored by an earlier release, until ``BlobQuota.sort_earlier`` is done."""
         if store.local.setting(SORTED) is None:
@@ -178,7 +177,6 @@ class PeerBlobs:
         """
         if self.size(blob) is not None:
             return True
-        self._forget(blob, REFUSED)
         self._deliver(events.BlobWanted(blob))
         return False
 
@@ -243,20 +241,6 @@ class PeerBlobs:
         self._deliver(events.BlobRemoved(blob))
         return was_here
 
-    # For a pub
-
-    def refuse(self, blob: BlobId, *, while_blocked: FeedId | None) -> None:
-        """Fetch a blob for no peer while the owner blocks a feed, or for good if that is None.
-
-        The refusal also ends when the owner adds or wants the blob.
-        """
-        self._store.local.set_setting(REFUSED + blob, while_blocked or True)
-
-    def is_refused(self, blob: BlobId) -> bool:
-        """Return whether ``refuse`` is in effect for a blob. Thread-safe."""
-        refusal = self._store.local.setting(REFUSED + blob)
-        return self._is_blocked(FeedId(refusal)) if isinstance(refusal, str) else refusal is True
-
     # For the shell
 
     def perform(self, effect: BlobEffect) -> None:
@@ -271,7 +255,7 @@ class PeerBlobs:
     def _perform(self, effect: WriteBlob | FinishBlob | DropBlob) -> None:
         event = self._incoming.perform(effect, self.bytes_max)
         # A download may have begun before its blob was refused.
-        if isinstance(event, events.BlobStored) and self.is_refused(event.blob):
+        if isinstance(event, events.BlobStored) and self._is_refused(event.blob):
             with suppress(StoreError):
                 self._store.blobs.remove(event.blob)
         if event is not None:

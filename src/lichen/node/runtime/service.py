@@ -36,6 +36,7 @@ from lichen.node.logs import log
 from lichen.node.migration.predecessor import Predecessors
 from lichen.node.neighbours.candidates import Candidates
 from lichen.node.net.blob_quota import BlobQuota
+from lichen.node.net.blob_refusals import BlobRefusals
 from lichen.node.net.blob_sharing import BlobSharing
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.endpoints import TRANSPORTS, transports_over
@@ -120,6 +121,7 @@ class Service:
     keyring: Keyring
     format: FeedFormat
     shell: Shell
+    blob_refusals: BlobRefusals
     candidates: Candidates
     circle_feeds: CircleFeeds
     feed_limit: FeedLimit
@@ -617,7 +619,10 @@ class Service:
         self._close_later(self.shell.stop, close_loops, self.groups.memberships.close)
         self.shell.on_own_searched = private.note
         self.shell.blobs.bytes_max = blob_limit - 1
-        self.shell.blobs._is_blocked = lambda feed: core.graph.value(self.keyring.id, feed) == BLOCK
+        self.blob_refusals = BlobRefusals(
+            self.store.local, is_blocked=lambda feed: self.context.relation(feed) == BLOCK
+        )
+        self.shell.blobs._is_refused = self.blob_refusals.is_refused
         if hosted := self.settings.hosted:
             self.store.blobs.share_disk(hosted.shared_blobs, DISK_RESERVE_BYTES)
             self.shell.blobs._admit = self.quota.admit_upload

@@ -1,0 +1,37 @@
+"""The blobs that the operator of a pub has deleted, and that must not come back.
+
+A peer fetches what its friends want or push, so removing a file is not enough. A *refused* blob is
+neither sought nor downloaded. The refusal is a setting of the peer, and so is in effect before its
+first connection. It is tied to the block of a feed, or lasts until the owner adds or wants the
+blob.
+"""
+
+from collections.abc import Callable
+
+from lichen.feed.message import BlobId, FeedId
+from lichen.store.local import Local
+
+REFUSED = "refused blob "
+"""The prefix of the settings, before the blob's id. The value is the blocked feed, or true."""
+
+
+class BlobRefusals:
+    """The refused blobs of one peer. ``is_blocked`` must be safe to call from any thread."""
+
+    def __init__(self, local: Local, is_blocked: Callable[[FeedId], bool]) -> None:
+        self._local = local
+        self._is_blocked = is_blocked
+
+    def add(self, blob: BlobId, *, while_blocked: FeedId | None) -> None:
+        """Refuse a blob while the owner blocks a feed, or regardless of blocks if that is None."""
+        self._local.set_setting(REFUSED + blob, while_blocked or True)
+
+    def lift(self, blob: BlobId) -> None:
+        """End the refusal of a blob, if there is one."""
+        if self._local.setting(REFUSED + blob) is not None:
+            self._local.set_setting(REFUSED + blob, None)
+
+    def is_refused(self, blob: BlobId) -> bool:
+        """Return whether a refusal is in effect. Thread-safe."""
+        refusal = self._local.setting(REFUSED + blob)
+        return self._is_blocked(FeedId(refusal)) if isinstance(refusal, str) else refusal is True
