@@ -127,6 +127,8 @@ def live_as_pub() -> None:
             assert command(pub, "pub", "add", ana.start().feed).returncode == 0
             ana.follow(pub.feed)
             wait_until(lambda: pub.metric("messages") == 2)
+            (FOLDER / "picture").write_bytes(b"picture")
+            picture = command(pub, "blob", "add", str(FOLDER / "picture")).stdout.strip()
             fill_bytes()
             wait_until(lambda: health_status(pub) == 503)
             assert command(pub, "health").stdout == "failing\n"
@@ -134,6 +136,8 @@ def live_as_pub() -> None:
             ana.connect(pub.address)
             wait_until(lambda: "cannot write" in command(pub, "status").stdout)
             ana.stop()
+            deleted = command(pub, "pub", "delete", picture, "--yes")
+            assert command(pub, "blob", "has", picture).returncode == 4, deleted
             make_space()  # nobody is left to send what the pub could not store
             wait_until(lambda: "health-ok" in health_events(pub))
             assert health_events(pub) == ["health-failing", "health-ok"]

@@ -192,6 +192,19 @@ def test_one_file_stays_away_until_the_operator_wants_it(scene: Scene) -> None:
     assert ask(pub, "blob", "want", shared)["isHere"]
 
 
+def test_a_file_that_was_deleted_by_its_id_stays_away_after_a_ban_has_ended(scene: Scene) -> None:
+    pub, ana, spammer, picture, _ = scene
+    ask(pub, "pub", "delete", picture, "--yes")
+    ask(pub, "pub", "ban", spammer.feed)
+    ask(pub, "pub", "delete", spammer.feed, "--yes")
+    ask(pub, "pub", "unban", spammer.feed)
+    wait_until(lambda: message_count(pub, pub.feed) == 5)
+    ana.stop()
+    ana.start().connect(pub.address)
+    offer_again(scene, picture, b"later")
+    assert not has_file(pub, picture)
+
+
 def test_a_pub_does_not_pass_on_the_want_for_a_deleted_file(tmp_path: Path) -> None:
     deleted = id_of(b"deleted")
     other = id_of(b"other")

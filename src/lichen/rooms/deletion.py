@@ -89,7 +89,9 @@ class Deletion:
 
     async def _plan_file(self, blob: BlobId) -> _Plan:
         size = self._service.blobs.size(blob)
-        authors = await self._authors_by_file()
+        # One attempt only: the count decides nothing, and a full disk must not prevent this.
+        naming = await self._service.blob_quota.names.read()
+        authors = None if naming is None else await self._authors_by_file(naming)
         summary = Deleted(
             id=blob,
             messages=0,
@@ -97,7 +99,7 @@ class Deletion:
             files=0 if size is None else 1,
             file_bytes=size or 0,
             shared_files=0,
-            naming_feeds=len(authors.get(blob, ())),
+            naming_feeds=None if authors is None else len(authors.get(blob, ())),
         )
         # Removing a file that is absent does no harm, and it may arrive meanwhile.
         return _Plan(feed=None, stored_files=[blob], absent_files=[], summary=summary)
@@ -107,7 +109,7 @@ class Deletion:
         service = self._service
         blobs = service.blobs
         message_bytes = (await service.feed_limit.sizes([feed]))[feed]
-        authors = await self._authors_by_file()
+        authors = await self._authors_by_file(await self._wait_for_naming())
         author = feed_mark(feed)
         named = [blob for blob in authors if author in authors[blob] and blob != EMPTY_BLOB]
         # A marked file was added or pinned by the operator.
@@ -121,7 +123,7 @@ class Deletion:
             files=len(sizes),
             file_bytes=sum(sizes.values()),
             shared_files=sum(blobs.size(blob) is not None for blob in named) - len(sizes),
-            naming_feeds=0,
+            naming_feeds=None,
         )
         return _Plan(feed, list(sizes), list(absent), summary)
 
@@ -142,9 +144,8 @@ class Deletion:
             raise ApiError("refused", words, N_("To see why, run: lichen doctor"))
         self._service.peer_for("").storage.refuse_wanted(feed)
 
-    async def _authors_by_file(self) -> dict[BlobId, set[int]]:
-        """Return the ``feed_mark`` of everybody who names a file, for each named file."""
-        # The first deletion indexes the whole log.
+    async def _wait_for_naming(self) -> Naming:
+        """Return which messages name which files. The first call indexes the whole log."""
         gives_up_at = monotonic() + limits.INDEXING_S_MAX
         while (naming := await self._service.blob_quota.names.read()) is None:
             if monotonic() >= gives_up_at or self._service.store.trouble is not None:
@@ -152,6 +153,10 @@ class Deletion:
                 hint = N_("Try again in a few minutes. If this lasts, run: lichen doctor")
                 raise ApiError("refused", words, hint)
             await asyncio.sleep(limits.TICK_S)
+        return naming
+
+    async def _authors_by_file(self, naming: Naming) -> dict[BlobId, set[int]]:
+        """Return the ``feed_mark`` of everybody who names a file, for each named file."""
         with store_errors():
             return await asyncio.to_thread(self._collect_authors, naming)
 

@@ -14,8 +14,8 @@ class Deleted(Record, frozen=True):
     file_bytes: int
     shared_files: int
     """Files of the feed that stay: another stored feed names them, or the operator keeps them."""
-    naming_feeds: int
-    """How many stored feeds name the file. 0 for the deletion of a feed."""
+    naming_feeds: int | None
+    """How many stored feeds name the one file. Null for a feed, and while it is not known."""
 
 
 class PreviewDelete(OwnRequest[Deleted]):

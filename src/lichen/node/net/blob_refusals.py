@@ -24,7 +24,8 @@ class BlobRefusals:
 
     def add(self, blob: BlobId, *, while_blocked: FeedId | None) -> None:
         """Refuse a blob while the owner blocks a feed, or regardless of blocks if that is None."""
-        self._local.set_setting(REFUSED + blob, while_blocked or True)
+        if self._local.setting(REFUSED + blob) is not True:  # that one must outlast any block
+            self._local.set_setting(REFUSED + blob, while_blocked or True)
 
     def lift(self, blob: BlobId) -> None:
         """End the refusal of a blob, if there is one."""
