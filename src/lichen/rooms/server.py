@@ -39,7 +39,7 @@ class Server(ABC):
         self.disk_error: ApiError | None = None
         """Why the disk refused the last trial write of the ``Monitor``; None if it took it."""
         self._apply_error: ApiError | None = None
-        self._applied_version: int | None = None
+        self._applied_version: object = None
         self._applying = asyncio.Lock()
         self._tasks: set[asyncio.Task[None]] = set()
         self.loops = Loops()

@@ -78,7 +78,7 @@ def _preview_lines(preview: Deleted) -> Iterator[str]:
             "{n} files stay, because somebody else uses them too.",
             count,
         ).format(n=WORDS.number(count))
-    if count := preview.naming_feeds:
+    if feed_count := preview.naming_feeds:
         yield ngettext(
-            "{n} stored feed names this file.", "{n} stored feeds name this file.", count
-        ).format(n=WORDS.number(count))
+            "{n} stored feed names this file.", "{n} stored feeds name this file.", feed_count
+        ).format(n=WORDS.number(feed_count))
