@@ -45,7 +45,7 @@ def test_javascript_peers_join_meet_and_sign_in(make_peer: Any, tmp_path: Path) 
         sign_in_both_ways(room, member)
         guest.kill()
         wait_until(lambda: guest.feed not in member.connected())
-        assert (room.stop(), room.printed) == (0, "")
+        assert (room.stop(), room.complaints) == (0, [])
 
 
 def sign_in_both_ways(room: LichenRoom, member: JsPeer) -> None:
@@ -80,4 +80,4 @@ def test_pub_carries_messages_between_peers_that_never_meet(make_peer: Any, tmp_
         reader.connect(pub.address)
         reader.wait_for({writer.feed: 3})
         assert reader.messages(writer.feed) == written
-        assert (pub.stop(), pub.printed) == (0, "")
+        assert (pub.stop(), pub.complaints) == (0, [])

@@ -252,6 +252,10 @@ class Node:
         """Set the test for blobs of unpublished messages, which no peer of the same host gets."""
         self._state.blobs.disclosure.is_draft = is_draft
 
+    def refuse_blobs(self, is_refused: Callable[[BlobId], bool]) -> None:
+        """Set the test for blobs that are not fetched, whichever peer wants or pushes them."""
+        self._state.blobs.is_refused = is_refused
+
     @property
     def hosting(self) -> Hosting:
         """The peers of the same host, which must not be modified."""

@@ -11,7 +11,7 @@ only while we want it. A peer that may not know of a blob (``Disclosure``) is ne
 it nor asked for it.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import takewhile
 from math import inf
 
@@ -70,6 +70,7 @@ class BlobExchange:
         "disclosure",
         "downloads",
         "is_held",
+        "is_refused",
         "lie_count",
         "limit",
         "must_choose",
@@ -96,6 +97,8 @@ class BlobExchange:
         """When bytes of the latest blobs were last received or sent, oldest first."""
         self.is_held = False
         """Downloads are suspended after a disk error."""
+        self.is_refused: Callable[[BlobId], bool] = lambda _blob: False
+        """Returns whether a pub has deleted a blob, which is then neither sought nor fetched."""
         self.lie_count = 0
         """The number of blobs received with wrong bytes in this run."""
         self._own: dict[BlobId, None] = {}
@@ -255,6 +258,8 @@ class BlobExchange:
 
     def ask(self, peer: BlobPeer, blob: BlobId, hops: int) -> None:
         """Want a blob on behalf of a peer, which announced it with ``hops``."""
+        if self.is_refused(blob):
+            return
         want = self.wants.get(blob)
         is_far = hops + 1 > SYMPATHY_HOPS_MAX
         is_echo = want is not None and want.hops < hops
@@ -417,6 +422,8 @@ class BlobExchange:
         }
 
     def _fits_quota(self, peer: BlobPeer, blob: BlobId, size: int | None) -> bool:
+        if self.is_refused(blob):  # it was wanted already when it was deleted
+            return False
         if (blob in self._own or self.wants[blob].askers) and self._may_know(peer, blob):
             return True
         return any(each.fits(blob, size, self.downloads) for each in self._sought.values())

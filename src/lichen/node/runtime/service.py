@@ -623,6 +623,7 @@ class Service:
             self.store.local, is_blocked=lambda feed: self.context.relation(feed) == BLOCK
         )
         self.shell.blobs._is_refused = self.blob_refusals.is_refused
+        core.refuse_blobs(self.blob_refusals.is_refused)
         if hosted := self.settings.hosted:
             self.store.blobs.share_disk(hosted.shared_blobs, DISK_RESERVE_BYTES)
             self.shell.blobs._admit = self.quota.admit_upload
