@@ -111,7 +111,7 @@ def stop_as_released(room: LichenRoom) -> None:
     """Leave the folder as version 0.5.0 does when it is killed: without what came since."""
     room.stop()
     make_space()
-    shutil.rmtree(room.home / "run")
+    shutil.rmtree(room.home / "run", ignore_errors=True)  # a long path has its socket elsewhere
     with closing(apsw.Connection(str(room.home / "room.db"))) as db:
         db.config(apsw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1)
         db.execute(

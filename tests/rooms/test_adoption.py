@@ -14,7 +14,8 @@ from lichen.rooms.adoption import FeedSummary, Relation
 from lichen.rooms.database import ServerDatabase
 from lichen.rooms.policy import Role
 from lichen.rooms.site import Site
-from lichen.store.maintenance.servers import PUB_FILE, prepare_restored_server
+from lichen.store.maintenance.servers import prepare_restored_server
+from lichen.store.server_files import PUB_FILE
 
 PUB, ANNA = (generate_identity(bytes([number]) * 32).id for number in (1, 2))
 UNFOLLOW = -2

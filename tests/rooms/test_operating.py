@@ -128,3 +128,9 @@ def test_joins_and_bans_are_logged_once_whoever_makes_them(tmp_path: Path, kind:
     ]
     for secret in (code, token, "127.0.0.1", "choir"):
         assert secret not in server.printed
+
+
+def test_a_log_that_a_release_left_in_the_folder_of_a_room_still_opens(tmp_path: Path) -> None:
+    assert run_command(tmp_path, "post", "Written with the key of the room").returncode == 0
+    (tmp_path / "room.db").touch()
+    assert "Written with the key" in run_command(tmp_path, "log").stdout

@@ -2,7 +2,7 @@
 
 from lichen.api.requests.health import GetHealth
 from lichen.api.socket_client import SocketClient, is_running
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, is_missing_method
 from lichen.node.runtime.home import Home, NotForServer, not_for_room
 from lichen.node.runtime.installation import RESTART, replaced_error
 from lichen.version import __version__
@@ -28,7 +28,7 @@ async def find_outdated(peer: SocketClient, home: Home) -> ApiError | None:
         if not peer.link.is_open and await is_running(home):  # it cannot import its methods
             words = N_("Lichen is running but does not answer. This can happen after an update.")
             raise ApiError(error.slug, words, _RESTART_BY_HAND) from error
-        if not _is_missing_method(error):
+        if not is_missing_method(error):
             return None  # the command's own call reports it
         return _other_version(_UNREPORTED)
     if health.version != __version__:
@@ -47,7 +47,7 @@ def _other_version(running: str) -> ApiError:
 
 def explain(error: ApiError, outdated: ApiError) -> None:
     """Make the restart the remedy of an error that an outdated peer may have caused."""
-    if _is_missing_method(error):
+    if is_missing_method(error):
         error.message = N_("The running Lichen does not have this feature yet.")
     if error.slug == "failed" and not error.hint:
         error.hint = outdated.hint
@@ -55,7 +55,7 @@ def explain(error: ApiError, outdated: ApiError) -> None:
 
 def server_refusal(error: ApiError, home: Home) -> NotForServer | None:
     """Return the error to show if a method is missing because a server answered, else None."""
-    if not _is_missing_method(error) or home.server_kind is None:
+    if not is_missing_method(error) or home.server_kind is None:
         return None
     if home.server_kind == "room":
         return not_for_room()
@@ -64,7 +64,3 @@ def server_refusal(error: ApiError, home: Home) -> NotForServer | None:
         N_("This is the folder of a pub, which does not have this command."),
         N_("For the commands of a pub, see: lichen pub --help"),
     )
-
-
-def _is_missing_method(error: ApiError) -> bool:
-    return error.message.endswith("is not in list of allowed methods")

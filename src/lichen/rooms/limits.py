@@ -5,8 +5,10 @@ from lichen.words.words import DAY_S
 TICK_S = 0.5  # between checks of the database and the connections; a ban takes this long
 BUSY_MS_MAX = 5000  # a command and the server wait this long for each other's transaction
 REOPEN_S = 1.0  # between two attempts to open the database on a full disk
-DISK_CHECK_S = 2.0  # between two checks that the disk takes a write
-DISK_CHECK_BYTES = 256 << 10  # written by a check: more than a change of the database needs
+DISK_CHECK_S = 2.0  # between two checks that the disk has space
+DISK_FREE_BYTES_MIN = 256 << 10  # a disk with less counts as full; a change needs less than this
+TRIAL_WRITE_S = 60.0  # between two trial writes, while they succeed
+TRIAL_WRITE_BYTES = 4096  # one block
 PUB_RESERVE_BYTES = 4 << 20  # freed for a pub's start, which writes to five databases
 LOGGED_AT_ONCE = 100  # joins and bans in one tick: a new pub adopts thousands
 INDEXING_S_MAX = 60.0  # a deletion waits this long to learn which messages name which files

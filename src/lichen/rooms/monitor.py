@@ -1,6 +1,6 @@
 """Checks the disk of a running server, and writes what its operator wants to know to the log.
 
-A server may have nothing to write for days, so only a trial write shows that its disk is full. The
+A server may have nothing to write for days, so it checks by itself whether its disk is full. The
 log gets each join and ban, each check of the health that begins to fail, and the recovery. It names
 people by their feed id alone: never by an invite, a note or an IP address.
 
@@ -11,10 +11,10 @@ each start and written again afterwards. A disk without space for the reserve co
 import asyncio
 import errno
 import os
-import shutil
 import tempfile
 from contextlib import suppress
 from pathlib import Path
+from time import monotonic
 
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
@@ -35,6 +35,7 @@ class Monitor:
         self._holds_reserve = holds_reserve
         self._server = server
         self._directory = directory
+        self._next_trial_at = monotonic()
         self._logged_number = 0
         """The last change that was logged. On a full disk, it stays in the database."""
         self._failed_checks: set[str] = set()
@@ -57,10 +58,14 @@ class Monitor:
             self._server.retry_writing()
 
     def _try_writing(self) -> ApiError | None:
-        """Write a temporary file, and the reserve if it is missing. Return why that failed."""
+        """Return why the disk takes no write, or None. Write the reserve if it is missing."""
         try:
-            with tempfile.TemporaryFile(dir=self._directory) as file:
-                file.write(os.urandom(limits.DISK_CHECK_BYTES))  # zeros might be compressed
+            _require_space(self._directory, limits.DISK_FREE_BYTES_MIN)
+            # Only a write shows a quota or a failing disk, but frequent ones wear out an SD card.
+            if self._server.disk_error or monotonic() >= self._next_trial_at:
+                self._next_trial_at = monotonic() + limits.TRIAL_WRITE_S
+                with tempfile.TemporaryFile(dir=self._directory) as file:
+                    file.write(os.urandom(limits.TRIAL_WRITE_BYTES))
             if self._holds_reserve:
                 _fill_reserve(self._directory)
         except OSError as error:
@@ -113,6 +118,13 @@ def _fill_reserve(directory: Path) -> None:
         if missing_bytes <= 0:
             return
         # A mere attempt would take the last space from the store.
-        if shutil.disk_usage(directory).free < missing_bytes + limits.DISK_CHECK_BYTES:
-            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
-        reserve.write(os.urandom(missing_bytes))
+        _require_space(directory, missing_bytes + limits.DISK_FREE_BYTES_MIN)
+        reserve.write(os.urandom(missing_bytes))  # zeros might be compressed
+
+
+def _require_space(directory: Path, size: int) -> None:
+    """Raise ``OSError`` unless the disk of a folder has space for a new file of this size."""
+    disk = os.statvfs(directory)
+    lacks_inodes = disk.f_files > 0 and disk.f_favail == 0  # some file systems count none
+    if lacks_inodes or disk.f_bavail * disk.f_frsize < size:
+        raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))

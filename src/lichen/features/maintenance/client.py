@@ -22,7 +22,6 @@ from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DataDirLocked, NotWritable
 from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock, is_locked
 from lichen.store.maintenance.files import LOCAL_FILE, refuse_unfinished_restore
-from lichen.store.maintenance.servers import server_file_in
 from lichen.words import N_
 
 PEER_S_MAX = 60.0
@@ -146,7 +145,7 @@ async def open_maintenance(
     With ``repairs`` a running peer closes its directory for the repair. With ``backs_up``, a server
     is left out: a room has no methods, and a pub's service can often write only to its own folder.
     """
-    if backs_up and server_file_in(home.directory):
+    if backs_up and home.server_kind:
         with store_errors():
             refuse_unfinished_restore(home.directory)
         yield OfflineMaintenance(home, settings)

@@ -27,7 +27,6 @@ from lichen.store.maintenance.files import RESTORING_FILE, SECRET_FILE
 from lichen.store.maintenance.manifest import copying_to
 from lichen.store.maintenance.report import Progress
 from lichen.store.maintenance.restore import NO_DATA, Restore, not_empty
-from lichen.store.maintenance.servers import server_file_in
 from lichen.system.files import replace_file
 from lichen.words import N_
 
@@ -35,7 +34,7 @@ from lichen.words import N_
 def refuse_server(home: Home) -> None:
     """Raise ApiError for the folder of a room or pub, whose key is in use without any message."""
     is_restore_unfinished = os.path.exists(home.directory / RESTORING_FILE)  # noqa: PTH110 (never raises)
-    if server_file_in(home.directory) and not is_restore_unfinished:
+    if home.server_kind and not is_restore_unfinished:
         message = N_("{path} is the folder of a server.", path=home.directory)
         raise ApiError("refused", message, N_("Choose another one with --home."))
 

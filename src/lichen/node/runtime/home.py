@@ -24,6 +24,7 @@ from lichen.feed.identity import (
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
 from lichen.store.errors import DISK_FULL, reason_of
+from lichen.store.server_files import PUB_FILE, server_file_in
 from lichen.system import drives, shell, sockets
 from lichen.system.files import flush_folder, make_folder, new_file, place_file, remove_file
 from lichen.system.permissions import (
@@ -140,11 +141,11 @@ class Home(msgspec.Struct, frozen=True):
 
     @property
     def server_kind(self) -> Literal["pub", "room"] | None:
-        """Return the server whose folder this is, or None. A pub can take over a room's folder."""
-        for kind in ("pub", "room"):
-            if os.path.exists(self.directory / f"{kind}.db"):  # noqa: PTH110 (never raises)
-                return kind
-        return None
+        """Return the server whose folder this is, or None."""
+        name = server_file_in(self.directory)
+        if name is None:
+            return None
+        return "pub" if name == PUB_FILE else "room"
 
     @property
     def has_secret(self) -> bool:
@@ -234,8 +235,12 @@ def not_for_room() -> NotForServer:
 
 
 def refuse_room(home: Home) -> None:
-    """Raise ``NotForServer`` for the folder of a room, so that no log is created there."""
-    if home.server_kind == "room":
+    """Raise ``NotForServer`` for the folder of a room, so that no log is created there.
+
+    Releases up to 0.5.0 did create one. It may hold messages, and so it still opens.
+    """
+    has_log = os.path.exists(home.directory / "log.db")  # noqa: PTH110 (never raises)
+    if home.server_kind == "room" and not has_log:
         raise not_for_room()
 
 

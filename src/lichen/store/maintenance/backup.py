@@ -41,13 +41,9 @@ from lichen.store.maintenance.manifest import (
     write_manifest,
 )
 from lichen.store.maintenance.report import Progress
-from lichen.store.maintenance.servers import (
-    ROOM_FILE,
-    SERVER_FILES,
-    read_server_id,
-    server_file_in,
-)
+from lichen.store.maintenance.servers import read_server_id
 from lichen.store.schema import delete_database, open_file
+from lichen.store.server_files import ROOM_FILE, SERVER_FILES, server_file_in
 from lichen.system.files import (
     copy_file,
     flush_file,

@@ -47,8 +47,6 @@ from lichen.store.maintenance.repair import note_changed_log
 from lichen.store.maintenance.report import Progress, RestoredMembers
 from lichen.store.maintenance.restored_blobs import write_blob
 from lichen.store.maintenance.servers import (
-    ROOM_FILE,
-    SERVER_FILES,
     SERVER_FORMAT,
     RestoredServer,
     doubt_pub_file,
@@ -56,6 +54,7 @@ from lichen.store.maintenance.servers import (
 )
 from lichen.store.origin import ORIGIN_FILE, forget_origin
 from lichen.store.schema import delete_database, durable, open_for_writing
+from lichen.store.server_files import ROOM_FILE, SERVER_FILES
 from lichen.system.files import (
     flush_folder,
     flush_folders,

@@ -5,7 +5,6 @@ in the database how far the backup reaches. By that record the operator can revo
 came back, and a pub can tell which of its messages are newer than the database.
 """
 
-import os
 import time
 from contextlib import closing
 from pathlib import Path
@@ -17,11 +16,8 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.store.local import LOCAL_SCHEMA
 from lichen.store.schema import durable, open_file, open_for_writing
+from lichen.store.server_files import PUB_FILE
 
-PUB_FILE = "pub.db"
-ROOM_FILE = "room.db"
-SERVER_FILES = (PUB_FILE, ROOM_FILE)
-"""A pub that has taken over the folder of a room has both."""
 SERVER_FORMAT = 1
 RESTORED = "restored"
 """The setting of a server's database that holds its ``RestorePoint``."""
@@ -61,12 +57,6 @@ class RestoredServer(msgspec.Struct, frozen=True):
     kind: Literal["pub", "room"]
     staff: list[RestoredStaff]
     invites: list[RestoredInvite]
-
-
-def server_file_in(directory: Path) -> str | None:
-    """Return the name of the database of the server that runs on a folder, or None for a peer."""
-    # Path.exists can raise.
-    return next((name for name in SERVER_FILES if os.path.exists(directory / name)), None)  # noqa: PTH110
 
 
 def read_server_id(path: Path) -> FeedId | None:

@@ -18,7 +18,7 @@ from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance import api
 from lichen.store.maintenance.report import Progress, RepairResult
-from lichen.store.maintenance.servers import ROOM_FILE
+from lichen.store.server_files import ROOM_FILE
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:

@@ -30,7 +30,7 @@ from lichen.store.maintenance.files import SECRET_FILE
 from lichen.store.maintenance.hosted_backups import has_hosted_backups
 from lichen.store.maintenance.manifest import find_plain_backups, read_manifest
 from lichen.store.maintenance.restore import Restore, not_empty, refuse_used_target
-from lichen.store.maintenance.servers import SERVER_FILES
+from lichen.store.server_files import SERVER_FILES
 
 
 async def restore_backup(session: Session, path: Path, words_file: Path | None) -> Restored:
