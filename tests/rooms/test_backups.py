@@ -89,7 +89,7 @@ def test_no_server_starts_on_half_a_restore_or_lands_in_the_folder_of_a_peer(
 ) -> None:
     with LichenRoom(tmp_path) as room:
         run(room.home, "backup", tmp_path / "backup", "--with-secret")
-    shutil.rmtree(room.home / "run")  # only a room that has run has its socket
+    shutil.rmtree(room.home / "run", ignore_errors=True)  # only a room that has run has its socket
     (room.home / RESTORING_FILE).touch()
     with pytest.raises(PeerError, match="restore"):
         room.start()
