@@ -42,6 +42,12 @@ RESYNC_S_MIN = 1.0
 UNKNOWN_FEEDS_MAX = 5_000
 """Feeds a peer may mention that we do not replicate; more of them are not remembered."""
 
+REMINDERS_PER_SESSION_MAX = 3
+"""Notes in one session for a feed that the peer has declined, each for further messages."""
+
+REMINDED_SESSIONS_MAX = 3
+"""Sessions with such notes, after which the peer evidently does not want the feed."""
+
 NOTES_PER_FRAME_MAX = 2_000
 """About 130 kB of JSON, which fits every peer's frame limit and is written at once."""
 
@@ -402,6 +408,18 @@ WANTS_PER_FRAME_MAX = 2_000
 
 WANT_CALLS_MAX = 20
 """Times a peer may call createWants on one connection: each one costs the whole set."""
+
+WANT_ANSWER_S = 2.0
+"""The wait for a peer's answer to a want, before createWants may be called again."""
+
+WANT_RENEWALS_MAX = 4
+"""Such further calls on one connection. ssb-blobs needs one, at a time that we can only guess."""
+
+HAVES_REMEMBERED_FRIEND_MAX = 1_000
+"""Blobs that a replicated peer has announced and that we do not want yet; the oldest is dropped."""
+
+HAVES_REMEMBERED_STRANGER_MAX = 100
+"""The same for a stranger."""
 
 BLOBS_PER_HAS_MAX = 1_000
 """Ids in one blobs.has or blobs.size."""
