@@ -156,8 +156,9 @@ def test_a_link_does_not_disclose_that_a_friend_wants_the_file(peer: Any) -> Non
     friend, stranger = peer.connect(FRIEND), peer.connect(OTHER)
     assert peer.notices(peer.say(friend, {linked: -1})) == [(friend, {linked: -2})]
     assert not peer.gets(peer.say(stranger, {linked: 5}))
-    assert (stranger, {linked: -1}) in peer.notices(peer.probe.dispatch(events.BlobWanted(linked)))
-    assert peer.gets(peer.say(stranger, {linked: 5}))
+    wanted = peer.want(linked)
+    assert (stranger, {linked: -1}) in peer.notices(wanted)
+    assert peer.gets(wanted)
 
 
 def test_a_stranger_does_not_see_the_owner_open_a_file_that_the_mirror_lacks(peer: Any) -> None:

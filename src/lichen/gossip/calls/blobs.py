@@ -3,6 +3,15 @@
 ``exchange.blobs`` makes the decisions; this module turns them into calls, answers and effects. A
 peer that refuses createWants is asked with the legacy blobs.has and blobs.changes. Blobs are served
 one at a time and in short runs, so that messages can pass in between.
+
+ssb-blobs (npm) can stop answering wants after a reconnection. Its next announcement also goes to
+the stream of the closed connection, whose clean-up unregisters the stream of the open one. From
+then on it announces new wants and blobs, but drops its answers until createWants is called again.
+So we *renew* that call, and repeat our wants, if a peer has announced something and leaves a want
+unanswered. The earlier call stays open, since ending it would cause the same fault.
+
+blobs.has would be answered too, but peers take it for a want of our own. They would pass on a
+forwarded want beyond its hops.
 """
 
 from collections.abc import Collection
@@ -22,6 +31,7 @@ from lichen.gossip.events import (
     BlobsOffered,
     BlobsSought,
     BlobWanted,
+    ConnectionId,
 )
 from lichen.gossip.exchange.blob_peer import BlobPeer, ServedBlob
 from lichen.gossip.exchange.blob_requests import (
@@ -33,11 +43,13 @@ from lichen.gossip.exchange.blob_requests import (
     parse_request,
     parse_wants,
 )
+from lichen.gossip.exchange.selection.mute import is_of_go_ssb
 from lichen.gossip.limits import (
     BLOBS_PER_HAS_MAX,
     BLOBS_SERVED_FRIEND_MAX,
     BLOBS_SERVED_STRANGER_MAX,
     MALFORMED_MAX,
+    WANT_ANSWER_S,
     WANT_CALLS_MAX,
     WANTS_PER_FRAME_MAX,
     WANTS_REMEMBERED_FRIEND_MAX,
@@ -83,6 +95,7 @@ class BlobCalls(CallPart):
         self._their_wants = Listener(end=self._their_wants_ended)
         self._their_changes = Listener(end=self._their_changes_ended)
         self._served = Listener(end=self._served_ended)
+        self.timers = {"want-answer": self._renew_wants}
         self.events = {
             BlobRead: self._on_read,
             BlobWanted: lambda event, _now: state.blobs.want(event.blob),
@@ -109,7 +122,10 @@ class BlobCalls(CallPart):
         if self._blobs.store is not None:
             peer = self._blobs.open(session.connection, session.peer)
             peer.is_helped = self._state.fetches_for(session.peer)
-            session.open_call(self._state.out, _CREATE_WANTS, b"[]", CallKind.SOURCE, self._wants)
+            self._ask_for_wants(session)
+
+    def _ask_for_wants(self, session: Session) -> None:
+        session.open_call(self._state.out, _CREATE_WANTS, b"[]", CallKind.SOURCE, self._wants)
 
     def disconnected(self, session: Session, now: float) -> None:
         """Forget a peer's wants and haves, and discard its partial downloads."""
@@ -229,7 +245,7 @@ class BlobCalls(CallPart):
         if peer.is_helped:
             self._blobs.ask(peer, blob, hops)
 
-    def _receive_wants(self, session: Session, event: ItemsReceived, _now: float) -> None:
+    def _receive_wants(self, session: Session, event: ItemsReceived, now: float) -> None:
         peer = self._blobs.peers[session.connection]
         peer.has_heard = True
         for item in event.items:
@@ -243,8 +259,29 @@ class BlobCalls(CallPart):
                 else:
                     # Its want is retained: the peer may be pushing the blob and counting holders.
                     self._receive_claim(session, peer, blob, number)
+            is_announcement = any(
+                number < 0 or blob in peer.haves for blob, number in wants.items()
+            )
+            if is_announcement and not (is_of_go_ssb(item) or session.is_in_process):
+                peer.may_not_answer = True
+        self._expect_answers(peer, now)
         if session.malformed_count > MALFORMED_MAX:
             self._state.close(session, "malformed-items")
+
+    def _expect_answers(self, peer: BlobPeer, now: float) -> None:
+        """Check soon whether a peer that may have stopped answering has answered our wants."""
+        if peer.may_renew and self._blobs.wants:
+            self._state.timers.set_if_unset("want-answer", now + WANT_ANSWER_S, peer.connection)
+
+    def _renew_wants(self, connection: ConnectionId, _now: float) -> None:
+        """Call createWants again and repeat our wants, if the peer has left one unanswered."""
+        peer = self._blobs.peers[connection]
+        if not (peer.may_renew and self._blobs.awaits_answer(peer)):
+            return
+        peer.may_not_answer = False
+        peer.renewals_left -= 1
+        self._ask_for_wants(self._state.sessions[connection])
+        self._blobs.repeat(peer, self._blobs.wants)
 
     def _receive_claim(
         self, session: Session, peer: BlobPeer, blob: BlobId, size: int | None
@@ -255,6 +292,8 @@ class BlobCalls(CallPart):
     def _wants_ended(self, session: Session, event: CallEnded, _now: float) -> None:
         """Fall back to the legacy calls if the peer refuses createWants."""
         peer = self._blobs.peers[session.connection]
+        # ssb-blobs ends none of these calls, whereas Lichen ends the earlier one at a renewal.
+        peer.renewals_left = 0
         if event.error is None or peer.has_heard:
             return
         peer.is_legacy = True
@@ -314,6 +353,8 @@ class BlobCalls(CallPart):
             for blob in some:
                 del peer.news[blob]
             self._send_notices(session, peer, some)
+            if any(number < 0 for number in some.values()):
+                self._expect_answers(peer, now)
             session.throttle(self._state.out, now)
         if peer.served and not session.awaits_drain:
             run = peer.take_run()

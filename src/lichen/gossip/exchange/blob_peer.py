@@ -9,7 +9,7 @@ from lichen.gossip.effects import ReadBlob
 from lichen.gossip.events import BlobsNamed, BlobsOffered, ConnectionId
 from lichen.gossip.exchange.hosting import Hosting
 from lichen.gossip.exchange.suppliers import Supplier
-from lichen.gossip.limits import BLOB_RUN_BYTES, WANTS_REMEMBERED_FRIEND_MAX
+from lichen.gossip.limits import BLOB_RUN_BYTES, WANT_RENEWALS_MAX, WANTS_REMEMBERED_FRIEND_MAX
 
 
 class ServedBlob(msgspec.Struct, eq=False):
@@ -32,6 +32,10 @@ class BlobPeer(msgspec.Struct, eq=False):
     """We fetch blobs on its behalf."""
     has_heard: bool = False
     """The peer has sent its wants and haves."""
+    may_not_answer: bool = False
+    """Since our last createWants call, the peer has sent a want, or a have that answers none."""
+    renewals_left: int = WANT_RENEWALS_MAX
+    """How often we may still call createWants again (``calls/blobs.py``)."""
     their_call: int = 0
     """The peer's createWants call, on which we send ours; 0 for none yet."""
     want_calls: int = 0
@@ -43,6 +47,8 @@ class BlobPeer(msgspec.Struct, eq=False):
     """The peer's wants that we could not serve, with their hops; answered once we can."""
     asked: dict[BlobId, None] = {}
     """The blobs that we want on the peer's behalf."""
+    haves: dict[BlobId, int | None] = {}
+    """Blobs that the peer announced before we could ask for them, with any size; oldest first."""
     is_legacy: bool = False
     """The peer lacks createWants, so blobs.has and blobs.changes are used."""
     has_calls: dict[int, tuple[BlobId, ...]] = {}
@@ -56,6 +62,18 @@ class BlobPeer(msgspec.Struct, eq=False):
     """Blobs that the peer announced and did not deliver."""
     lies: int = 0
     """The number of blobs for which it sent wrong bytes."""
+
+    @property
+    def may_renew(self) -> bool:
+        """Whether an unanswered want is a reason to call createWants again."""
+        return self.may_not_answer and self.renewals_left > 0
+
+    def remember_have(self, blob: BlobId, size: int | None, haves_max: int) -> None:
+        """Remember that the peer has a blob, and forget the oldest beyond ``haves_max``."""
+        self.haves.pop(blob, None)
+        self.haves[blob] = size
+        while len(self.haves) > haves_max:
+            del self.haves[next(iter(self.haves))]
 
     def take_run(self) -> ReadBlob | None:
         """Return the next range to read and send, or None."""

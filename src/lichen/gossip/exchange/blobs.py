@@ -6,9 +6,12 @@ several wants the one nearest to zero counts. A push is announced like a want, s
 the blob, until enough of them have it.
 
 Unlike in ssb-blobs, wants are forwarded only for confidants that we replicate, a want ends when its
-peer disconnects, echoes of our own wants are ignored, and a peer's claim to have a blob is retained
-only while we want it. A peer that may not know of a blob (``Disclosure``) is neither notified of
-it nor asked for it.
+peer disconnects, and echoes of our own wants are ignored. A peer that may not know of a blob
+(``Disclosure``) is neither notified of it nor asked for it.
+
+A peer's *have* says that it holds a blob. ssb-blobs sends one for each new blob, usually before we
+want that blob, and may never repeat it. So a peer's latest haves are remembered. A have becomes a
+*claim*, which can start a download, only once we want the blob and that peer may know it.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -28,6 +31,8 @@ from lichen.gossip.limits import (
     BLOB_LIES_MAX,
     DOWNLOADS_MAX,
     FORWARDED_BYTES_MAX,
+    HAVES_REMEMBERED_FRIEND_MAX,
+    HAVES_REMEMBERED_STRANGER_MAX,
     PUSH_PEERS_MIN,
     PUSHES_MAX,
     REQUESTS_MAX,
@@ -198,8 +203,10 @@ class BlobExchange:
 
     def queue_notice(self, peer: BlobPeer, blob: BlobId, number: int) -> None:
         """Queue a want or have. A peer that is not listening yet gets them all once it is."""
-        if number < 0 and not self._may_seek_at(peer, blob):
-            return
+        if number < 0:
+            if not self._may_seek_at(peer, blob):
+                return
+            self._recall_have(peer, blob)
         if peer.their_call or (peer.is_legacy and number < 0):
             peer.news[blob] = number
             self._dirty[peer.connection] = None
@@ -274,6 +281,8 @@ class BlobExchange:
         self.must_choose |= blob in self._ready
         if want.hops < before:
             self._announce(blob, want.hops)
+        else:
+            self._recall_have(peer, blob)
 
     def relay(self, member: BlobPeer, blob: BlobId) -> None:
         """Prepare for a hosted member's want. Its connection never ends, so old wants give way."""
@@ -360,16 +369,33 @@ class BlobExchange:
     # Downloads
 
     def claim(self, peer: BlobPeer, blob: BlobId, size: int | None, *, is_friend: bool) -> None:
-        """Record a peer's claim to have a blob. Only friends count towards a push."""
+        """Record that a peer says it has a blob. Only friends count towards a push."""
         if is_friend and blob in self.pushes:
             self._spread(peer.peer, blob)
-        want = self.wants.get(blob)
+        if blob in self.wants and self._may_seek_at(peer, blob):
+            peer.haves.pop(blob, None)
+            self._add_claim(peer, blob, size)
+        else:
+            haves_max = HAVES_REMEMBERED_FRIEND_MAX if is_friend else HAVES_REMEMBERED_STRANGER_MAX
+            peer.remember_have(blob, size, haves_max)
+
+    def awaits_answer(self, peer: BlobPeer) -> bool:
+        """Return whether a peer has not claimed some blob that it may know we want."""
+        return any(
+            peer.connection not in want.claims and self._may_seek_at(peer, blob)
+            for blob, want in self.wants.items()
+        )
+
+    def _recall_have(self, peer: BlobPeer, blob: BlobId) -> None:
+        """Turn an earlier have of a wanted blob into a claim. The peer must be allowed the want."""
+        if blob in peer.haves and blob in self.wants:
+            self._add_claim(peer, blob, peer.haves.pop(blob))
+
+    def _add_claim(self, peer: BlobPeer, blob: BlobId, size: int | None) -> None:
         is_big = size is not None and size >= self.limit
-        if want is None or is_big or peer.lies >= BLOB_LIES_MAX:
+        if is_big or peer.lies >= BLOB_LIES_MAX:
             return
-        if not self._may_seek_at(peer, blob):
-            return
-        want.claims[peer.connection] = size
+        self.wants[blob].claims[peer.connection] = size
         if blob not in self.downloads:
             self._ready[blob] = None
             self.must_choose = True

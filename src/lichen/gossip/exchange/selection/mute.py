@@ -21,9 +21,9 @@ WAIT_S = 4.0
 """The time for further notes before a peer is tested, and for its answer to the test."""
 
 
-def is_of_go_ssb(notes: bytes) -> bool:
-    """Return whether notes end in a newline, as Go's JSON does. No test is needed then."""
-    return notes.endswith(b"\n")
+def is_of_go_ssb(item: bytes) -> bool:
+    """Return whether notes or wants end in a newline, as the JSON of go-ssb does."""
+    return item.endswith(b"\n")
 
 
 def asks_for_all(peer: FeedId, notes: Mapping[str, object]) -> bool:
