@@ -53,7 +53,7 @@ def test_feeds_that_the_peer_had_are_left_out_and_others_noted(make_probe: Any) 
     probe = make_probe()
     for feed, count in ((0, 2), (1, 3), (2, 4)):
         probe.hold(feed, count)
-    saved = {probe.ids[0]: 2, probe.ids[1]: 1, probe.ids[2]: -1}
+    saved = {probe.ids[0]: 2, probe.ids[1]: 1, probe.ids[2]: 4}
     serve(probe, 1, saved=saved)
     assert probe.notes(call=-1) == {1: 6, 3: 0}
 
@@ -91,15 +91,6 @@ def test_a_feed_that_is_not_replicated_is_declined_once(make_probe: Any) -> None
     probe.say(connection, {probe.ids[10]: -1})
     assert probe.notes() == {}
     assert probe.runs() == []
-
-
-def test_only_the_own_feed_is_noted_to_a_peer_that_has_declined_it(make_probe: Any) -> None:
-    probe = make_probe()
-    connection = probe.connect_ebt(1, {0: -1, 2: -1})
-    assert probe.notes(probe.grow(2)) == {}
-    published = probe.publish()
-    assert (probe.notes(published), probe.runs(published)) == ({0: 3}, [])
-    assert probe.runs(probe.say(connection, {probe.own: 0})) == [(0, 1, 1)]
 
 
 def test_an_own_message_is_noted_while_a_refusal_may_be_on_its_way(make_probe: Any) -> None:

@@ -53,7 +53,7 @@ def test_strange_numbers_do_no_harm(make_probe: Any, value: str) -> None:
     assert probe.closed(probe.everything) == []
     probe.dispatch(events.Disconnected(connection, "gone"))
     (saved,) = probe.of(effects.SaveClock)
-    assert all(-1 <= claim < 2**30 for claim in saved.clock.values())
+    assert all(abs(claim) < 2**30 for claim in saved.clock.values())
 
 
 @pytest.mark.parametrize("item", NONSENSE)

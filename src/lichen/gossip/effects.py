@@ -134,7 +134,7 @@ class Ingest(Effect, frozen=True):
 
 
 class SaveClock(Effect, frozen=True):
-    """Save a peer's clock: feed to sequence, or -1 if it does not replicate the feed."""
+    """Save a peer's clock: feed to sequence, or a negative number if it declines the feed."""
 
     peer: FeedId
     clock: dict[FeedId, int]

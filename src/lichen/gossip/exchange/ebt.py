@@ -89,11 +89,12 @@ class Ebt:
         if peer in self._replication.hosting.running:
             session.announces = True
             session.is_member = not is_client
-        session.claims = {
-            feed: sequence
-            for feed, sequence in saved_clock.items()
-            if self._replication.is_shared(feed, peer)
-        }
+        for feed, claim in saved_clock.items():
+            if not self._replication.is_shared(feed, peer):
+                continue
+            session.claims[feed] = max(claim, -1)
+            if claim < 0:
+                session.refusals.saved[feed] = claim
         self.sessions[connection] = session
         if not is_client:
             self._introduce(session, now)
@@ -124,6 +125,9 @@ class Ebt:
         as being behind, so that we do not omit it too.
         """
         clock = session.claims.copy()
+        for feed, refusal in session.refusals.saved.items():
+            if clock.get(feed) == -1:
+                clock[feed] = refusal
         if not session.announces:
             for feed in unasked_feeds(session):
                 if clock.get(feed, 0) > 0:
@@ -154,6 +158,9 @@ class Ebt:
                 is_known = False
             elif claim == -1:
                 self._remind(session, feed)
+                if feed == self._own:
+                    # Even without new messages, since a peer that declines it gives no receipt.
+                    session.note(feed, self.notable(feed, session.peer), receives=False)
                 continue
             if not is_known:
                 slots[feed] = Slot()
@@ -165,16 +172,15 @@ class Ebt:
                 self.sources.behind[feed] = None
 
     def _remind(self, session: EbtSession, feed: FeedId) -> None:
-        """Note a feed that the peer has declined, if it is the own one.
-
-        ssb-ebt declines feeds for a moment after its start, and retracts that only if it knows of
-        messages that it lacks. Without this note, it would never ask us for the own feed again.
-        """
+        """Note a feed that the peer has declined, if a reminder is due (``refusals.py``)."""
         slot = session.slots.get(feed)
-        if feed != self._own or session.is_member or (slot is not None and slot.is_refused):
+        if session.is_member or (slot is not None and slot.is_refused):
             return
-        if session.has_spoken and self._replication.is_shared(feed, session.peer):
-            session.note(feed, self.notable(feed, session.peer), receives=False)
+        if not session.has_spoken or not self._replication.is_shared(feed, session.peer):
+            return
+        length = self.notable(feed, session.peer)
+        if session.refusals.take_reminder(feed, length):
+            session.note(feed, length, receives=False)
 
     def _is_compared(self, feed: FeedId) -> bool:
         return feed in self._compared or feed in self._replication.fellows
@@ -238,6 +244,8 @@ class Ebt:
         if sequence < 0:
             self._receive_refusal(session, feed, now)
             return
+        if before == -1:
+            session.refusals.forget(feed)
         if slot is None:
             slot = session.slots[feed] = Slot()
             if own <= claim and self.sources.is_free(feed):
@@ -275,6 +283,14 @@ class Ebt:
         slot.sent = NOT_NOTED
         if self.sources.release(session, feed):
             self.sources.hand_over(feed, session.connection, now)
+        length = self.notable(feed, session.peer)
+        if slot.has_grown:
+            # The peer has declined a lower number than we would note now.
+            slot.has_grown = False
+            session.refusals.add(feed, max(length - 1, 0))
+            self._remind(session, feed)
+        else:
+            session.refusals.add(feed, length)
 
     def receive_message(
         self, session: EbtSession, author: FeedId, sequence: int, now: float
@@ -330,7 +346,7 @@ class Ebt:
                 else:
                     session.make_ready(feed)
             elif slot.sent == NOT_NOTED and feed != self._own:
-                continue  # the own feed does not wait for the answer, which may be a refusal
+                slot.has_grown = True  # only the own feed does not wait for the peer's answer
             elif not (slot.is_asked and self._log.received(feed) > last):
                 session.note(feed, last, receives=slot.is_asked)
 

@@ -13,6 +13,7 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.notes import encode_note
+from lichen.gossip.exchange.refusals import Refusals
 from lichen.gossip.limits import BROKEN_PROMISES_MAX
 
 NOT_NOTED = -1
@@ -29,6 +30,8 @@ class Slot(msgspec.Struct, gc=False):
     """Our last note was even: this peer is the feed's source."""
     is_refused: bool = False
     """The peer sent invalid messages, so this feed is not accepted from it."""
+    has_grown: bool = False
+    """The feed grew while our first note was unanswered, and the peer was not told."""
     had_none: bool = False
     """The peer has noted that it has no message of the feed, and has sent no new one since."""
     broken: int = 0
@@ -85,6 +88,8 @@ class EbtSession:
     precedence: int = 0
     """2 if the peer is followed, else 1 if we dialled it, as of the last check for stalls."""
     claims: dict[FeedId, int] = field(default_factory=dict)
+    refusals: Refusals = field(default_factory=Refusals)
+    """What is known of the feeds whose claim is -1."""
     slots: dict[FeedId, Slot] = field(default_factory=dict)
     unsaved: dict[FeedId, None] = field(default_factory=dict)
     """Feeds omitted from the saved clock.
