@@ -8,7 +8,7 @@ import pytest
 from lichen.feed.content import Contact
 from lichen.feed.message import Reason, Rejected
 from lichen.gossip import effects, events
-from lichen.gossip.limits import EBT_RETRIES_MAX, STALL_S
+from lichen.gossip.limits import EBT_PAUSE_S, EBT_RETRIES_MAX, STALL_S
 from lichen.wire.events import CallKind, SendItems
 
 EBT_ARGS = b'[{"version":3,"format":"classic"}]'
@@ -527,3 +527,26 @@ def test_a_refusal_of_the_store_without_author_is_survived(make_probe: Any) -> N
     rejected = (Rejected(Reason.NOT_JSON), Rejected(Reason.DEPENDS, probe.ids[1], 1))
     probe.dispatch(events.Ingested(connection, 1, (), rejected=rejected))
     assert probe.closed() == []
+
+
+@pytest.mark.parametrize("is_client", [True, False])
+@pytest.mark.parametrize("was_sent_messages", [True, False])
+def test_a_peer_gets_time_to_store_our_messages_before_the_next_session(
+    make_probe: Any, is_client: bool, was_sent_messages: bool
+) -> None:
+    probe = make_probe()
+    probe.hold(0, 2)
+    first = probe.connect_ebt(1, {0: 0 if was_sent_messages else 4})
+    probe.dispatch(events.Disconnected(first, "gone"))
+
+    def has_begun() -> bool:
+        is_called = any(call.name == ("ebt", "replicate") for call in probe.opened())
+        return is_called or bool(probe.notes(call=-1))
+
+    if is_client:
+        probe.connect(1)
+    else:
+        serve(probe, 1)
+    assert has_begun() != was_sent_messages
+    probe.wait(EBT_PAUSE_S)
+    assert has_begun() == was_sent_messages

@@ -66,6 +66,12 @@ EBT_NOTE_S = 1.0
 EBT_SESSIONS_MAX = 20
 """Times a peer may restart ebt.replicate on one connection: each costs a whole clock."""
 
+EBT_PAUSE_S = 1.0
+"""The least time between a session in which we sent messages and the next with the same peer.
+
+ssb-db2 stores received messages up to 0.5 s later.
+"""
+
 EBT_RETRY_S = 10.0
 """The delay before an ended ebt.replicate call of ours is reopened."""
 

@@ -4,13 +4,19 @@ The side that dialled makes the call and sends its notes second. A peer that ref
 or ends the call too often is asked feed by feed instead; notes in transit on a slow link are waited
 for. Other versions and formats are refused with the error texts of JavaScript peers. Too many items
 that are neither messages nor notes close the connection.
+
+ssb-db2 (npm) stores received messages in batches, and leaves a waiting batch out of its notes. If a
+new session begins before the batch is stored, it asks for those messages again. It then silently
+rejects them with everything that follows in their feed, for the rest of the connection. So after a
+session in which we sent messages, the next one with that peer begins only after a short pause.
 """
 
 from collections.abc import Mapping
+from itertools import takewhile
 
 import orjson
 
-from lichen.feed.message import RawMessage
+from lichen.feed.message import FeedId, RawMessage
 from lichen.gossip.calls.history import HistoryCalls
 from lichen.gossip.calls.part import CallPart, Method
 from lichen.gossip.connections.session import Listener, Session
@@ -26,6 +32,7 @@ from lichen.gossip.limits import (
     EBT_ANSWER_S_MAX,
     EBT_NOTE_S,
     EBT_NOTES_S_MAX,
+    EBT_PAUSE_S,
     EBT_RETRIES_MAX,
     EBT_RETRY_S,
     EBT_SESSIONS_MAX,
@@ -59,7 +66,7 @@ they may end the session on the connection that stays. We then call at once, who
 class EbtCalls(CallPart):
     """Runs one EBT session on each connection."""
 
-    __slots__ = ("_balancer", "_history", "_listener", "_mute")
+    __slots__ = ("_balancer", "_history", "_listener", "_mute", "_paused_until")
 
     def __init__(self, state: CoreState, history: HistoryCalls) -> None:
         super().__init__(state)
@@ -67,6 +74,8 @@ class EbtCalls(CallPart):
         self._balancer = BacklogBalancer(state.ebt.sources, state.ebt.sessions)
         self._mute = MutePeers(state.own, state.log, state.replication, state.ebt.sources)
         self._listener = Listener(items=self._receive, end=self._ended)
+        self._paused_until: dict[FeedId, float] = {}
+        """When the next session with each of these peers may begin, earliest first."""
         replicate = Method(CallKind.DUPLEX, self._serve)
         self.methods = {
             EBT_REPLICATE: replicate,
@@ -75,6 +84,8 @@ class EbtCalls(CallPart):
         }
         self.timers = {
             "ebt": self._check,
+            "ebt-call": self._open_after_pause,
+            "ebt-notes": self._introduce_after_pause,
             "clocks": self._save_clocks,
             "first-word": self._check_news,
             "share": self._rebalance,
@@ -110,10 +121,38 @@ class EbtCalls(CallPart):
         return started
 
     def _open(self, session: Session, now: float) -> None:
+        if self._waits_for_pause(session, "ebt-call", now):
+            return
         call = session.open_call(
             self._state.out, EBT_REPLICATE, _ARGS, CallKind.DUPLEX, self._listener
         )
         self._begin(session, call, is_client=True, now=now)
+
+    def _open_after_pause(self, connection: ConnectionId, now: float) -> None:
+        session = self._state.sessions[connection]
+        if session.ebt is None:
+            self._open(session, now)
+
+    def _introduce_after_pause(self, connection: ConnectionId, now: float) -> None:
+        session = self._state.sessions[connection]
+        if session.ebt is not None:
+            self._state.ebt.introduce(session.ebt, now)
+            self._expect(session, now)
+
+    def _waits_for_pause(self, session: Session, timer: str, now: float) -> bool:
+        """Return whether a session with the peer must wait, and if so set a timer for its start."""
+        paused_until = self._paused_until.get(session.peer, now)
+        if paused_until > now:
+            self._state.timers.set(timer, paused_until, session.connection)
+        return paused_until > now
+
+    def _begin_pause(self, peer: FeedId, now: float) -> None:
+        """Delay the next session with a peer, and forget the pauses that are over."""
+        pauses = self._paused_until
+        for resumed_peer in list(takewhile(lambda other: pauses[other] <= now, pauses)):
+            del pauses[resumed_peer]
+        pauses.pop(peer, None)
+        pauses[peer] = now + EBT_PAUSE_S
 
     def _serve(self, session: Session, event: CallReceived, now: float) -> None:
         out = self._state.out
@@ -140,6 +179,8 @@ class EbtCalls(CallPart):
             saved_clock=session.saved_clock,
             now=now,
         )
+        if not is_client and not self._waits_for_pause(session, "ebt-notes", now):
+            self._state.ebt.introduce(session.ebt, now)
         self._expect(session, now)
 
     def _expect(self, session: Session, now: float) -> None:
@@ -190,11 +231,14 @@ class EbtCalls(CallPart):
         if session.ebt is not None:
             ended, session.ebt = session.ebt, None
             self._cancel_mute(session.connection)
+            self._state.timers.cancel("ebt-notes", session.connection)
             session.saved_clock = self._state.ebt.close(session.connection, now)
             if session.is_in_process:
                 session.saved_clock = {}
                 return
             self._state.out.append(SaveClock(session.peer, session.saved_clock))
+            if ended.has_sent_messages and not ended.is_mute:
+                self._begin_pause(session.peer, now)
             if self._state.ebt.spares.count_loss(ended, now):
                 self._state.timers.set_if_unset("spares", now + GATHER_S)
 

@@ -83,7 +83,7 @@ class Ebt:
         saved_clock: Mapping[FeedId, int],
         now: float,
     ) -> EbtSession:
-        """Start a session. The side that was dialled sends its notes at once."""
+        """Start a session. If the peer made the call, the caller must then ``introduce`` us."""
         session = EbtSession(connection, peer, call, self.dirty)
         session.started_at = now
         if peer in self._replication.hosting.running:
@@ -96,8 +96,6 @@ class Ebt:
             if claim < 0:
                 session.refusals.saved[feed] = claim
         self.sessions[connection] = session
-        if not is_client:
-            self._introduce(session, now)
         return session
 
     def close(self, connection: ConnectionId, now: float) -> dict[FeedId, int]:
@@ -136,7 +134,10 @@ class Ebt:
             clock.pop(feed, None)
         return clock
 
-    def _introduce(self, session: EbtSession, now: float) -> None:
+    def introduce(self, session: EbtSession, now: float) -> None:
+        """Queue our first notes, unless that was done."""
+        if session.has_spoken:
+            return
         session.has_spoken = session.must_note = True
         session.mark_dirty()
         if session.is_member:
@@ -217,8 +218,7 @@ class Ebt:
         """Handle an object of notes."""
         session.has_heard = True
         session.heard_count += 1
-        if not session.has_spoken:
-            self._introduce(session, now)
+        self.introduce(session, now)
         blocked_by = self._replication.blocked_by.get(session.peer, {})
         wanted = self._replication.wanted
         for name, value in members.items():
@@ -401,6 +401,7 @@ class Ebt:
         first = slot.sent + 1
         if sendable < first:
             return None
+        session.has_sent_messages = True
         last = slot.sent = min(sendable, first + MESSAGES_RUN_MAX - 1)
         return first, last
 

@@ -71,6 +71,7 @@ class EbtSession:
     """How long the first notes took, if they came in parts: ours may take as long."""
     has_spoken: bool = False
     """Our first notes are written (perhaps not sent yet)."""
+    has_sent_messages: bool = False
     must_note: bool = False
     """The next notes go out even when there are none."""
     heard_at: float = 0.0
