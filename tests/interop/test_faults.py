@@ -92,7 +92,8 @@ def test_nothing_is_lost_or_doubled_when_a_peer_dies_in_mid_sync(
     dying.kill()
     if kind == "modern" and surviving is other:
         # Otherwise it asks again for messages that still wait in its batch, and rejects the
-        # whole batch for the duplicates. A quick machine restarts Lichen within that time.
+        # whole batch for the duplicates. A quick machine restarts Lichen within that time, and
+        # Lichen's pause between two sessions does not outlast its process.
         other.call("storeReceived")
     held = surviving.received(dying.feed)
     dying.start()
