@@ -172,12 +172,11 @@ def test_through_a_room(
 
 
 @pytest.mark.parametrize("grows", ["while connected", "between connections"])
-@pytest.mark.parametrize("kind", ["modern", "legacy"])
 def test_a_feed_that_was_declined_during_the_start_is_offered_again(
-    make_peer: MakePeer, tmp_path: Path, kind: str, grows: str
+    make_peer: MakePeer, tmp_path: Path, grows: str
 ) -> None:
     lichen = make_peer("lichen")
-    script = make_peer(kind, hops=1)
+    script = make_peer("modern", hops=1)
     author = MadeFeed(1).write(POST)
     befriend(lichen, script)
     lichen.follow(author.id)

@@ -145,7 +145,7 @@ function commonMethods (ssb, clock, publish) {
     },
     peers: () => Object.keys(ssb.peers).filter((feed) => ssb.peers[feed].length > 0),
     // Replicate a feed that nobody follows.
-    requestFeed: (feed) => { (ssb.replicate || ssb.ebt).request(feed, true) },
+    requestFeed: (feed) => { ssb.ebt.request(feed, true) },
     hasDeclined: (feed, peer) => ssb.ebt.peerStatus(feed).peers[peer]?.replicating?.requested === -1,
     clock: () => clock.feeds,
     reached: (wanted) => clock.reached(wanted),

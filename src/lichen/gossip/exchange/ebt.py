@@ -242,7 +242,7 @@ class Ebt:
         audited = self._log.audited(feed)
         slot = session.slots.get(feed)
         if sequence < 0:
-            self._receive_refusal(session, feed, now)
+            self._receive_refusal(session, feed, audited, now)
             return
         if before == -1:
             session.refusals.forget(feed)
@@ -277,13 +277,13 @@ class Ebt:
             else:
                 session.note(feed, audited, receives=slot.is_asked)
 
-    def _receive_refusal(self, session: EbtSession, feed: FeedId, now: float) -> None:
+    def _receive_refusal(self, session: EbtSession, feed: FeedId, audited: int, now: float) -> None:
         slot = session.slots.setdefault(feed, Slot())
         slot.wants = False
         slot.sent = NOT_NOTED
         if self.sources.release(session, feed):
             self.sources.hand_over(feed, session.connection, now)
-        length = self.notable(feed, session.peer)
+        length = int(min(audited, self._replication.limit(feed, session.peer)))
         if slot.has_grown:
             # The peer has declined a lower number than we would note now.
             slot.has_grown = False
