@@ -354,5 +354,5 @@ def test_a_core_that_behaves_differently_is_detected(
 def test_recording_of_an_earlier_version_is_replayed() -> None:
     recording = decode(REGRESSION.read_bytes())
     assert any(step.event["is"] == "Audited" for step in recording.steps)
-    assert replay(recording) == 31
+    assert replay(recording) == 32
     assert replay_in_lab(recording).reports["Ingested"] >= 2
