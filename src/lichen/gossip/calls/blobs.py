@@ -270,7 +270,7 @@ class BlobCalls(CallPart):
 
     def _expect_answers(self, peer: BlobPeer, now: float) -> None:
         """Check soon whether a peer that may have stopped answering has answered our wants."""
-        if peer.may_renew and self._blobs.wants:
+        if peer.may_renew:
             self._state.timers.set_if_unset("want-answer", now + WANT_ANSWER_S, peer.connection)
 
     def _renew_wants(self, connection: ConnectionId, _now: float) -> None:
