@@ -143,6 +143,17 @@ class GroupKeys:
         disregarded = saved if isinstance(saved, list) else []
         return [feed for feed, key in self._unknown_keys(group).items() if key not in disregarded]
 
+    def lacks_key_of(self, group: str, authors: Iterable[FeedId]) -> bool:
+        """Return whether the owner may be unable to read some people's newest messages.
+
+        That is so if the owner lacks the newest key that the minutes name, or a key to which one of
+        the people has switched. People who were removed for good are left out.
+        """
+        access = self._memberships.access.restrictions(group)
+        held = {FIRST_KEY, *self._memberships.later_keys(group)}
+        in_use = {access.rules.key_of(feed) for feed in authors if feed not in access.rules.removed}
+        return not held.issuperset({access.newest_key, *in_use})
+
     async def write_anyway(self, group: str) -> list[FeedId]:
         """Let the owner write despite those who are ``ahead`` at present, and return them."""
         await self._memberships.folded()
