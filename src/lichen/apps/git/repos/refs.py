@@ -8,7 +8,7 @@ from pathlib import Path
 import msgspec
 
 from lichen.apps.git import rules, values
-from lichen.apps.git.content import HEADS, REQUEST_PREFIX, Update, conflict_base
+from lichen.apps.git.content import HEADS, REQUEST_PREFIX, Update, conflict_base, mark_of
 from lichen.apps.git.limits import PROPOSALS_MAX, STRANGER_HALVINGS_MAX
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.ancestry import Ancestry
@@ -46,6 +46,21 @@ class History(msgspec.Struct, frozen=True):
         """Whether a maintainer's last push names a list of maintainers that is not here."""
         last = {each.author: each.team for each in self.updates if self.trust.counts(each)}
         return any(key and key not in self.trust.lists for key in last.values())
+
+    @property
+    def known_lengths(self) -> dict[FeedId, int]:
+        """The feeds that make up the repository, each with the last sequence known to matter.
+
+        The owner's lists give it for former maintainers. For a present one it is the last push that
+        another maintainer has applied, or else 0.
+        """
+        lengths = self.trust.feeds
+        maintainers = self.trust.counted
+        last_updates = {update.author: update for update in self.updates}
+        for update in filter(None, map(last_updates.get, maintainers)):
+            for feed in maintainers:
+                lengths[feed] = max(lengths[feed], update.applied.get(mark_of(feed), 0))
+        return lengths
 
     @property
     def cancelled(self) -> list[str]:

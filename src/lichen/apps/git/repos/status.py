@@ -1,4 +1,9 @@
-"""Warnings and progress messages about the state of a repository."""
+"""Warnings and progress messages about the state of a repository.
+
+A repository is *incomplete* if this peer knows that it lacks, or cannot read, something that may
+hold newer pushes: packs, messages or a key. ``is_complete`` decides that for exit codes, and
+``warnings_of`` names each such cause.
+"""
 
 from collections.abc import Iterable, Iterator
 
@@ -29,11 +34,7 @@ def encode_phrases(texts: Iterable[str]) -> list[JsonValue]:
 
 def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
     """Return what is missing, refused or in conflict, with remedies; empty if all is well."""
-    warnings = [*_of_packs(peer, mirror), *_of_feeds(peer, mirror)]
-    if _is_shut_out(peer, mirror):
-        warnings.append(
-            N_("You are no longer in this repository's circle, so you may see nothing new.")
-        )
+    warnings = [*_of_packs(peer, mirror), *_of_feeds(peer, mirror), *_of_cut_off(peer, mirror)]
     if behind := mirror.resolved.behind:
         names = ", ".join(sorted({each.name.removeprefix(HEADS) for each in behind})[:SHOWN_MAX])
         warnings.append(
@@ -60,12 +61,14 @@ def is_complete(peer: Peer, mirror: Mirror) -> bool:
     fetch = mirror.fetch
     if fetch.missing or mirror.resolved.behind or (fetch.unknown and not mirror.refs):
         return False
+    if mirror.lineage[-1].lacks_list or any(_of_cut_off(peer, mirror)):
+        return False
     # A present maintainer without messages may never have written any.
-    return not any(mirror.trust.feeds[feed] for feed in _lacking_feeds(peer, mirror))
+    return not any(_lacking_feeds(peer, mirror).values())
 
 
-def _lacking_feeds(peer: Peer, mirror: Mirror) -> list[FeedId]:
-    """Return the feeds of which messages that count may be missing."""
+def _lacking_feeds(peer: Peer, mirror: Mirror) -> dict[FeedId, int]:
+    """Return the feeds of which messages that count may be missing, with their known lengths."""
 
     def is_lacking(feed: FeedId, last: int) -> bool:
         received = peer.log.received(feed)
@@ -73,12 +76,32 @@ def _lacking_feeds(peer: Peer, mirror: Mirror) -> list[FeedId]:
             return False  # the user has stopped it, and no push builds on the rest
         return feed != peer.id and received < max(last, 1)
 
-    return [feed for feed, last in mirror.trust.feeds.items() if is_lacking(feed, last)]
+    lengths = dict.fromkeys(mirror.trust.counted, 0)
+    for history in mirror.lineage:  # a fork inherits the refs of its upstreams
+        for feed, last in history.known_lengths.items():
+            if last > lengths.get(feed, 0):
+                lengths[feed] = last
+    return {feed: last for feed, last in lengths.items() if is_lacking(feed, last)}
 
 
-def _is_shut_out(peer: Peer, mirror: Mirror) -> bool:
+def _of_cut_off(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
+    """Yield why the maintainers' newer pushes cannot be fetched or read here."""
+    maintainers = mirror.trust.counted
     group = peer.groups.get(mirror.repo.group) if mirror.repo.group else None
-    return group is not None and (group.is_left or peer.id in group.keyless)
+    if group and (group.is_left or peer.id in group.keyless):
+        yield N_("You are no longer in this repository's circle, so you may see nothing new.")
+    elif group and peer.groups.keys.lacks_key_of(group.id, maintainers):
+        yield N_(
+            "Branches may be out of date, because the circle has changed to a key that you do not "
+            "have. The steward sends it to the members. Connect to the steward, and ask to be "
+            "admitted if you are not a member yet."
+        )
+    if forked := [feed for feed in maintainers if peer.log.is_forked(feed)]:
+        yield N_(
+            "Branches may be out of date, because the messages of {who} have split in two, and no "
+            "newer ones are accepted. The owner should remove this maintainer from now on.",
+            who=name_people(peer, *forked),
+        )
 
 
 def _of_conflicts(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:

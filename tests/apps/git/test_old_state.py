@@ -1,0 +1,173 @@
+"""A peer that knows that it lacks newer pushes, or cannot read them, says so."""
+
+import asyncio
+import json
+from pathlib import Path
+from typing import Any
+
+from peers import wait_until
+from scenes import befriend
+from working import Work, lichen_environment
+
+from lichen.apps.git.content import mark_of
+from lichen.apps.git.pages.frame import repo_path
+from lichen.apps.git.repos.queries import open_repo
+from lichen.apps.git.repos.status import is_complete, warnings_of
+from lichen.feed.message import RawMessage
+
+MAIN = "refs/heads/main"
+NO_KEY = "a key that you do not have"
+
+
+def meet(one: Any, other: Any) -> None:
+    """Connect two peers, and wait until each has the other's feed."""
+    one.connect(other.address)
+    one.wait_for({other.feed: other.received(other.feed)})
+    other.wait_for({one.feed: one.received(one.feed)})
+
+
+def invite(inviter: Any, newcomer: Any, circle_id: str) -> None:
+    befriend(inviter, newcomer)
+    inviter.call("circles.invite", {"circle": circle_id, "people": [newcomer.feed]})
+    meet(inviter, newcomer)
+    wait_until(lambda: newcomer.call("groups.invitations"), 120)
+    newcomer.call("groups.acceptCircle", {"circle": "Mill"})
+
+
+def sync(work: Work, url: str) -> tuple[int, str]:
+    """Return the exit code of ``lichen git sync``, and its warnings."""
+    done = work.run("lichen", "git", "sync", url, "--json")
+    return done.returncode, " ".join(json.loads(done.stdout)["warnings"])
+
+
+def test_a_newcomer_without_the_new_key_is_warned(start_peer: Any, tmp_path: Path) -> None:
+    steward, member, removed, newcomer = (start_peer() for _ in range(4))
+    stewards, members, removeds, newcomers = (
+        Work(tmp_path / f"work-{number}", lichen_environment(peer.home))
+        for number, peer in enumerate((steward, member, removed, newcomer))
+    )
+    circle_id = steward.call("circles.create", {"name": "Mill", "private": True})["id"]
+
+    def is_member(peer: Any) -> bool:
+        return bool(peer.call("circles.get", {"circle": circle_id})["role"] == "member")
+
+    for peer in member, removed:
+        invite(steward, peer, circle_id)
+        wait_until(lambda peer=peer: is_member(peer), 120)
+    url = steward.call("git.create", {"name": "notes", "circle": "Mill"})["url"]
+    old = stewards.init().commit("Before the removal")
+    stewards.git("push", url, "main")
+    meet(steward, removed)
+    assert sync(removeds, url) == (0, "")
+    steward.call("circles.removeForGood", {"circle": circle_id, "people": [removed.feed]})
+    reader = {"id": removed.feed, "role": "removed"}
+    wait_until(lambda: reader in steward.call("git.who", {"repo": url})["readers"], 120)
+    new = stewards.commit("After the removal")
+    stewards.git("push", url, "main")
+    meet(steward, member)
+    wait_until(lambda: new in members.git("ls-remote", url), 120)
+    assert sync(members, url) == sync(stewards, url) == (0, "")
+    steward.stop()
+
+    newcomer.follow(steward.feed)
+    befriend(member, newcomer)
+    meet(member, newcomer)
+    invite(member, newcomer, circle_id)
+    newcomer.wait_for({steward.feed: member.received(steward.feed)})
+    wait_until(lambda: old in newcomers.run("git", "ls-remote", url).stdout.decode(), 120)
+    assert NO_KEY in newcomers.run("git", "clone", "-q", url, ".").stderr.decode()
+    assert newcomers.git("rev-parse", "HEAD") == old
+    for command in "git pull", "lichen git who", "lichen git log", "lichen git sync":
+        assert NO_KEY in newcomers.run(*command.split()).stderr.decode(), command
+    synced = newcomers.run("lichen", "git", "sync")
+    assert (synced.returncode, b"is incomplete" in synced.stdout) == (3, True)
+
+    # The steward admits the newcomer, and sends the key.
+    steward.start()
+    befriend(steward, newcomer)
+    meet(steward, member)
+    meet(steward, newcomer)
+    steward.call("circles.admit", {"circle": circle_id, "people": [newcomer.feed]})
+    wait_until(lambda: new in newcomers.git("ls-remote", url), 120)
+    assert sync(newcomers, url) == (0, "")
+
+    removed.connect(steward.address)
+    wait_until(lambda: "no longer in" in sync(removeds, url)[1], 120)
+    assert sync(removeds, url)[0] == 3
+
+
+async def state_of(made: Any) -> tuple[bool, str]:
+    mirror = await made.mirror()
+    return is_complete(made.peer, mirror), " ".join(warnings_of(made.peer, mirror))
+
+
+def test_a_push_tells_of_another_that_is_missing(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        await made.change(add=[ben.id, cleo.id])
+        ben.write(type="post", text="Hello")
+        await site.receive(ben)
+        ben.write(type="git-update", repo=made.repo.id, refs={"refs/heads/side": None})
+        await made.push_as(cleo, {MAIN: made.work.commit("Next")}, applied={mark_of(ben.id): 2})
+        is_whole, warnings = await state_of(made)
+        assert (is_whole, f"lichen mirror add {ben.id} &&" in warnings) == (False, True)
+        assert "Branches may be out of date" in (await site.get(repo_path(made.repo))).text
+
+        # A fork inherits the branches.
+        fork = await open_repo(made.peer, (await site.call("git.fork", {"repo": "notes"}))["id"])
+        made.repo = fork
+        assert await state_of(made) == (False, warnings)
+
+        await site.receive(ben)
+        assert await state_of(made) == (True, "")
+
+    visit(scene)
+
+
+def test_only_a_maintainer_can_say_that_a_push_is_missing(
+    visit: Any, project: Any, writer: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, stranger = await project(site, {"a": "1"}), writer(1), writer(2)
+        await made.change(add=[ben.id])
+        ben.write(type="post", text="Hello")
+        await site.receive(ben)
+        await made.push_as(stranger, {MAIN: made.work.commit("Next")}, applied={ben.id: 9})
+        assert await state_of(made) == (True, "")
+
+    visit(scene)
+
+
+def test_a_missing_list_makes_a_repository_incomplete(
+    visit: Any, project: Any, writer: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        made, ana, ben = await project(site), writer(1), writer(2)
+        key = ana.write(type="git-repo")
+        ana.write(type="git-maintainers", repo=key, maintainers=[ben.id])
+        await site.receive(ana)
+        made.repo = await open_repo(made.peer, key)
+        newest = ana.write(type="git-maintainers", repo=key, maintainers=[ben.id, writer(3).id])
+        await made.push_as(ben, {MAIN: made.work.commit("First")}, team=newest)
+        assert not (await state_of(made))[0]
+        await site.receive(ana)
+        assert (await state_of(made))[0]
+
+    visit(scene)
+
+
+def test_a_maintainer_whose_feed_has_forked_is_named(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, copy_of_ben = await project(site, {"a": "1"}), writer(1), writer(1)
+        await made.change(add=[ben.id])
+        await made.push_as(ben, {MAIN: made.work.commit("Next")})
+        copy_of_ben.write(type="post", text="From a restored backup")
+        (other,) = copy_of_ben.unsent()
+        raw = RawMessage(other.author, other.sequence, other.data)
+        await asyncio.wrap_future(site.service.store.ingest([raw], verifies_all=True))
+        is_whole, warnings = await state_of(made)
+        assert (is_whole, "split in two" in warnings) == (False, True)
+        await made.change(remove=[ben.id], is_from_now=True)
+        assert await state_of(made) == (True, "")
+
+    visit(scene)
