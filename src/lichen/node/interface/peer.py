@@ -262,6 +262,11 @@ class Peer:
         shell = self._service.shell
         return await shell.copies.confirm(shell.relays, feed, blobs, sequence)
 
+    async def serves_message(self, neighbour: FeedId, author: FeedId, sequence: int) -> bool:
+        """Ask a connected peer whether it passes on a message, and so the feed up to there."""
+        shell = self._service.shell
+        return await shell.copies.confirm_message(shell.relays, neighbour, author, sequence)
+
     def lock(self, name: str) -> asyncio.Lock:
         """Return the named lock, for steps that check a state and then publish."""
         return self._service.lock(name)

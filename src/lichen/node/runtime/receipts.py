@@ -1,13 +1,20 @@
 """Receipts: how much of the own feed each peer has confirmed, stored in local.db."""
 
+import asyncio
 from collections.abc import Callable, Mapping, Sequence
 
+import msgspec
+
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
+from lichen.gossip.calls.history import HISTORY
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.gossip.node import Node
 from lichen.node.net.relays import RefusalError, Relays
+from lichen.node.runtime import limits
 from lichen.store.log import Log
 from lichen.store.store import Store
+from lichen.wire.events import CallEnded, CallKind, ItemsReceived, MuxrpcEvent
 
 SETTING = "receipts"
 COMPARED = "receipts-compared"
@@ -20,6 +27,13 @@ PEERS_MAX = 256
 
 BLOBS_ASKED_MAX = 100
 """Blobs per request: the peer starts to fetch those that it lacks."""
+
+
+class _Place(msgspec.Struct, frozen=True):
+    """The members of a message that say where it belongs."""
+
+    author: str
+    sequence: int
 
 
 def _read_sequences(store: Store, setting: str) -> dict[str, int]:
@@ -154,3 +168,38 @@ class Copies:
             except (RefusalError, OSError):
                 return False
         return self.held_by(peer) >= sequence
+
+    async def confirm_message(
+        self, relays: Relays, peer: FeedId, author: FeedId, sequence: int
+    ) -> bool:
+        """Return whether a peer hands out a message of any feed.
+
+        The message is requested, because a peer that blocks the author may have it and withhold it.
+        """
+        options: JsonValue = {"id": author, "seq": sequence, "limit": 1, "keys": False}
+        events: asyncio.Queue[MuxrpcEvent | None] = asyncio.Queue()
+        try:
+            call = relays.open(peer, HISTORY, CallKind.SOURCE, options)
+        except ConnectionError:
+            return False
+        call.on_event = events.put_nowait
+        try:
+            answer = await asyncio.wait_for(events.get(), limits.ANSWER_S_MAX)
+        except TimeoutError:
+            return False
+        finally:
+            call.drop()
+        if isinstance(answer, ItemsReceived):
+            return any(_is_message(item, author, sequence) for item in answer.items[:1])
+        # A peer that knows only EBT refuses the call, but has said how much of the feed it has.
+        is_refused = isinstance(answer, CallEnded) and answer.error is not None
+        sessions = (session for session in self._core.ebt_sessions() if session.peer == peer)
+        return is_refused and any(session.claims.get(author, 0) >= sequence for session in sessions)
+
+
+def _is_message(data: bytes, author: FeedId, sequence: int) -> bool:
+    try:
+        place = msgspec.json.decode(data, type=_Place)
+    except (msgspec.DecodeError, UnicodeError, RecursionError):
+        return False
+    return place == _Place(author, sequence)
