@@ -30,7 +30,7 @@ _BY_PREFIX = {
     "circles": """admit change continue create handOver hide invite join leave nameDeputy pin remove
         removeForGood replace setProfile unpin unseat""",
     "gatherings": "attend cancel create edit",
-    "git": "create fork handOver name pulls.merge push releases.create star",
+    "git": "create fork handOver name pulls.merge push releases.create republish star",
     "git.issues": "comment create edit react",
     "groups": "accept acceptCircle create decline invite leave write",
     "host": "takeOver",
