@@ -4,6 +4,8 @@ Five people push, approve, merge and force, while the owner changes the team in 
 only a beginning of the others' feeds. The real rules, resolver and messages run on a made-up git.
 One person's program may be older: it obeys the founder's last list, and says nothing new. That
 person syncs before each push, since such a push can replace what it links but never had.
+
+In the end the owner republishes, and a stranger without the former maintainers' feeds clones.
 """
 
 import asyncio
@@ -16,7 +18,7 @@ import pytest
 from msgspec.structs import replace
 from sizes import sized
 
-from lichen.apps.git import rules
+from lichen.apps.git import rules, stand_ins
 from lichen.apps.git.content import (
     MaintainerList,
     Repo,
@@ -34,8 +36,9 @@ from lichen.apps.git.repos.refs import RefResolver, history_of
 from lichen.apps.git.team import rules as teams
 from lichen.apps.git.team.echo import echo_of
 from lichen.apps.git.team.effects import Effects
+from lichen.apps.git.team.republish import stand_ins_for
 from lichen.apps.git.team.rules import Change
-from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
+from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes, msg_id_from_bytes
 
 MAIN = "refs/heads/main"
 PEOPLE = [feed_id_from_bytes(bytes([number * 40]) * 32) for number in range(5)]
@@ -278,6 +281,32 @@ class World:
             await self.sync(person)
         mirrors = [await self.mirror(each) for each in PEOPLE if each != self.older]
         assert all(each.refs == mirrors[0].refs and not each.resolved.behind for each in mirrors)
+        await self.republish(mirrors[0].trust.owner)
+
+    async def republish(self, owner: str) -> None:
+        """Check that a republication moves nothing, and gives a stranger the team's refs."""
+        before = await self.mirror(owner)
+        reached = {sha.encode() for tip in before.refs.values() for sha in self.ancestors[tip]}
+        files = stand_ins.encode_stand_ins(await stand_ins_for(before, reached))
+        members: Any = {"standIns": [{"link": blob_id_from_bytes(bytes(32))}]}
+        self.send(owner, Push(before, Path(), {}, members=members, is_proposal=True))
+        after = await self.mirror(owner)
+        assert after.resolved == before.resolved
+
+        trust = after.trust
+        updates = [each for each in after.lineage[-1].updates if each.author in trust.counted]
+        (update,) = [each for each in updates if stand_ins.is_valid_republication(each, trust)]
+        described = stand_ins.parse_stand_ins(files)
+        republication = stand_ins.read_republication(update, described, trust)
+        history = history_of(trust, stand_ins.with_stand_ins(updates, republication, {}))
+        tips = (sha for each in updates for sha in each.refs.values())
+        whole = {sha: "commit" for tip in tips for sha in self.commits_of(tip)}
+        whole |= dict.fromkeys(map(bytes.decode, reached), "commit")
+        resolved = await RefResolver(Path(), Record(whole=whole)).decide([history])
+        assert not resolved.behind
+        # The sides of an open conflict can depend on pushes that are not republished.
+        if not (resolved.conflicts or before.resolved.conflicts):
+            assert {ref: claim.sha for ref, claim in resolved.chosen.items()} == before.refs
 
 
 def name(key: str) -> str:

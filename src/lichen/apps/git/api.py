@@ -163,6 +163,19 @@ class Synced(msgspec.Struct, frozen=True, rename="camel"):
     warnings: list[Json]
 
 
+class Republished(msgspec.Struct, frozen=True, rename="camel"):
+    """What a republication has published."""
+
+    people: list[FeedId]
+    """The former maintainers and others on whose pushes the repository builds."""
+    updates: list[MsgId]
+    """Empty if there was nothing to publish."""
+    objects: int
+    """The number of git objects in those updates."""
+    is_self_contained: bool
+    """The present maintainers' pushes now give a clone the same refs as the team has."""
+
+
 class Usage(msgspec.Struct, frozen=True):
     """The bytes that all bare repositories may use, and do use."""
 
@@ -327,6 +340,16 @@ class HandOver(RepoChange[People]):
     anyway: bool = False
     """Allows a hosted person, or a key that has no messages here or is not yet in the circle."""
     dry_run: bool = False
+
+
+class Republish(RepoChange[Republished]):
+    """Publish in the own feed what clones need of former maintainers. It moves no ref.
+
+    Any maintainer can do this; with a threshold, only the owner.
+    """
+
+    METHOD = "git.republish"
+    repo: str
 
 
 class CreateRelease(RepoChange[ListedRelease]):

@@ -10,7 +10,7 @@ from typing import TypeGuard
 
 import msgspec
 
-from lichen.apps.git.limits import CHECKERS_MAX, MAINTAINERS_MAX, REF_BYTES_MAX
+from lichen.apps.git.limits import CHECKERS_MAX, MAINTAINERS_MAX, REF_BYTES_MAX, STAND_IN_FILES_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
@@ -35,7 +35,7 @@ _JOINERS = dict.fromkeys((0x200C, 0x200D))
 
 
 class File(msgspec.Struct, frozen=True):
-    """A pack or an index in a blob. ``key`` is its decryption key in base64, if any."""
+    """A pack, an index or stand-ins in a blob. ``key`` is its decryption key in base64, if any."""
 
     link: BlobId
     key: str = ""
@@ -62,6 +62,8 @@ class Update(msgspec.Struct, frozen=True):
     """Up to which sequence a maintainer had applied each person's pushes, by ``mark_of``."""
     team: MsgId | None = None
     """The last list that its author knew, or else the repository. Older programs omit both."""
+    stand_in_files: tuple[File, ...] = ()
+    """The files that make it a republication; see ``stand_ins.py``."""
 
 
 class Message(msgspec.Struct, frozen=True):
@@ -194,6 +196,7 @@ def parse_update(
         is_proposal=content.get("proposal") is True,
         applied=_sequences(content.get("applied")),
         team=team if is_msg_id(team) else None,
+        stand_in_files=_files(content.get("standIns"))[:STAND_IN_FILES_MAX],
     )
 
 

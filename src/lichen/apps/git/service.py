@@ -15,7 +15,7 @@ from lichen.apps.git.content import HEADS, Repo, is_sha, listed, parse_update
 from lichen.apps.git.issues import service as issues
 from lichen.apps.git.process import no_git_hosting
 from lichen.apps.git.remote.actions import publish_push, pushable_refs, set_default_branch
-from lichen.apps.git.repos import actions, bare, checks, queries, replication
+from lichen.apps.git.repos import actions, bare, checks, copies, queries, replication
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.queries import open_repo
 from lichen.apps.git.repos.status import (
@@ -183,12 +183,17 @@ async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | a
         yield api.Progress(progress)
     mirror = await open_mirror(peer, repo)
     wait = peer.blobs.begin_wait(patience_s, request.wait)
-    holders = set(await replication.ask_holders(peer, mirror))
-    while len(holders) < request.replicas and wait.left_s(replication.needed_packs(mirror)):
+    blobs = copies.needed_blobs(peer, mirror)
+    answers = await copies.ask_holders(peer, mirror)
+    holders = set(answers.holders)
+    while len(holders) < request.replicas and wait.left_s(blobs):
         await asyncio.sleep(ASK_S)
-        holders.update(await replication.ask_holders(peer, mirror))
+        answers = await copies.ask_holders(peer, mirror)
+        holders.update(answers.holders)
     fetch = mirror.fetch
-    notes = warnings_of(peer, mirror)
+    notes = [*warnings_of(peer, mirror), *copies.dependence_warnings(peer, mirror)]
+    if len(holders) < request.replicas:
+        notes += copies.partial_warnings(peer, mirror, answers)
     if repo.is_private and len(holders) < request.replicas and PRIVATE_PACKS not in notes:
         notes.append(PRIVATE_PACKS)
     warnings = encode_phrases(notes)

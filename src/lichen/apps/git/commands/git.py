@@ -437,6 +437,7 @@ git_command = command_group(
     log_command,
     team.who_command,
     team.hand_over_command,
+    team.republish_command,
     sync_command,
     star_command,
     forget_command,

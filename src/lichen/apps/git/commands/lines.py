@@ -16,6 +16,8 @@ def git_update_line(content: Content, _author: str, _names: NameLookup) -> str:
     refs = content.get("refs")
     if is_echo(content):
         return _("repeats the state of a repository for older programs")
+    if not refs and content.get("standIns"):
+        return _("publishes the work of former maintainers again")
     if not refs and (head := safe_line(text_in(content, "head").removeprefix(HEADS), 60)):
         return _("makes {name} the default branch").format(name=head)
     if not refs or not isinstance(refs, dict):

@@ -1,9 +1,10 @@
-"""The commands ``lichen git who`` and ``lichen git hand-over``."""
+"""The commands ``lichen git who``, ``hand-over`` and ``republish``."""
 
 from collections.abc import Iterator, Sequence
 
 import click
 
+from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.git import api
 from lichen.apps.git.commands.working_copy import (
     EXITS,
@@ -135,6 +136,37 @@ async def hand_over_command(
     if dry_run:
         out.info(_("Nothing was published."))
     return Exit.DONE
+
+
+@command("republish", examples=("lichen git republish",), exits=(*EXITS, Exit.PARTLY_DONE))
+@click.argument("repo", required=False)
+@anyway_option
+async def republish_command(session: Session, repo: str | None) -> Exit:
+    """Publish in your own feed what clones need of former maintainers.
+
+    A mirror can then serve the repository without their messages. It takes only what the branches
+    and tags contain, moves none of them, and approves nothing. With a threshold, only the owner can
+    do this.
+    """
+    async with session.client() as client:
+        done = await api.Republish(resolve_repo(repo)).call(client)
+        names = Names(client)
+        await names.learn(done.people)
+    if done.updates:
+        words = _("Republished the work of {who}. Objects: {count}.")
+        who = ", ".join(map(names.name, done.people))
+        session.out.value(done, words.format(who=who, count=WORDS.number(done.objects)))
+        session.out.info(_("To wait for a copy: lichen git sync --replicas 1"))
+    else:
+        session.out.value(done, _("There is nothing to republish."))
+    if done.is_self_contained:
+        return Exit.DONE
+    words = _(
+        "A clone without the former maintainers' messages would still differ from yours. Merge any "
+        "conflicts, push each branch once more, and try again."
+    )
+    session.out.warning(words)
+    return Exit.PARTLY_DONE
 
 
 async def _learn(names: Names, who: api.People) -> None:

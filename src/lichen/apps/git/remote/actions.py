@@ -40,7 +40,7 @@ from lichen.apps.git.repos.replication import keep
 from lichen.apps.git.repos.status import QUOTA_HINT
 from lichen.apps.git.team.reach import unheard
 from lichen.feed.boxes.blobs import box_blob
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.node.net.blobs import UNSENT
 from lichen.sdk import ApiError, Peer, finish
 from lichen.text.lines import clean_line
@@ -114,6 +114,33 @@ async def publish_echo(peer: Peer, mirror: Mirror, refs: Refs, members: Content)
     """Publish values that only older programs apply. Hold the lock of pushes. Raises ApiError."""
     with bare.disk_errors():
         await _send(peer, Push(mirror, mirror.path, refs, members=members, is_echo=True))
+
+
+async def publish_republication(
+    peer: Peer, mirror: Mirror, available: set[bytes], stand_in_files: Sequence[bytes]
+) -> list[MsgId]:
+    """Publish files of stand-ins, and those objects of the refs that are not ``available``.
+
+    Hold the lock of pushes. Raises ApiError.
+    """
+    # As a proposal without refs it replaces nobody's push, also for older programs.
+    push = Push(mirror, mirror.path, {}, is_proposal=True)
+    revisions = lines_of(*mirror.refs.values())
+    files: list[File] = []
+    described: list[File] = []
+    with bare.disk_errors():
+        try:
+            packs = await _store_packs(peer, push, revisions, available, files)
+            links = [await _store_file(peer, push, data, described) for data in stand_in_files]
+            push.members["standIns"] = [*links]
+            chain = encode_chain(push, basis_of(mirror, peer.id, {}), packs, [], 0)
+            await _check_and_publish(peer, push, chain, files)
+        except ApiError:
+            await _remove_unsent(peer, [*files, *described])
+            raise
+    for file in described:
+        peer.blobs.share(file.link)
+    return push.published
 
 
 def push_lock(peer: Peer, repo: Repo) -> asyncio.Lock:
@@ -318,26 +345,53 @@ async def _send(peer: Peer, push: Push) -> None:
     types = await _check_tips(push, tips, basis.tips)
     files: list[File] = []
     try:
-        with bare.scratch(push.mirror.path) as folder:
-            written = await write_packs(push.path, folder, revisions, sent)
-            await _check_quota(peer, written)
-            packs = [await _store(peer, push, pack, files) for pack in written]
+        packs = await _store_packs(peer, push, revisions, sent, files)
         chain = encode_chain(push, basis, packs, *await _commits(push.path, revisions))
-        async with lock_of(peer, push.mirror.repo.id):
-            builder = builder_of(peer, push.mirror.repo.id)
-            every = [*(pack for each in resumed for pack in each.packs), *files[::2]]
-            if every and (reason := await checks.add_packs(peer, builder.path, every)):
-                raise refusal(reason)
-            await _publish(peer, push, chain, files)
-            builder.record.taken.update(push.published)
-            builder.record.whole.update(types)
-            builder.save()
-            await queries.folded(peer)
+        await _check_and_publish(peer, push, chain, files, resumed=resumed, types=types)
     except ApiError:
-        for file in files:
-            if peer.blobs.mark(file.link) == UNSENT:
-                await peer.blobs.remove(file.link)
+        await _remove_unsent(peer, files)
         raise
+
+
+async def _store_packs(
+    peer: Peer, push: Push, revisions: bytes, sent: set[bytes], files: list[File]
+) -> list[Content]:
+    """Pack the objects of ``revisions`` that were not ``sent``, and ``_store`` each pack."""
+    with bare.scratch(push.mirror.path) as folder:
+        written = await write_packs(push.path, folder, revisions, sent)
+        await _check_quota(peer, written)
+        return [await _store(peer, push, pack, files) for pack in written]
+
+
+async def _check_and_publish(
+    peer: Peer,
+    push: Push,
+    chain: Sequence[Content],
+    files: Sequence[File],
+    *,
+    resumed: Sequence[Update] = (),
+    types: Mapping[str, str] | None = None,
+) -> None:
+    """Add the packs to the bare repository as any peer would, and then publish their updates.
+
+    ``files`` has each pack followed by its index. ``types`` has the pushed objects' types.
+    """
+    async with lock_of(peer, push.mirror.repo.id):
+        builder = builder_of(peer, push.mirror.repo.id)
+        every = [*(pack for each in resumed for pack in each.packs), *files[::2]]
+        if every and (reason := await checks.add_packs(peer, builder.path, every)):
+            raise refusal(reason)
+        await _publish(peer, push, chain, files)
+        builder.record.taken.update(push.published)
+        builder.record.whole.update(types or {})
+        builder.save()
+        await queries.folded(peer)
+
+
+async def _remove_unsent(peer: Peer, files: Sequence[File]) -> None:
+    for file in files:
+        if peer.blobs.mark(file.link) == UNSENT:
+            await peer.blobs.remove(file.link)
 
 
 async def _resumed(peer: Peer, push: Push) -> tuple[list[Update], set[bytes]]:
@@ -389,15 +443,20 @@ async def _store(peer: Peer, push: Push, pack: Path, files: list[File]) -> Conte
     for member, path in (("packs", pack), ("indexes", pack.with_suffix(".idx"))):
         data = await asyncio.to_thread(path.read_bytes)
         members.setdefault("num_objects", int.from_bytes(data[8:12]))
-        key = os.urandom(32) if push.mirror.repo.is_private else b""
-        if key:
-            data = await asyncio.to_thread(box_blob, data, key)
-        added = await peer.blobs.add(data, is_shared=False, is_encrypted=bool(key))
-        file = File(added, b64encode(key).decode())
-        files.append(file)
-        link: Content = {"link": file.link, "size": len(data)}
-        members[member] = [{**link, "key": file.key} if key else link]
+        members[member] = [await _store_file(peer, push, data, files)]
     return members
+
+
+async def _store_file(peer: Peer, push: Push, data: bytes, files: list[File]) -> Content:
+    """Store a blob for the repository's readers, append it to ``files``, and return its link."""
+    key = os.urandom(32) if push.mirror.repo.is_private else b""
+    if key:
+        data = await asyncio.to_thread(box_blob, data, key)
+    added = await peer.blobs.add(data, is_shared=False, is_encrypted=bool(key))
+    file = File(added, b64encode(key).decode())
+    files.append(file)
+    link: Content = {"link": file.link, "size": len(data)}
+    return {**link, "key": file.key} if key else link
 
 
 async def _commits(path: Path, revisions: bytes) -> tuple[list[Content], int]:

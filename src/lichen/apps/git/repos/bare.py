@@ -51,6 +51,10 @@ class Record(msgspec.Struct):
     """Blobs that were pinned for this repository."""
     holders: dict[FeedId, float] = {}
     """Peers that confirmed a full copy, and when (ms)."""
+    dependent: dict[FeedId, list[FeedId]] = {}
+    """Peers that lacked only what a republication can replace, each with its authors."""
+    dependent_despite: list[MsgId] = []
+    """The republications that were in use then."""
 
 
 @contextmanager
@@ -130,6 +134,14 @@ def scratch(first: Path, *others: Path) -> Iterator[Path]:
         yield path
     finally:
         shutil.rmtree(path, ignore_errors=True)
+
+
+@contextmanager
+def empty_scratch(folder: Path) -> Iterator[Path]:
+    """Yield a temporary repository in a folder, which borrows no objects."""
+    with disk_errors(), tempfile.TemporaryDirectory(prefix=SCRATCH, dir=folder) as name:
+        make_bare(Path(name))
+        yield Path(name)
 
 
 def quota_of(peer: Peer) -> int:

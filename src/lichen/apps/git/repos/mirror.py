@@ -6,14 +6,14 @@ process if nothing has changed, and never waits for the network.
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 from weakref import WeakKeyDictionary
 
 import msgspec
 
-from lichen.apps.git import limits, rules
-from lichen.apps.git.content import Message, Repo, Update, parse_update
+from lichen.apps.git import limits, rules, stand_ins
+from lichen.apps.git.content import File, Message, Repo, Update, parse_update
 from lichen.apps.git.repos import bare, checks, queries
 from lichen.apps.git.repos.refs import History, RefResolver, ResolvedRefs, history_of
 from lichen.apps.git.rules import PackSet
@@ -84,6 +84,8 @@ class _Inputs(msgspec.Struct, frozen=True):
     is_kept: bool
     quota: int
     silenced: set[MsgId]
+    received: dict[FeedId, int]
+    """How much of the part that counts is here of each former maintainer's feed."""
 
 
 class MirrorBuilder:
@@ -95,6 +97,8 @@ class MirrorBuilder:
         self.mirror: Mirror | None = None
         self._inputs: _Inputs | None = None
         self._updates: dict[MsgId, Update | None] = {}
+        self._stand_ins: dict[MsgId, list[Update] | None] = {}
+        """What the files of each republication say; None if they are malformed."""
         self._resolver = RefResolver(path, self.record)
         head = path / "HEAD"
         if not head.exists() or not head.read_bytes().startswith(b"ref: "):  # new, or a power cut
@@ -111,17 +115,20 @@ class MirrorBuilder:
         inputs = await asyncio.to_thread(self._read, peer, repo)
         if self.mirror and inputs == self._inputs and not has_new_packs(peer, self.mirror):
             return self.mirror
-        lineage = await asyncio.to_thread(self._histories, inputs)
+        lineage, absent_files = await self._histories(peer, inputs)
         self._share_own(peer, lineage[-1].updates)
         while True:
             fetch = FetchStatus(inputs.is_kept)
             pack_sets = self._choose(peer, inputs, lineage, fetch)
             space = inputs.quota - await asyncio.to_thread(bare.used_bytes, peer)
-            batches = self._ready(peer, pack_sets, fetch, space)
+            batches, absent_packs, space = self._ready(peer, pack_sets, fetch, space)
             if not batches:
                 break
-            await self._add_all(peer, batches)
+            await self.add_batches(peer, batches)
         resolved = await self._resolver.decide(lineage)
+        fetch.packs += sum(len(files.packs) for files in absent_files)
+        absent = [*absent_files, *absent_packs]
+        _request(peer, absent, lineage, fetch, space=space, is_behind=bool(resolved.behind))
         refs = _refs_of(resolved)
         mirror = Mirror(repo, self.path, refs, resolved, fetch, lineage, pack_sets)
         bare.write_refs(self.path, mirror.served, resolved.head)
@@ -137,7 +144,7 @@ class MirrorBuilder:
         assert self._inputs is not None, "the update has read them"
         *upstreams, (_repo, _trust, keys) = self._inputs.lineage
         inputs = msgspec.structs.replace(self._inputs, lineage=[*upstreams, (repo, trust, keys)])
-        lineage = await asyncio.to_thread(self._histories, inputs)
+        lineage, _absent_files = await self._histories(peer, inputs)
         resolved = await self._resolver.decide(lineage)
         return msgspec.structs.replace(
             mirror, refs=_refs_of(resolved), resolved=resolved, lineage=lineage
@@ -147,13 +154,14 @@ class MirrorBuilder:
         """Share the blobs of a push that was killed right after it published their message."""
         for update in updates:
             if update.author == peer.id and update.key not in self.record.taken:
-                for file in (*update.packs, *update.indexes):
+                for file in (*update.packs, *update.indexes, *update.stand_in_files):
                     if peer.blobs.mark(file.link) == UNSENT:
                         peer.blobs.share(file.link)
 
     def _read(self, peer: Peer, repo: Repo) -> _Inputs:
         lineage = []
         silenced: set[MsgId] = set()
+        former: dict[FeedId, int] = {}
         for each in queries.lineage_of(peer, repo):
             trust = queries.trust_of(peer, each)
             keys = queries.keys_of(peer, each, "git-update")
@@ -163,10 +171,13 @@ class MirrorBuilder:
             hidden = self._read_silenced(peer, each, trust, keys) if each.group else []
             silenced.update(hidden)
             lineage.append((each, trust, [*hidden, *keys]))
+            for feed, left in trust.former.items():
+                former[feed] = max(left.last, former.get(feed, 0))
+        received = {feed: min(last, peer.log.received(feed)) for feed, last in former.items()}
         authors = {update.author for update in self._updates.values() if update}
         is_kept = self.record.is_cloned or queries.is_made_or_starred(peer, repo)
         relations = {author: peer.real_relation(author) for author in authors}
-        return _Inputs(lineage, relations, is_kept, bare.quota_of(peer), silenced)
+        return _Inputs(lineage, relations, is_kept, bare.quota_of(peer), silenced, received)
 
     def _read_silenced(
         self, peer: Peer, repo: Repo, trust: Trust, shown: Sequence[MsgId]
@@ -187,12 +198,50 @@ class MirrorBuilder:
                 found.append(key)
         return found
 
-    def _histories(self, inputs: _Inputs) -> list[History]:
+    async def _histories(self, peer: Peer, inputs: _Inputs) -> tuple[list[History], list[PackSet]]:
+        """Return the history of each repository, and the files of stand-ins that it waits for."""
         blocked = {feed for feed, relation in inputs.relations.items() if relation == -1}
-        return [
-            history_of(trust, filter(None, map(self._updates.get, keys)), blocked, inputs.silenced)
-            for _repo, trust, keys in inputs.lineage
-        ]
+        lineage = []
+        absent_files = []
+        for _repo, trust, keys in inputs.lineage:
+            updates = [*filter(None, map(self._updates.get, keys))]
+            republication = None
+            for update in await asyncio.to_thread(_republications, updates, trust, inputs.silenced):
+                if files := await self._read_stand_ins(peer, update, is_kept=inputs.is_kept):
+                    absent_files.append(PackSet(update.key, update.author, files, is_needed=True))
+                elif (described := self._stand_ins[update.key]) is not None:
+                    republication = stand_ins.read_republication(update, described, trust)
+                    updates = stand_ins.with_stand_ins(updates, republication, inputs.received)
+                    break
+            arguments = (trust, updates, blocked, inputs.silenced, republication)
+            lineage.append(await asyncio.to_thread(history_of, *arguments))
+        return lineage, absent_files
+
+    async def _read_stand_ins(
+        self, peer: Peer, update: Update, *, is_kept: bool
+    ) -> tuple[File, ...]:
+        """Parse the files of a republication into ``_stand_ins``, or return the absent ones."""
+        if is_kept:
+            self._pin(peer, update.stand_in_files)
+        if update.key in self._stand_ins:
+            return ()
+        texts = []
+        absent = []
+        for file in update.stand_in_files:
+            try:
+                texts.append(await checks.read_file(peer, file))
+            except checks.PackGoneError:
+                absent.append(file)
+        if not absent:
+            self._stand_ins[update.key] = await asyncio.to_thread(stand_ins.parse_stand_ins, texts)
+        return tuple(absent)
+
+    def _pin(self, peer: Peer, files: Iterable[File]) -> None:
+        """Keep those files that are stored from being deleted for space."""
+        for file in files:
+            if peer.blobs.size(file.link) and peer.blobs.mark(file.link) is None:
+                peer.blobs.set_mark(file.link, PINNED)
+                self.record.pinned.add(file.link)
 
     def _choose(
         self, peer: Peer, inputs: _Inputs, lineage: Sequence[History], fetch: FetchStatus
@@ -232,10 +281,13 @@ class MirrorBuilder:
 
     def _ready(
         self, peer: Peer, pack_sets: Sequence[PackSet], fetch: FetchStatus, space: int
-    ) -> list[list[PackSet]]:
-        """Return the pushes that can be added now, in batches, and request missing packs."""
+    ) -> tuple[list[list[PackSet]], list[PackSet], int]:
+        """Return the pushes that can be added now, in batches.
+
+        Also returns the other pushes with only their absent packs, and the space that is left.
+        """
         batches: dict[FeedId | None, list[PackSet]] = defaultdict(list)
-        absent: dict[BlobId, None] = {}
+        absent: list[PackSet] = []
         for each in pack_sets:
             if each.key in self.record.refused:
                 if each.is_needed:
@@ -243,30 +295,21 @@ class MirrorBuilder:
                 continue
             sizes = {pack.link: peer.blobs.size(pack.link) for pack in each.packs}
             if fetch.is_kept and each.is_needed:
-                for link, size in sizes.items():
-                    if size and peer.blobs.mark(link) is None:
-                        peer.blobs.set_mark(link, PINNED)
-                        self.record.pinned.add(link)
+                self._pin(peer, each.packs)
             if each.key in self.record.taken:
                 continue
             space -= sum(filter(None, sizes.values()))
-            missing = [link for link, size in sizes.items() if size is None]
-            absent |= dict.fromkeys(missing)
-            if missing and each.is_needed:
-                fetch.missing += len(missing)
-                if each.author not in fetch.authors:
-                    fetch.authors.append(each.author)
+            missing = tuple(pack for pack in dict.fromkeys(each.packs) if sizes[pack.link] is None)
+            if missing:
+                absent.append(msgspec.structs.replace(each, packs=missing))
             if space <= 0:
                 fetch.is_over_quota = True
             elif not missing:
                 batches[each.author if each.is_stranger else None].append(each)
-        count = min(limits.PACKS_WANTED_MAX, max(0, -(-space // BLOB_BYTES_MAX)))
-        fetch.wanted = list(absent)[:count]
-        for link in fetch.wanted:
-            peer.blobs.want(link)
-        return list(batches.values())
+        return list(batches.values()), absent, space
 
-    async def _add_all(self, peer: Peer, batches: Sequence[Sequence[PackSet]]) -> None:
+    async def add_batches(self, peer: Peer, batches: Sequence[Sequence[PackSet]]) -> None:
+        """Add the stored packs of some pushes, and record which were taken and which refused."""
         record = self.record
         count = len(self.record.taken)
         for batch in batches:
@@ -297,6 +340,60 @@ class MirrorBuilder:
             await self._add(peer, batch[half:])
         else:
             self.record.refused[batch[0].key] = str(reason)
+
+
+def _republications(
+    updates: Sequence[Update], trust: Trust, silenced: Collection[MsgId]
+) -> list[Update]:
+    """Return the last republications that count, newest first."""
+    valid = {
+        update.key
+        for update in updates
+        if stand_ins.is_valid_republication(update, trust) and update.key not in silenced
+    }
+    if not valid:
+        return []
+    newest_first = [update for update in reversed(rules.in_order(updates)) if update.key in valid]
+    return newest_first[: limits.REPUBLICATIONS_MAX]
+
+
+def _request(
+    peer: Peer,
+    absent: Sequence[PackSet],
+    lineage: Sequence[History],
+    fetch: FetchStatus,
+    *,
+    space: int,
+    is_behind: bool,
+) -> None:
+    """Request absent packs as far as there is space, and count the missing ones in ``fetch``.
+
+    A pack that was republished is missing only while a ref ``is_behind``. It is still requested,
+    but last: it may never come, and must not keep others waiting.
+    """
+    republished = {
+        update.key
+        for history in lineage
+        for update in history.updates
+        if history.is_republished(update.author)
+    }
+    for pack_set in absent:
+        if not pack_set.is_needed:
+            continue
+        if pack_set.key in republished and not is_behind:
+            fetch.packs -= len(pack_set.packs)
+            continue
+        fetch.missing += len(pack_set.packs)
+        if pack_set.author not in fetch.authors:
+            fetch.authors.append(pack_set.author)
+    in_turn = sorted(
+        absent, key=lambda pack_set: pack_set.is_needed and pack_set.key in republished
+    )
+    links = dict.fromkeys(pack.link for pack_set in in_turn for pack in pack_set.packs)
+    count = min(limits.PACKS_WANTED_MAX, max(0, -(-space // BLOB_BYTES_MAX)))
+    fetch.wanted = list(links)[:count]
+    for link in fetch.wanted:
+        peer.blobs.want(link)
 
 
 def _update_of(repo: Repo, message: Message) -> Update | None:

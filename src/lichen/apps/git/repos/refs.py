@@ -15,6 +15,7 @@ from lichen.apps.git.repos.ancestry import Ancestry
 from lichen.apps.git.repos.bare import Record
 from lichen.apps.git.repos.finished import find_finished
 from lichen.apps.git.rules import Claim, Conflict
+from lichen.apps.git.stand_ins import Republication
 from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import FeedId, MsgId
 
@@ -36,10 +37,18 @@ class History(msgspec.Struct, frozen=True):
     """Updates that do not count: those that a circle hides, and proposals under a missing list."""
     unreadable: set[MsgId]
     """Updates that need hidden packs. The next push repeats their objects."""
+    republication: Republication | None = None
+    """The last one that counts and whose files are here. ``updates`` has the stand-ins in use."""
 
     def counts(self, claim: Claim) -> bool:
         """Return whether a claim is a maintainer's, or was when it was made."""
         return self.trust.counts(claim) and claim.update not in self.ignored
+
+    def is_republished(self, author: FeedId) -> bool:
+        """Return whether a republication is meant to replace somebody's messages and packs."""
+        if self.republication is None or author in self.trust.counted:
+            return False
+        return author in self.republication.covered or author not in self.trust.former
 
     @property
     def lacks_list(self) -> bool:
@@ -79,6 +88,7 @@ def history_of(
     updates: Iterable[Update],
     blocked: Collection[FeedId] = (),
     silenced: Collection[MsgId] = (),
+    republication: Republication | None = None,
 ) -> History:
     """Return the history that these updates make."""
     ordered = rules.in_order(updates)
@@ -91,7 +101,8 @@ def history_of(
     }
     ignored = {*silenced, *(each.key for each in ordered if rules.is_early(each, trust))}
     clocks = rules.clocks_of(ordered, trust, unreadable)
-    return History(trust, ordered, clocks, rules.claims_of(shown), late, ignored, unreadable)
+    claims = rules.claims_of(shown)
+    return History(trust, ordered, clocks, claims, late, ignored, unreadable, republication)
 
 
 class ResolvedRefs(msgspec.Struct):

@@ -20,7 +20,7 @@ from lichen.apps.git.repos.mirror import (
     open_mirror,
 )
 from lichen.apps.git.repos.view import PrivateReposView, ReposView, read_both
-from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.node.net.blobs import PINNED, TransferWait
 from lichen.sdk import ApiError, LogPage, Peer, decode_row, link_of, log
 from lichen.words import N_
@@ -115,37 +115,6 @@ async def _remove(peer: Peer, repo: MsgId) -> None:
         await asyncio.to_thread(shutil.rmtree, path, ignore_errors=True)
     for builder in builders_of(peer).values():  # quota is free again, and forks pin the same blobs
         builder.mirror = None
-
-
-def holders_of(peer: Peer, repo: Repo) -> dict[FeedId, float]:
-    """Return the peers that confirmed a full copy when they were last asked, and when (ms)."""
-    return bare.read_record(bare.path_of(peer, repo.id)).holders
-
-
-def needed_packs(mirror: Mirror) -> list[BlobId]:
-    """Return the blobs that a full copy of a repository has."""
-    return [pack.link for each in mirror.pack_sets if each.is_needed for pack in each.packs]
-
-
-async def ask_holders(peer: Peer, mirror: Mirror) -> list[FeedId]:
-    """Return and record the connected peers that have the needed packs and the owner's pushes.
-
-    A peer that is asked for a blob fetches it, if it stores our feed. Strangers are not asked.
-    """
-    blobs = needed_packs(mirror)
-    own = [each.key for each in mirror.lineage[-1].updates if each.author == peer.id]
-    last = peer.log.get(own[-1] if own else mirror.repo.id)
-    sequence = last.sequence if last and last.author == peer.id else 0
-    neighbours = [feed for feed in dict.fromkeys(peer.neighbours()) if peer.replicates(feed)]
-    answers = await asyncio.gather(*(peer.has_copy(feed, blobs, sequence) for feed in neighbours))
-    holders = [feed for feed, has_copy in zip(neighbours, answers, strict=True) if has_copy]
-    async with lock_of(peer, mirror.repo.id):
-        record = builder_of(peer, mirror.repo.id).record
-        record.holders = {feed: at for feed, at in record.holders.items() if feed not in neighbours}
-        record.holders |= dict.fromkeys(holders, time.time() * 1000)
-        with bare.disk_errors():
-            bare.write_record(mirror.path, record)
-    return holders
 
 
 def sweep_scratch(peer: Peer) -> None:

@@ -78,7 +78,11 @@ def _lacking_feeds(peer: Peer, mirror: Mirror) -> dict[FeedId, int]:
 
     lengths = dict.fromkeys(mirror.trust.counted, 0)
     for history in mirror.lineage:  # a fork inherits the refs of its upstreams
-        for feed, last in history.known_lengths.items():
+        for feed, known_last in history.known_lengths.items():
+            # While a ref is behind, it may need something that the republication lacks.
+            is_replaced = history.is_republished(feed) and not mirror.resolved.behind
+            # A former owner's lists are needed in any case.
+            last = history.trust.owners.get(feed, 0) if is_replaced else known_last
             if last > lengths.get(feed, 0):
                 lengths[feed] = last
     return {feed: last for feed, last in lengths.items() if is_lacking(feed, last)}

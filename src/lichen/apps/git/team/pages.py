@@ -6,9 +6,10 @@ from collections.abc import Mapping
 
 from lichen.apps.git.api import ROLES
 from lichen.apps.git.pages.frame import people_in, repo_path, show_in_repo
+from lichen.apps.git.repos.copies import ask_holders, holders_of
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import stars_of
-from lichen.apps.git.repos.replication import ask_holders, holders_of, keep
+from lichen.apps.git.repos.replication import keep
 from lichen.apps.git.team import actions
 from lichen.apps.git.team.actions import Outcome
 from lichen.apps.git.team.readers import readers_of

@@ -6,13 +6,14 @@ from collections.abc import Iterator
 from msgspec.structs import asdict
 
 from lichen.apps.git import api
-from lichen.apps.git.repos import replication
+from lichen.apps.git.repos import copies, replication
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.queries import check_ids, name_people
 from lichen.apps.git.repos.status import encode_phrases, warnings_of
 from lichen.apps.git.team import actions
 from lichen.apps.git.team.actions import Outcome
 from lichen.apps.git.team.readers import readers_of
+from lichen.apps.git.team.republish import republish
 from lichen.apps.git.team.rules import Change, Trust
 from lichen.people.moves import successions
 from lichen.sdk import Peer, method_table, network_of
@@ -58,6 +59,12 @@ async def _hand_over(peer: Peer, request: api.HandOver) -> api.People:
     return await asyncio.to_thread(_people, peer, outcome)
 
 
+async def _republish(peer: Peer, request: api.Republish) -> api.Republished:
+    repo = await replication.open_indexed(peer, request.repo)
+    request.check_recps(repo)
+    return await republish(peer, repo)
+
+
 def _people(peer: Peer, outcome: Outcome) -> api.People:
     mirror = outcome.mirror
     trust = mirror.trust
@@ -72,7 +79,7 @@ def _people(peer: Peer, outcome: Outcome) -> api.People:
         proposals=[api.Proposal(**asdict(claim), ref=ref) for ref, claim in proposals],
         conflicts=mirror.resolved.conflicts,
         withheld=mirror.fetch.withheld,
-        holders=replication.holders_of(peer, mirror.repo),
+        holders=copies.holders_of(peer, mirror.repo),
         warnings=encode_phrases([*warnings_of(peer, mirror), *team_warnings(peer, mirror)]),
         former=[feed for feed in trust.ever if feed in trust.former],
         checkers=trust.checkers,
@@ -84,7 +91,7 @@ def _people(peer: Peer, outcome: Outcome) -> api.People:
 
 
 def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
-    """Yield what is wrong with the list of people itself. Thread-safe."""
+    """Yield what is wrong with the list of people, or follows from it. Thread-safe."""
     trust = mirror.trust
     repo = mirror.repo
     gone = {each.id for each in readers_of(peer, repo) if each.role == "removed"}
@@ -102,6 +109,7 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
             who=name_people(peer, *left),
             command="lichen git who --from-now" + "".join(f" --remove {feed}" for feed in left),
         )
+    yield from copies.dependence_warnings(peer, mirror)
     yield from _claims_of_owner(peer, trust)
     for feed in trust.checkers:
         if feed != peer.id and not peer.log.received(feed):
@@ -128,4 +136,4 @@ def _claims_of_owner(peer: Peer, trust: Trust) -> Iterator[Phrase]:
             )
 
 
-METHODS = method_table(_who, _hand_over)
+METHODS = method_table(_who, _hand_over, _republish)

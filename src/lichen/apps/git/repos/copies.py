@@ -1,0 +1,231 @@
+"""Which other peers have a copy of a repository.
+
+A peer has a *copy* if it can serve everything that a clone needs: the messages and files of the
+present maintainers, and the lists of all owners. It also needs those of the *outsiders*, who are
+former maintainers and others on whose pushes the repository builds, unless a republication has
+replaced them (``stand_ins.py``). All of that is the peer's own claim.
+"""
+
+import asyncio
+import time
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
+
+import msgspec
+
+from lichen.apps.git.content import Repo
+from lichen.apps.git.repos import bare, queries
+from lichen.apps.git.repos.mirror import Mirror, builder_of, lock_of
+from lichen.apps.git.repos.plain_clone import (
+    is_covered,
+    is_self_contained,
+    needed_updates,
+    outsiders_of,
+)
+from lichen.apps.git.team.readers import roles_of
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.sdk import Peer
+from lichen.words import N_, Phrase
+
+
+class _Part(msgspec.Struct):
+    """What a copy needs of one person: their feed up to a sequence, and some blobs."""
+
+    sequence: int = 0
+    blobs: list[BlobId] = []
+
+    def reach(self, sequence: int) -> None:
+        """Need the feed at least up to a sequence."""
+        self.sequence = max(sequence, self.sequence)
+
+
+class _Parts(msgspec.Struct, frozen=True):
+    """What a copy needs of each person. A former owner is in both tables."""
+
+    essential: dict[FeedId, _Part]
+    replaceable: dict[FeedId, _Part]
+    """What a republication can replace."""
+
+
+class Answers(msgspec.Struct, frozen=True):
+    """What the connected peers have said about their copies."""
+
+    holders: list[FeedId]
+    """The peers that have a copy."""
+    partial: dict[FeedId, list[FeedId]]
+    """The peers that lack messages or files which nobody can republish, with their authors."""
+    dependent: dict[FeedId, list[FeedId]]
+    """The peers that lack only those of outsiders, with these people."""
+
+
+def holders_of(peer: Peer, repo: Repo) -> dict[FeedId, float]:
+    """Return the peers that confirmed a full copy when they were last asked, and when (ms)."""
+    return bare.read_record(bare.path_of(peer, repo.id)).holders
+
+
+def needed_blobs(peer: Peer, mirror: Mirror) -> list[BlobId]:
+    """Return the blobs that other peers are asked for."""
+    parts = _parts_of(peer, mirror)
+    return _blobs_in([*parts.essential.values(), *parts.replaceable.values()])
+
+
+def _blobs_in(parts: Iterable[_Part]) -> list[BlobId]:
+    return [blob for part in parts for blob in part.blobs]
+
+
+def _parts_of(peer: Peer, mirror: Mirror) -> _Parts:
+    essential: dict[FeedId, _Part] = defaultdict(_Part)
+    replaceable: dict[FeedId, _Part] = defaultdict(_Part)
+    for history in mirror.lineage:
+        trust = history.trust
+        for message in filter(None, map(peer.log.get, trust.lists)):  # the repository is the first
+            essential[message.author].reach(message.sequence)
+        for feed, last in trust.owners.items():
+            essential[feed].reach(last)
+        staying = {peer.id, *trust.counted}
+        for feed, last in history.known_lengths.items():
+            (essential if feed in trust.counted else replaceable)[feed].reach(last)
+        # A contributor wants to know who has their proposals too.
+        own_updates = [update for update in history.updates if update.author == peer.id]
+        updates = {update.key: update for update in (*needed_updates(history), *own_updates)}
+        for update in updates.values():
+            part = (essential if update.author in staying else replaceable)[update.author]
+            part.reach(update.sequence)
+            part.blobs += [pack.link for pack in update.packs]
+            if history.republication and history.republication.key == update.key:
+                part.blobs += [file.link for file in update.stand_in_files]
+    return _Parts({**essential}, {**replaceable})
+
+
+async def ask_holders(peer: Peer, mirror: Mirror) -> Answers:
+    """Ask the connected peers whether they have a copy, and record the answers.
+
+    A peer that is asked for a blob fetches it, if it stores our feed. Strangers are not asked.
+    Raises ApiError.
+    """
+    parts = _parts_of(peer, mirror)
+    own_part = parts.essential.pop(peer.id, _Part())
+    readers = await asyncio.to_thread(roles_of, peer, mirror.repo)
+    answers = Answers([], {}, {})
+
+    async def ask(neighbour: FeedId) -> None:
+        has_own_part = await peer.has_copy(neighbour, own_part.blobs, own_part.sequence)
+        without_essential = await _without_blobs(peer, neighbour, parts.essential)
+        without_replaceable = await _without_blobs(peer, neighbour, parts.replaceable)
+        if not has_own_part:
+            return
+        # A question about a message tells who pushes to a private repository. Only its readers may
+        # learn that, and a mirror that was given its files.
+        has_files = bool(_blobs_in([own_part, *parts.essential.values()])) and not without_essential
+        if mirror.repo.is_private and neighbour not in readers and not has_files:
+            if not (parts.essential or parts.replaceable):
+                answers.holders.append(neighbour)
+            return
+        without_essential += await _without_messages(peer, neighbour, parts.essential)
+        if without_essential:
+            answers.partial[neighbour] = [*dict.fromkeys(without_essential)]
+            return
+        without_replaceable += await _without_messages(peer, neighbour, parts.replaceable)
+        if without_replaceable and not await is_self_contained(peer, mirror):
+            answers.dependent[neighbour] = [*dict.fromkeys(without_replaceable)]
+        else:
+            answers.holders.append(neighbour)
+
+    neighbours = [feed for feed in dict.fromkeys(peer.neighbours()) if peer.replicates(feed)]
+    await asyncio.gather(*map(ask, neighbours))
+    await _record(peer, mirror, neighbours, answers)
+    return answers
+
+
+async def _without_blobs(peer: Peer, neighbour: FeedId, parts: dict[FeedId, _Part]) -> list[FeedId]:
+    """Return the people of whose blobs a neighbour lacks some."""
+    return [
+        feed for feed, part in parts.items() if not await peer.has_copy(neighbour, part.blobs, 0)
+    ]
+
+
+async def _without_messages(
+    peer: Peer, neighbour: FeedId, parts: dict[FeedId, _Part]
+) -> list[FeedId]:
+    """Return the people whose feeds a neighbour does not serve as far as a copy needs them."""
+    return [
+        feed
+        for feed, part in parts.items()
+        if part.sequence and not await peer.serves_message(neighbour, feed, part.sequence)
+    ]
+
+
+async def _record(peer: Peer, mirror: Mirror, asked: Collection[FeedId], answers: Answers) -> None:
+    """Replace what the ``asked`` peers have said before."""
+    async with lock_of(peer, mirror.repo.id):
+        record = builder_of(peer, mirror.repo.id).record
+        record.holders = {feed: at for feed, at in record.holders.items() if feed not in asked}
+        record.holders |= dict.fromkeys(answers.holders, time.time() * 1000)
+        earlier = _still_dependent(record, mirror)
+        record.dependent = {feed: earlier[feed] for feed in earlier if feed not in asked}
+        record.dependent |= answers.dependent
+        record.dependent_despite = _republications_in(mirror)
+        with bare.disk_errors():
+            bare.write_record(mirror.path, record)
+
+
+def _republications_in(mirror: Mirror) -> list[MsgId]:
+    return [history.republication.key for history in mirror.lineage if history.republication]
+
+
+def _still_dependent(record: bare.Record, mirror: Mirror) -> dict[FeedId, list[FeedId]]:
+    """Return the recorded ``Answers.dependent``, unless the repository has changed in that."""
+    if record.dependent_despite != _republications_in(mirror):
+        return {}
+    outsiders = {feed for history in mirror.lineage for feed in outsiders_of(history)}
+    return {feed: people for feed, people in record.dependent.items() if outsiders & {*people}}
+
+
+def dependence_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
+    """Yield which peers lacked the outsiders' part when they were last asked, and the remedy.
+
+    Thread-safe.
+    """
+    dependent = _still_dependent(bare.read_record(mirror.path), mirror)
+    if not dependent:
+        return
+    outsiders = (feed for people in dependent.values() for feed in people)
+    yield N_(
+        "{peers} cannot serve the whole repository, because it builds on the work of people who "
+        "are no longer maintainers: {who}. A block may be keeping their messages or files away.",
+        peers=queries.name_people(peer, *dependent),
+        who=queries.name_people(peer, *outsiders),
+    )
+    yield republish_advice(peer, mirror)
+
+
+def republish_advice(peer: Peer, mirror: Mirror) -> Phrase:
+    """Return the command for the first upstream that needs it, or else for the repository."""
+    lineage = [*zip(queries.lineage_of(peer, mirror.repo), mirror.lineage, strict=False)]
+    uncovered = ((repo, history) for repo, history in lineage if not is_covered(history))
+    repo, history = next(uncovered, lineage[-1])
+    command = f"lichen git republish {repo.url}"
+    if history.trust.threshold > 1:
+        return N_("The owner can publish what is missing again: {command}", command=command)
+    return N_("A maintainer can publish what is missing again: {command}", command=command)
+
+
+def partial_warnings(peer: Peer, mirror: Mirror, answers: Answers) -> Iterator[Phrase]:
+    """Yield what each of ``Answers.partial`` lacks, and the remedy."""
+    trusts = [history.trust for history in mirror.lineage]
+    former_owners = {feed for trust in trusts for feed in trust.owners if feed not in trust.counted}
+    for neighbour, authors in [*answers.partial.items()][: queries.SHOWN_MAX]:
+        yield N_(
+            "{peer} lacks messages or files of {who}. Unless one of them blocks the other, run "
+            "this there: {command}",
+            peer=queries.name_people(peer, neighbour),
+            who=queries.name_people(peer, *authors),
+            command=f"lichen mirror add {' '.join(authors)}",
+        )
+    authors = [feed for people in answers.partial.values() for feed in people]
+    if gone := [feed for feed in authors if feed in former_owners]:
+        yield N_(
+            "{who} has owned the repository, and nobody can publish an owner's messages again. To "
+            "do without them, push to a new repository.",
+            who=queries.name_people(peer, *gone),
+        )

@@ -1,0 +1,131 @@
+"""Pure rules for republications, with which a repository does without people who have left.
+
+A clone needs the messages and packs of former maintainers, which a block can keep from a mirror. A
+*republication* is an update without refs in which a maintainer supplies both in their own feed:
+
+- Its packs have the objects that the refs reach, and that the present maintainers' packs lack.
+- Its files ``standIns`` describe the former maintainers' updates that count. Each *stand-in* has
+  the id, author, links and refs of one such update, but no packs and no texts.
+
+A reader uses a stand-in only in place of a message that it lacks, and applies the ordinary rules to
+it. So a republication is nobody's push or approval, moves no ref for a reader who has the messages,
+and follows later changes of the team. A reader without the messages has to take its author's word.
+It therefore counts only from somebody who could have moved the refs alone.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import cast
+
+import msgspec
+from msgspec.structs import replace
+
+from lichen.apps.git.content import Content, Update, parse_update
+from lichen.apps.git.limits import STAND_INS_PER_FILE_MAX
+from lichen.apps.git.team.rules import Trust
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_msg_id
+
+
+class _Entry(msgspec.Struct, frozen=True):
+    """A stand-in in a file. ``content`` has members of a ``git-update``."""
+
+    key: MsgId
+    author: FeedId
+    sequence: int
+    timestamp: float
+    content: dict[str, object]
+
+
+class Republication(msgspec.Struct, frozen=True):
+    """A republication that counts, and what it replaces."""
+
+    key: MsgId
+    author: FeedId
+    covered: frozenset[FeedId]
+    """The former maintainers whose departure its author knew of."""
+    stand_ins: list[Update]
+    """The stand-ins for their updates."""
+
+
+def is_valid_republication(update: Update, trust: Trust) -> bool:
+    """Return whether an update is a republication whose author's word counts.
+
+    That is any maintainer, or with a threshold the owner, as for the default branch.
+    """
+    is_by_team = trust.counts(update) and update.team in trust.lists
+    return bool(update.stand_in_files) and is_by_team and trust.had_head(update)
+
+
+def read_republication(update: Update, stand_ins: Iterable[Update], trust: Trust) -> Republication:
+    """Return what a valid republication covers, without the stand-ins that it may not give.
+
+    Only a departure that its author knew of is covered. Otherwise a maintainer could invent
+    approvals in advance, for the time after somebody has left.
+    """
+    assert update.team is not None, "a valid republication names a list"
+    known_list = trust.lists[update.team]
+    covered = frozenset(feed for feed, left in trust.former.items() if left.number <= known_list)
+    allowed = [
+        stand_in for stand_in in stand_ins if stand_in.author in covered and trust.counts(stand_in)
+    ]
+    return Republication(update.key, update.author, covered, allowed)
+
+
+def with_stand_ins(
+    updates: Sequence[Update], republication: Republication, received: Mapping[FeedId, int]
+) -> list[Update]:
+    """Return the updates, and the stand-ins beyond the part of each feed that was ``received``."""
+    keys = {update.key for update in updates}
+    missing = (
+        stand_in
+        for stand_in in republication.stand_ins
+        if stand_in.key not in keys and stand_in.sequence > received.get(stand_in.author, 0)
+    )
+    return [*updates, *missing]
+
+
+def encode_stand_ins(updates: Sequence[Update]) -> list[bytes]:
+    """Return the files that describe some updates. There is a file even for no updates."""
+    entries = [
+        _Entry(update.key, update.author, update.sequence, update.claimed_ms, _members_of(update))
+        for update in updates
+    ]
+    starts = range(0, len(entries) or 1, STAND_INS_PER_FILE_MAX)
+    return [
+        msgspec.json.encode(entries[start : start + STAND_INS_PER_FILE_MAX], order="deterministic")
+        for start in starts
+    ]
+
+
+def _members_of(update: Update) -> dict[str, object]:
+    members: dict[str, object] = {
+        "refs": update.refs,
+        "refsBranch": update.after,
+        "head": update.head,
+        "proposal": update.is_proposal,
+        "applied": update.applied,
+        "team": update.team,
+    }
+    return {name: value for name, value in members.items() if value}
+
+
+def parse_stand_ins(files: Iterable[bytes]) -> list[Update] | None:
+    """Return the stand-ins in the files of a republication; None if a file is malformed."""
+    stand_ins = []
+    for data in files:
+        try:
+            entries = msgspec.json.decode(data, type=list[_Entry])
+        except (msgspec.DecodeError, UnicodeError, RecursionError):
+            return None
+        has_ids = all(is_msg_id(entry.key) for entry in entries)
+        if len(entries) > STAND_INS_PER_FILE_MAX or not has_ids:
+            return None
+        stand_ins += map(_parse_entry, entries)
+    return stand_ins
+
+
+def _parse_entry(entry: _Entry) -> Update:
+    content = cast("Content", entry.content)
+    update = parse_update(entry.key, entry.author, entry.sequence, entry.timestamp, content)
+    # The objects come with the republication, so a stand-in makes nobody fetch anything.
+    return replace(update, needs=(), packs=(), indexes=(), stand_in_files=(), is_partial=False)

@@ -1,0 +1,142 @@
+"""Publishing again, in the own feed, what a repository needs of people who have left.
+
+``stand_ins.py`` explains the message, and what readers make of it.
+"""
+
+from pathlib import Path
+
+import msgspec
+
+from lichen.apps.git import limits
+from lichen.apps.git.api import Republished
+from lichen.apps.git.content import HEADS, MaintainerList, Refs, Repo, Update
+from lichen.apps.git.process import lines_of, read_git
+from lichen.apps.git.remote.actions import publish_republication, push_lock
+from lichen.apps.git.repos import queries
+from lichen.apps.git.repos.ancestry import Ancestry
+from lichen.apps.git.repos.copies import republish_advice
+from lichen.apps.git.repos.mirror import Mirror, preview_mirror
+from lichen.apps.git.repos.plain_clone import (
+    is_covered,
+    is_self_contained,
+    maintainers_objects,
+    outsiders_of,
+)
+from lichen.apps.git.repos.replication import keep
+from lichen.apps.git.repos.status import is_complete
+from lichen.apps.git.stand_ins import encode_stand_ins
+from lichen.apps.git.team.rules import trust_in
+from lichen.feed.message import MsgId
+from lichen.sdk import ApiError, Peer, finish
+from lichen.words import N_
+
+
+async def republish(peer: Peer, repo: Repo) -> Republished:
+    """Publish what clones need of outsiders, unless that is published already.
+
+    Cancelling the caller does not stop it. Raises ApiError.
+    """
+
+    async def run() -> Republished:
+        async with push_lock(peer, repo):
+            await queries.folded(peer)
+            await keep(peer, repo)
+            mirror = await _common_mirror(peer, repo)
+            _check_may_republish(peer, mirror)
+            outsiders = [feed for history in mirror.lineage for feed in outsiders_of(history)]
+            updates, object_count = await _publish_missing(peer, mirror) if outsiders else ([], 0)
+            is_done = await is_self_contained(peer, await _common_mirror(peer, repo))
+            return Republished([*dict.fromkeys(outsiders)], updates, object_count, is_done)
+
+    return await finish(run())
+
+
+async def _common_mirror(peer: Peer, repo: Repo) -> Mirror:
+    """Return the repository as it is for everybody: without this peer's own list and blocks."""
+    trust = trust_in(queries.team_of(peer, repo), MaintainerList(), lambda _feed: False)
+    return await preview_mirror(peer, repo, trust)
+
+
+def _check_may_republish(peer: Peer, mirror: Mirror) -> None:
+    if not mirror.trust.sets_head(peer.id):
+        words = N_("Only maintainers can republish; with a threshold, the owner.")
+        raise ApiError("refused", words)
+    *upstreams, history = mirror.lineage
+    if not all(map(is_covered, upstreams)):
+        words = N_("The original of this fork has to be republished first.")
+        raise ApiError("refused", words, republish_advice(peer, mirror))
+    # ``is_complete`` lets a feed end early if the user blocks it, but readers need all of it.
+    covered = history.republication.covered if history.republication else ()
+    has_former_feeds = all(
+        feed in covered or peer.log.received(feed) >= left.last
+        for feed, left in mirror.trust.former.items()
+    )
+    if not (has_former_feeds and is_complete(peer, mirror)):
+        words = N_("A part of this repository is missing here, so it cannot be republished.")
+        hint = N_("Run lichen git sync, or ask a maintainer who has all of it.")
+        raise ApiError("unreachable", words, hint)
+
+
+async def _publish_missing(peer: Peer, mirror: Mirror) -> tuple[list[MsgId], int]:
+    """Publish a republication if it adds anything; return its updates and its number of objects."""
+    tips = lines_of(*mirror.refs.values())
+    reached = await _object_ids(mirror.path, "rev-list", "--objects", "--stdin", data=tips)
+    async with maintainers_objects(peer, mirror) as path:
+        listing = ("cat-file", "--batch-all-objects", "--batch-check=%(objectname)")
+        available = await _object_ids(path, *listing)
+    files = encode_stand_ins(await stand_ins_for(mirror, reached))
+    if len(files) > limits.STAND_IN_FILES_MAX:
+        raise ApiError("limit", N_("The former maintainers have made too many pushes for this."))
+    missing = reached - available
+    if not missing and _is_described(mirror, files):
+        return [], 0
+    return await publish_republication(peer, mirror, available, files), len(missing)
+
+
+async def _object_ids(path: Path, *command: str, data: bytes = b"") -> set[bytes]:
+    """Run a git command whose lines begin with the ids of objects, and return these in hex."""
+    output = await read_git(path, *command, data=data, cpu_s=limits.PACKING_S_MAX)
+    return {line[:40] for line in output.splitlines()}
+
+
+async def stand_ins_for(mirror: Mirror, reached: set[bytes]) -> list[Update]:
+    """Return the former maintainers' updates that count, reduced to the ``reached`` objects."""
+    history = mirror.lineage[-1]
+    ancestry = Ancestry(mirror.path)
+    stand_ins = []
+    for update in history.updates:
+        if update.author not in history.trust.former or not history.counts_update(update):
+            continue
+        refs: Refs = {}
+        for name, sha in update.refs.items():
+            if sha is None or sha.encode() in reached:
+                refs[name] = sha
+            # With a threshold, a push that no ref reaches has still approved the commits below it.
+            elif name.startswith(HEADS) and history.trust.threshold_of(update) > 1:
+                values = [claim.sha for claim in history.claims if claim.name == name]
+                candidates = [value for value in values if value and value.encode() in reached]
+                if approved := await _furthest_below(sha, candidates, ancestry):
+                    refs[name] = approved
+        stand_ins.append(msgspec.structs.replace(update, refs=refs))
+    return stand_ins
+
+
+async def _furthest_below(commit: str, candidates: list[str], ancestry: Ancestry) -> str | None:
+    """Return the furthest of the candidates that ``commit`` contains; None if it contains none."""
+    if len(candidates) > Ancestry.SINGLE_QUERIES_MAX:
+        await ancestry.load({commit, *candidates})
+    furthest = None
+    for candidate in candidates:
+        is_passed = furthest is not None and await ancestry.contains(furthest, candidate)
+        if not is_passed and await ancestry.contains(commit, candidate):
+            furthest = candidate
+    return furthest
+
+
+def _is_described(mirror: Mirror, files: list[bytes]) -> bool:
+    """Return whether a present maintainer's republication has these stand-ins already."""
+    history = mirror.lineage[-1]
+    republication = history.republication
+    if republication is None or republication.author not in history.trust.counted:
+        return False
+    return is_covered(history) and encode_stand_ins(republication.stand_ins) == files

@@ -1,0 +1,394 @@
+"""A repository that does not depend on people who have left: its copies, and republications."""
+
+import hashlib
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+from peers import wait_until
+from scenes import befriend
+from working import Work, lichen_environment
+
+from lichen.apps.git.content import Update, mark_of, parse_update
+from lichen.apps.git.pages.frame import repo_path
+from lichen.apps.git.remote.packs import ids_in
+from lichen.apps.git.repos import checks, queries
+from lichen.apps.git.repos.plain_clone import is_self_contained
+from lichen.apps.git.repos.queries import open_repo
+from lichen.apps.git.repos.status import is_complete, warnings_of
+from lichen.apps.git.stand_ins import encode_stand_ins
+from lichen.feed.refs import blob_id_from_bytes, msg_id_from_bytes
+from lichen.node.errors import ApiError
+
+MAIN = "refs/heads/main"
+SIDE = "refs/heads/side"
+WAIT_S = 120
+
+
+# Real peers
+
+
+def meet(one: Any, other: Any) -> None:
+    """Connect two peers, and wait until each has the other's feed."""
+    one.connect(other.address)
+    one.wait_for({other.feed: other.received(other.feed)})
+    other.wait_for({one.feed: one.received(one.feed)})
+
+
+def lichen_git(work: Work, *words: str) -> tuple[int, Any]:
+    done = work.run("lichen", "git", *words, "--json")
+    return done.returncode, json.loads(done.stdout)
+
+
+@pytest.mark.parametrize(("blocker", "last_pusher"), [("leaver", "leaver"), ("mirror", "owner")])
+def test_a_stranger_clones_from_a_mirror_despite_a_block(
+    start_peer: Any, tmp_path: Path, blocker: str, last_pusher: str
+) -> None:
+    owner, leaver, mirror, stranger = (start_peer() for _ in range(4))
+    owners, leavers, strangers = (
+        Work(tmp_path / f"work-{number}", lichen_environment(peer.home))
+        for number, peer in enumerate((owner, leaver, stranger))
+    )
+    strangers.environment["LICHEN_GIT_WAIT"] = "0"
+    befriend(owner, leaver)
+    url = owner.call("git.create", {"name": "notes"})["url"]
+    owner.call("git.who", {"repo": url, "add": [leaver.feed]})
+    first = owners.init().commit("First", {"a": "1"})
+    owners.git("push", url, "main")
+    leaver.block(mirror.feed) if blocker == "leaver" else mirror.block(leaver.feed)
+    meet(owner, leaver)
+    leavers.git("clone", url, ".")
+    leavers.commit("Second", {"b": "2"})
+    leavers.git("tag", "-am", "One", "v1")
+    leavers.git("push", "origin", "main", "v1")
+    meet(owner, leaver)
+    owners.git("pull", "--tags", url, "main")
+    if last_pusher == "owner":
+        owners.commit("Third", {"c": "3"})
+        owners.git("push", url, "main")
+    owner.call("git.who", {"repo": url, "remove": [leaver.feed], "fromNow": True})
+    leaver.stop()
+
+    befriend(owner, mirror)
+    mirror.call("mirror.add", {"ids": [owner.feed]})
+    meet(owner, mirror)
+    advice = f"A maintainer can publish what is missing again: lichen git republish {url}"
+
+    def is_advised() -> bool:
+        code, state = lichen_git(owners, "sync", url, "--replicas", "1", "--timeout", "0")
+        assert (code, state["holders"]) == (3, [])
+        return advice in state["warnings"]
+
+    wait_until(is_advised, WAIT_S)
+    _code, people = lichen_git(owners, "who", url)
+    assert (people["holders"], people["warnings"][-1]) == ({}, advice)
+    assert mirror.feed[:9] in people["warnings"][0]
+
+    stranger.call("mirror.add", {"ids": [owner.feed, leaver.feed]})
+    stranger.connect(mirror.address)
+    stranger.wait_for({owner.feed: owner.received(owner.feed)})
+    assert lichen_git(strangers, "sync", url)[0] == 3
+    assert b"may be out of date" in strangers.run("git", "clone", url, ".").stderr
+    assert strangers.refs() == {MAIN: first}
+
+    code, done = lichen_git(owners, "republish", url)
+    assert (code, done["people"], done["objects"]) == (0, [leaver.feed], 4)
+    assert lichen_git(owners, "republish", url)[1]["updates"] == []
+    assert lichen_git(owners, "who", url)[1]["warnings"] == []
+    code, state = lichen_git(owners, "sync", url, "--replicas", "1")
+    assert (code, state["holders"], state["warnings"]) == (0, [mirror.feed], [])
+
+    length = owner.received(owner.feed)
+    owner.stop()
+    stranger.wait_for({owner.feed: length})
+    code, state = lichen_git(strangers, "sync", url)
+    assert (code, state["warnings"]) == (0, [])
+    pulled = strangers.run("git", "pull", "-q", "--tags")
+    assert (pulled.returncode, pulled.stderr) == (0, b"")
+    assert strangers.refs() == owners.refs()
+    strangers.git("fsck", "--full")
+    assert mirror.received(leaver.feed) == stranger.received(leaver.feed) == 0
+
+
+def test_a_copy_needs_the_messages_of_every_maintainer(start_peer: Any, tmp_path: Path) -> None:
+    """The second maintainer's push has no pack, so only its message can be missed."""
+    owner, second, mirror = (start_peer() for _ in range(3))
+    owners = Work(tmp_path / "work", lichen_environment(owner.home)).init()
+    befriend(owner, second)
+    befriend(owner, mirror)
+    mirror.block(second.feed)
+    repo = owner.call("git.create", {"name": "notes"})
+    owner.call("git.who", {"repo": "notes", "add": [second.feed]})
+    sha = owners.commit("First")
+    owners.git("push", repo["url"], "main")
+    second.publish({"type": "git-update", "repo": repo["id"], "refs": {SIDE: sha}})
+    meet(owner, second)
+    second.stop()
+    meet(owner, mirror)
+
+    def is_advised() -> bool:
+        code, state = lichen_git(owners, "sync", "notes", "--replicas", "1", "--timeout", "0")
+        assert (code, state["holders"]) == (3, [])
+        return f"lichen mirror add {second.feed}" in " ".join(state["warnings"])
+
+    wait_until(is_advised, WAIT_S)
+    mirror.follow(second.feed)
+    assert lichen_git(owners, "sync", "notes", "--replicas", "1")[1]["holders"] == [mirror.feed]
+
+
+# The maintainer who republishes
+
+
+async def push_on(made: Any, writer: Any, name: str, **members: Any) -> str:
+    """Receive a push of a new file to main, which knows the last update; return its commit."""
+    (last,) = queries.keys_of(made.peer, made.repo, "git-update", 1)
+    before = made.work.git("rev-parse", "HEAD")
+    sha = made.work.commit(name, {name: name})
+    pack = made.pack(sha, f"^{before}")
+    await made.push_as(writer, {MAIN: sha}, pack, repoBranch=[last], refsBranch=[], **members)
+    return str(sha)
+
+
+async def republish(made: Any) -> tuple[Any, set[str]]:
+    """Return the result of a republication, and the objects in its packs."""
+    done = await made.site.call("git.republish", {"repo": made.repo.id})
+    updates = (await made.mirror()).lineage[-1].updates
+    indexes = [file for each in updates if each.key in done["updates"] for file in each.indexes]
+    ids = [ids_in(await checks.read_file(made.peer, file)) for file in indexes]
+    return done, {sha.decode() for listed in ids for sha in listed}
+
+
+def objects_in(made: Any, *revisions: str) -> set[str]:
+    return {line[:40] for line in made.work.git("rev-list", "--objects", *revisions).splitlines()}
+
+
+def test_only_what_counted_refs_reach_is_taken(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, stranger = await project(site, {"a": "1"}), writer(1), writer(2)
+        work = made.work
+        first = work.refs()[MAIN]
+        await made.change(add=[ben.id])
+        kept = await push_on(made, ben, "kept")
+        dropped = await push_on(made, ben, "password")
+        work.git("reset", "--hard", kept)
+        work.commit("Without the password", {"c": "3"})
+        await made.push()
+        await push_on(made, stranger, "proposal")
+        await made.change(remove=[ben.id], is_from_now=True)
+        await push_on(made, ben, "late")
+        before = await made.mirror()
+        assert not await is_self_contained(made.peer, before)
+
+        done, objects = await republish(made)
+        assert objects == objects_in(made, kept, f"^{first}")
+        assert (done["objects"], done["isSelfContained"]) == (len(objects), True)
+        assert (await made.mirror()).resolved == before.resolved
+        message = site.own_messages()[-1]
+        assert (message["refs"], message["commits"], message["proposal"]) == ([], [], True)
+        assert dropped.encode() not in await made.peer.blobs.read(message["standIns"][0]["link"])
+        assert (await republish(made))[0]["updates"] == []
+        assert "was published again" in (await site.get("/")).text
+        assert (await site.get(f"{repo_path(made.repo)}/activity")).status_code == 200
+
+        # A branch at the dropped commit depends on Ben's pack again.
+        await made.push_as(cleo := writer(3), {SIDE: dropped}, packs=[])
+        await made.change(add=[cleo.id])
+        assert not await is_self_contained(made.peer, await made.mirror())
+        done, objects = await republish(made)
+        assert (objects, done["isSelfContained"]) == (objects_in(made, dropped, f"^{kept}"), True)
+
+    visit(scene)
+
+
+def test_a_push_made_while_apart_wins(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        first = made.work.refs()[MAIN]
+        await made.change(add=[ben.id, cleo.id])
+        await push_on(made, ben, "second")
+        await made.change(remove=[ben.id], is_from_now=True)
+        await republish(made)
+
+        seen = {"refsBranch": [ben.messages[-1].key], "team": made.repo.id}
+        applied = {mark_of(ben.id): 1, mark_of(site.own): 3}
+        await made.push_as(cleo, {MAIN: first}, packs=[], applied=applied, **seen)
+        mirror = await made.mirror()
+        assert (mirror.refs, warnings_of(made.peer, mirror)) == ({MAIN: first}, [])
+        assert await is_self_contained(made.peer, mirror)
+
+    visit(scene)
+
+
+def test_a_republication_approves_nothing(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        await made.change(add=[ben.id, cleo.id], threshold=2, is_from_now=True)
+        agreed = await push_on(made, cleo, "agreed", proposal=True)
+        unaccepted = await push_on(made, ben, "unaccepted", proposal=True)  # approves ``agreed``
+        await made.change(remove=[ben.id], is_from_now=True)
+        before = await made.mirror()
+        assert before.refs == {MAIN: agreed}
+
+        done, objects = await republish(made)
+        assert (objects, done["isSelfContained"]) == (set(), True)
+        after = await made.mirror()
+        assert after.resolved == before.resolved
+        assert [claim.sha for claim in after.resolved.proposals.values()] == [unaccepted]
+
+    visit(scene)
+
+
+def test_a_cancelled_push_that_is_built_on_is_taken(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, ben = await project(site, {"a": "1"}), writer(1)
+        assert (await republish(made))[0]["updates"] == []
+        await made.change(add=[ben.id])
+        theirs = await push_on(made, ben, "second")
+        made.work.commit("Third")
+        await made.push()
+        await made.change(remove=[ben.id])
+        done, objects = await republish(made)
+        assert (objects, done["isSelfContained"]) == (objects_in(made, theirs, f"^{theirs}~"), True)
+
+    visit(scene)
+
+
+def test_a_maintainer_who_lacks_a_pack_cannot_republish(
+    visit: Any, project: Any, writer: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        made, ben = await project(site, {"a": "1"}), writer(1)
+        await made.change(add=[ben.id])
+        absent = [{"link": blob_id_from_bytes(bytes(32))}]
+        await made.push_as(ben, {SIDE: made.work.commit("Second")}, packs=absent)
+        await made.change(remove=[ben.id], is_from_now=True)
+        before = site.own_messages()
+        with pytest.raises(ApiError, match="is missing here"):
+            await republish(made)
+        assert site.own_messages() == before
+
+    visit(scene)
+
+
+# The stranger who reads a republication
+
+
+class Abandoned:
+    """Ana's repository, as a stranger has it. Ben made the last push to main, and then left."""
+
+    def __init__(self, made: Any, writer: Any) -> None:
+        self.made = made
+        self.ana, self.ben, self.cleo = writer(1), writer(2), writer(3)
+
+    async def build(self, threshold: int = 1) -> None:
+        """Let Ben leave, with this threshold from then on."""
+        made, ana, ben, cleo = self.made, self.ana, self.ben, self.cleo
+        repo_id = ana.write(type="git-repo")
+        self.team = {"type": "git-maintainers", "repo": repo_id}
+        self.old_list = ana.write(**self.team, maintainers=[ben.id, cleo.id])
+        cleo.write(type="post", text="Hello")
+        await made.site.receive(ana, cleo)
+        made.repo = await open_repo(made.peer, repo_id)
+        self.first = made.work.commit("First")
+        first_key = await made.push_as(ana, {MAIN: self.first})
+        self.second = made.work.commit("Second", {"b": "2"})
+        content: Any = {"refs": {MAIN: self.second}, "refsBranch": [first_key]}
+        content["packs"] = [{"link": blob_id_from_bytes(bytes(32))}]
+        key = ben.write(type="git-update", repo=repo_id, **content)
+        self.bens_push = parse_update(key, ben.id, 1, 1.7e12, content)
+        until = {ana.id: 3, ben.id: 1, cleo.id: 1}
+        self.new_list = ana.write(
+            **self.team, maintainers=[cleo.id], threshold=threshold, until=until
+        )
+        await made.site.receive(ana)
+
+    async def republish(
+        self, author: Any, stand_ins: list[Update] | bytes | None = None, **members: Any
+    ) -> None:
+        if not isinstance(stand_ins, bytes):
+            (stand_ins,) = encode_stand_ins(stand_ins or [self.bens_push])
+        links = [{"link": await self.made.peer.blobs.add(stand_ins)}]
+        members = {"standIns": links, "team": self.new_list, "proposal": True, **members}
+        await self.made.push_as(author, {}, self.made.pack("HEAD"), **members)
+
+    async def state(self) -> tuple[str, bool]:
+        """Return the commit of main, and whether the repository is complete."""
+        mirror = await self.made.mirror()
+        return mirror.refs[MAIN], is_complete(self.made.peer, mirror)
+
+
+def test_stand_ins_give_way_to_messages_and_to_the_owner(
+    visit: Any, project: Any, writer: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        repo = Abandoned(await project(site), writer)
+        await repo.build()
+        assert await repo.state() == (repo.first, False)
+        await repo.republish(repo.cleo)
+        assert await repo.state() == (repo.second, True)
+        for tab in "", "/branches", "/activity", "/people", "/commits":
+            assert (await site.get(repo_path(repo.made.repo) + tab)).status_code == 200
+
+        await site.receive(repo.ben)  # his pack never comes
+        assert await repo.state() == (repo.second, True)
+        assert warnings_of(repo.made.peer, await repo.made.mirror()) == []
+
+        invented = repo.made.work.commit("Invented")
+        forged = Update(msg_id_from_bytes(bytes(32)), repo.ben.id, 1, refs={MAIN: invented})
+        await repo.republish(repo.cleo, [forged])
+        assert await repo.state() == (repo.second, True)
+
+    visit(scene)
+
+
+def test_a_later_cancellation_applies_to_stand_ins(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        repo = Abandoned(await project(site), writer)
+        await repo.build()
+        await repo.republish(repo.cleo)
+        repo.ana.write(**repo.team, maintainers=[repo.cleo.id], cancel={repo.ben.id: 0})
+        await site.receive(repo.ana)
+        assert await repo.state() == (repo.first, True)
+
+    visit(scene)
+
+
+def test_whose_word_counts(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        repo = Abandoned(await project(site), writer)
+        await repo.build(threshold=2)
+        await repo.republish(writer(4))
+        await repo.republish(repo.cleo)  # she cannot move a ref alone
+        await repo.republish(repo.ana, team=repo.old_list)  # before Ben had left
+        for malformed in b"{", b"[1]", b"[" * 100_000, b'[{"key": "\xff"}]':
+            await repo.republish(repo.ana, malformed)
+            assert await repo.state() == (repo.first, False)
+        with pytest.raises(ApiError, match="Only maintainers"):
+            await site.call("git.republish", {"repo": repo.made.repo.id})
+
+        # Nobody can stand in for a present maintainer, or for a push after the departure.
+        invented = repo.made.work.commit("Invented")
+        approvals = [
+            Update(msg_id_from_bytes(bytes([number]) * 32), feed, 99, refs={MAIN: invented})
+            for number, feed in enumerate((repo.ana.id, repo.ben.id, repo.cleo.id))
+        ]
+        await repo.republish(repo.ana, [repo.bens_push, *approvals])
+        assert await repo.state() == (repo.second, True)
+
+    visit(scene)
+
+
+def test_stand_ins_are_waited_for_like_a_pack(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        repo = Abandoned(await project(site), writer)
+        await repo.build()
+        (data,) = encode_stand_ins([repo.bens_push])
+        link = blob_id_from_bytes(hashlib.sha256(data).digest())
+        await repo.republish(repo.ana, b"unused", standIns=[{"link": link}])
+        fetch = (await repo.made.mirror()).fetch
+        assert (fetch.missing, fetch.wanted) == (1, [link])
+        await repo.made.peer.blobs.add(data)
+        assert await repo.state() == (repo.second, True)
+
+    visit(scene)
