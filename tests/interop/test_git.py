@@ -98,6 +98,32 @@ def test_git_ssb_reads_past_a_change_of_the_default_branch(pair: Pair) -> None:
     assert copy.git("branch", "--show-current") == "trunk"
 
 
+def test_git_ssb_reads_and_pushes_past_a_republication(pair: Pair) -> None:
+    url = pair.create()
+    pair.lichen.call("git.who", {"repo": url, "add": [pair.server.feed]})
+    pair.new.commit("Ours", {"a": "1"})
+    pair.new.git("push", url, "master")
+    pair.settle()
+    pair.old.commit("Theirs", {"b": "2"})
+    gitssb.push(pair.old, url, "master")
+    assert pair.clone(url).refs() == pair.new.refs()
+    pair.lichen.call("git.who", {"repo": url, "remove": [pair.server.feed], "fromNow": True})
+
+    def holders() -> list[str]:
+        request = {"repo": url, "replicas": 1, "wait": SYNC_S_MAX}
+        return json.loads([*pair.lichen.source("git.sync", request)][-1])["holders"]
+
+    assert holders() == [pair.server.feed]
+    assert pair.lichen.call("git.republish", {"repo": url})["objects"] == 3
+    assert holders() == [pair.server.feed]
+    copy = pair.fetch_old(url)
+    assert copy.refs() == pair.new.refs()
+
+    pair.old.commit("Theirs again", {"c": "1"})
+    gitssb.push(pair.old, url, "master")
+    assert pair.fetch_old(url, copy).refs() == pair.fetch_old(url).refs() == pair.old.refs()
+
+
 def test_private_repository_of_git_ssb_is_cloned_and_answered(pair: Pair) -> None:
     url = pair.create_old("--recps", f"{pair.lichen.feed},{pair.server.feed}")
     pair.old.grow(12, tags=2)

@@ -89,7 +89,7 @@ def test_a_stranger_clones_from_a_mirror_despite_a_block(
     stranger.connect(mirror.address)
     stranger.wait_for({owner.feed: owner.received(owner.feed)})
     assert lichen_git(strangers, "sync", url)[0] == 3
-    assert b"may be out of date" in strangers.run("git", "clone", url, ".").stderr
+    assert b"lichen git republish" in strangers.run("git", "clone", url, ".").stderr
     assert strangers.refs() == {MAIN: first}
 
     code, done = lichen_git(owners, "republish", url)
@@ -135,6 +135,72 @@ def test_a_copy_needs_the_messages_of_every_maintainer(start_peer: Any, tmp_path
     wait_until(is_advised, WAIT_S)
     mirror.follow(second.feed)
     assert lichen_git(owners, "sync", "notes", "--replicas", "1")[1]["holders"] == [mirror.feed]
+
+
+def test_a_private_republication_is_encrypted(start_peer: Any, tmp_path: Path) -> None:
+    owner, leaver, reader, mirror = (start_peer() for _ in range(4))
+    owners, leavers, readers = (
+        Work(tmp_path / f"work-{number}", lichen_environment(peer.home))
+        for number, peer in enumerate((owner, leaver, reader))
+    )
+    leaver.block(mirror.feed)
+    befriend(owner, leaver)
+    repo = owner.call("git.create", {"name": "notes", "recps": [leaver.feed, reader.feed]})
+    url = repo["url"]
+    owner.call("git.who", {"repo": url, "add": [leaver.feed]})
+    meet(owner, leaver)
+    leavers.init("hush-hush").commit("First", {"a": "1"})
+    leavers.git("push", url, "HEAD")
+    meet(owner, leaver)
+    owners.git("clone", url, ".")
+    owner.call("git.who", {"repo": url, "remove": [leaver.feed], "fromNow": True})
+    leaver.stop()
+
+    (key,) = owner.call("git.republish", {"repo": url})["updates"]
+    assert isinstance(json.loads(dict(owner.messages(owner.feed))[key])["content"], str)
+    befriend(owner, mirror)
+    befriend(reader, mirror)
+    meet(owner, mirror)
+    assert lichen_git(owners, "sync", url, "--replicas", "1")[1]["holders"] == [mirror.feed]
+    content = owner.call("get", {"id": key, "private": True})["content"]
+    for member in "packs", "standIns":
+        data = mirror.blob(content[member][0]["link"])
+        assert not data.startswith(b"PACK")
+        assert b"hush-hush" not in data
+
+    length = owner.received(owner.feed)
+    owner.stop()
+    meet(reader, mirror)
+    reader.wait_for({owner.feed: length})
+    cloned = readers.run("git", "clone", "-q", url, ".")
+    assert (cloned.returncode, cloned.stderr) == (0, b"")
+    assert (readers.refs(), reader.received(leaver.feed)) == (leavers.refs(), 0)
+
+
+def test_a_former_owners_messages_cannot_be_replaced(start_peer: Any, tmp_path: Path) -> None:
+    founder, heir, mirror = (start_peer() for _ in range(3))
+    founders = Work(tmp_path / "founder", lichen_environment(founder.home)).init()
+    heirs = Work(tmp_path / "heir", lichen_environment(heir.home))
+    befriend(founder, heir)
+    befriend(heir, mirror)
+    mirror.block(founder.feed)
+    url = founder.call("git.create", {"name": "notes"})["url"]
+    founders.commit("First")
+    founders.git("push", url, "main")
+    meet(founder, heir)
+    founder.call("git.handOver", {"repo": url, "to": heir.feed, "leave": True})
+    meet(founder, heir)
+    heirs.git("clone", url, ".")
+    founder.stop()
+    lichen_git(heirs, "republish")
+    meet(heir, mirror)
+
+    def is_advised() -> bool:
+        code, state = lichen_git(heirs, "sync", "--replicas", "1", "--timeout", "0")
+        assert (code, state["holders"]) == (3, [])
+        return "push to a new repository" in " ".join(state["warnings"])
+
+    wait_until(is_advised, WAIT_S)
 
 
 # The maintainer who republishes

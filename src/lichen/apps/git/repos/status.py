@@ -223,6 +223,13 @@ def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
             )
         )
     trust = mirror.trust
+    if any(feed in trust.former and feed not in trust.owners for feed in lacking):
+        warnings.append(
+            N_(
+                "If a former maintainer's messages do not arrive, a maintainer can run: {command}",
+                command="lichen git republish",
+            )
+        )
     if trust.owners and trust.owner in lacking and not peer.log.received(trust.owner):
         warnings.append(
             N_(
