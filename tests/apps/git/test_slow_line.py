@@ -12,8 +12,8 @@ from running_peers import open_peer, until
 
 from lichen.api.client import OfflineClient
 from lichen.apps.git import api
+from lichen.apps.git.repos.copies import needed_blobs
 from lichen.apps.git.repos.queries import folded
-from lichen.apps.git.repos.replication import needed_packs
 
 __all__ = ["open_peer", "until"]
 
@@ -52,7 +52,7 @@ def test_default_waits_last_while_bytes_arrive_and_deadlines_do_not(
         async with open_peer("author") as author, open_peer("reader") as reader:
             files = {"data": random.Random(1).randbytes(PACK_BYTES)}
             made = await project(SimpleNamespace(service=author), files)
-            (pack,) = needed_packs(await made.mirror())
+            (pack,) = needed_blobs(made.peer, await made.mirror())
             follow = {"type": "contact", "contact": author.keyring.id, "following": True}
             await reader.publish([follow])
             client = OfflineClient(reader)
