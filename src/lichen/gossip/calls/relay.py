@@ -10,6 +10,7 @@ is proved by the handshake inside, and ``Node.may_connect`` and ``Node.may_tunne
 
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import room_of
+from lichen.gossip.calls.history import HISTORY
 from lichen.gossip.calls.introducer import TUNNEL_CONNECT, Introducing
 from lichen.gossip.calls.part import CallPart, Method
 from lichen.gossip.connections.session import Listener, Session
@@ -46,6 +47,8 @@ class RelayedCalls(CallPart):
         for session in self._state.sessions.values():
             if session.peer == event.peer:
                 call = session.open_call(out, event.name, event.args, event.kind, self._listener)
+                if event.name == HISTORY:  # ssb-replicate answers it by requesting every feed
+                    session.is_asked_for_receipt = True
                 out.append(CallOpened(session.connection, call))
                 room = self._state.rooms.get(event.peer) if event.name == TUNNEL_CONNECT else None
                 if room and first_option(event.args).get("target") not in room.attendants:
