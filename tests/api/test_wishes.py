@@ -22,7 +22,8 @@ blobs.changes blobs.createWants blobs.pin blobs.rm blobs.room blobs.want bookmar
 circles.list circles.minutes circles.people circles.previewReplacement conn.connect conn.disconnect
 conn.forget createWriteStream del ebt.block ebt.request friends.stream gatherings.reminders
 git.defaultBranch git.forget git.forks git.get git.issues.list git.issues.read git.list git.log
-git.open git.pulls.diff git.pulls.locate git.quota git.releases.list git.sync git.who gossip.add
+git.open git.pulls.diff git.pulls.locate git.quota git.releases.list git.status git.sync git.who
+gossip.add
 gossip.changes gossip.connect gossip.disable gossip.disconnect gossip.enable gossip.ping
 gossip.reconnect gossip.remove groups.invitations groups.isHost groups.list groups.members
 groups.messages groups.threads groups.unsettled groups.writeAnyway host.checkTakeOver invite.preview

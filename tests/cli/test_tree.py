@@ -78,6 +78,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("git", name) for name in ("log", "name", "quota", "star", "sync", "who")),
         ("git", "default-branch"),
         ("git", "hand-over"),
+        ("git", "republish"),
         *(("market", name) for name in market.split()),
         *(("circle", name) for name in ("admit", "change", "hand-over", "invite", "join", "leave")),
         *(("circle", name) for name in ("list", "minutes", "create", "remove", "show", "unseat")),

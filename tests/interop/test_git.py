@@ -114,7 +114,11 @@ def test_git_ssb_reads_and_pushes_past_a_republication(pair: Pair) -> None:
         return json.loads([*pair.lichen.source("git.sync", request)][-1])["holders"]
 
     assert holders() == [pair.server.feed]
-    assert pair.lichen.call("git.republish", {"repo": url})["objects"] == 3
+    (key,) = pair.lichen.call("git.republish", {"repo": url})["updates"]
+    content = pair.lichen.call("get", key)["content"]
+    assert content["num_objects"] == 3
+    for member in "packs", "standIns":  # this server takes no pushed blobs
+        pair.server.want_blob(content[member][0]["link"])
     assert holders() == [pair.server.feed]
     copy = pair.fetch_old(url)
     assert copy.refs() == pair.new.refs()

@@ -163,6 +163,13 @@ class Synced(msgspec.Struct, frozen=True, rename="camel"):
     warnings: list[Json]
 
 
+class Status(msgspec.Struct, frozen=True, rename="camel"):
+    """Whether a repository may lack newer pushes here, and what to do about it."""
+
+    is_complete: bool
+    warnings: list[Json]
+
+
 class Republished(msgspec.Struct, frozen=True, rename="camel"):
     """What a republication has published."""
 
@@ -280,6 +287,14 @@ class Log(StreamRequest[LoggedPush]):
     limit: Count = 100
     before: Count | None = None
     """The ``receivedNo`` below which the list continues."""
+
+
+class GetStatus(Request[Status]):
+    """Return what is missing, unreadable or in conflict in a repository. It waits for no pack."""
+
+    METHOD = "git.status"
+    IS_PRIVATE = True
+    repo: str
 
 
 class Name(RepoChange[Repo]):

@@ -119,6 +119,11 @@ async def _log(peer: Peer, request: api.Log) -> AsyncIterator[api.LoggedPush]:
         )
 
 
+async def _status(peer: Peer, request: api.GetStatus) -> api.Status:
+    mirror = await open_mirror(peer, await _open_indexed(peer, request))
+    return api.Status(is_complete(peer, mirror), encode_phrases(warnings_of(peer, mirror)))
+
+
 async def _name(peer: Peer, request: api.Name) -> Repo:
     repo = await _open_indexed(peer, request)
     await actions.name_repo(peer, repo, request.name)
@@ -309,6 +314,7 @@ METHODS = (
         _list,
         _forks,
         _log,
+        _status,
         _name,
         _default_branch,
         _star,

@@ -111,7 +111,7 @@ def _members_of(update: Update) -> dict[str, object]:
 
 def parse_stand_ins(files: Iterable[bytes]) -> list[Update] | None:
     """Return the stand-ins in the files of a republication; None if a file is malformed."""
-    stand_ins = []
+    stand_ins: list[Update] = []
     for data in files:
         try:
             entries = msgspec.json.decode(data, type=list[_Entry])

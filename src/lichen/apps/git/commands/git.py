@@ -306,7 +306,7 @@ async def log_command(
     request = api.Log(None if is_all else resolve_repo(repo), limit, before)
     out = session.out
     if request.repo is not None:  # the list may end before the newest push
-        print_phrases(session, (await api.Who(request.repo).call(session)).warnings)
+        print_phrases(session, (await api.GetStatus(request.repo).call(session)).warnings)
     pushes, names = await _read_list(session, request, since)
     for push in pushes:
         cells = [short_id(push.id), names.name(push.author), WORDS.moment(push.pushed_ms / 1000)]
