@@ -10,6 +10,7 @@ from lichen.feed.message import FeedId
 from lichen.gossip.calls.history import HISTORY
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.gossip.node import Node
+from lichen.node.net.listening import peer_timeout
 from lichen.node.net.relays import RefusalError, Relays
 from lichen.node.runtime import limits
 from lichen.store.log import Log
@@ -184,7 +185,8 @@ class Copies:
             return False
         call.on_event = events.put_nowait
         try:
-            answer = await asyncio.wait_for(events.get(), limits.ANSWER_S_MAX)
+            async with peer_timeout(limits.ANSWER_S_MAX):
+                answer = await events.get()
         except TimeoutError:
             return False
         finally:
