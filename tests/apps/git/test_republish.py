@@ -4,6 +4,7 @@ import hashlib
 import json
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from peers import wait_until
@@ -20,6 +21,7 @@ from lichen.apps.git.repos.status import is_complete, warnings_of
 from lichen.apps.git.stand_ins import encode_stand_ins
 from lichen.feed.refs import blob_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
+from lichen.sdk import Peer
 
 MAIN = "refs/heads/main"
 SIDE = "refs/heads/side"
@@ -156,11 +158,13 @@ def test_a_private_republication_is_encrypted(start_peer: Any, tmp_path: Path) -
     owner.call("git.who", {"repo": url, "remove": [leaver.feed], "fromNow": True})
     leaver.stop()
 
-    (key,) = owner.call("git.republish", {"repo": url})["updates"]
-    assert isinstance(json.loads(dict(owner.messages(owner.feed))[key])["content"], str)
     befriend(owner, mirror)
     befriend(reader, mirror)
     meet(owner, mirror)
+    # The mirror may get the leaver's pack from the owner, but never the leaver's messages.
+    wait_until(lambda: "republish" in str(lichen_git(owners, "sync", url)[1]["warnings"]), WAIT_S)
+    (key,) = owner.call("git.republish", {"repo": url})["updates"]
+    assert isinstance(json.loads(dict(owner.messages(owner.feed))[key])["content"], str)
     assert lichen_git(owners, "sync", url, "--replicas", "1")[1]["holders"] == [mirror.feed]
     content = owner.call("get", {"id": key, "private": True})["content"]
     for member in "packs", "standIns":
@@ -175,6 +179,36 @@ def test_a_private_republication_is_encrypted(start_peer: Any, tmp_path: Path) -
     cloned = readers.run("git", "clone", "-q", url, ".")
     assert (cloned.returncode, cloned.stderr) == (0, b"")
     assert (readers.refs(), reader.received(leaver.feed)) == (leavers.refs(), 0)
+
+
+def test_a_circle_republishes_under_its_new_key(start_peer: Any, tmp_path: Path) -> None:
+    owner, leaver = start_peer(), start_peer()
+    owners = Work(tmp_path / "owner", lichen_environment(owner.home))
+    leavers = Work(tmp_path / "leaver", lichen_environment(leaver.home)).init()
+    circle = {"circle": owner.call("circles.create", {"name": "Mill", "private": True})["id"]}
+    befriend(owner, leaver)
+    owner.call("circles.invite", {**circle, "people": [leaver.feed]})
+    meet(owner, leaver)
+    wait_until(lambda: leaver.call("groups.invitations"), WAIT_S)
+    leaver.call("groups.acceptCircle", {"circle": "Mill"})
+    wait_until(lambda: leaver.call("circles.get", circle)["role"] == "member", WAIT_S)
+    url = owner.call("git.create", {"name": "notes", **circle})["url"]
+    owner.call("git.who", {"repo": url, "add": [leaver.feed]})
+    meet(owner, leaver)
+    leavers.commit("First", {"a": "1"})
+    leavers.git("push", url, "main")
+    meet(owner, leaver)
+    owners.git("clone", url, ".")
+    owner.call("git.who", {"repo": url, "remove": [leaver.feed], "fromNow": True})
+    owner.call("circles.removeForGood", {**circle, "people": [leaver.feed]})
+    reader = {"id": leaver.feed, "role": "removed"}
+    wait_until(lambda: reader in owner.call("git.who", {"repo": url})["readers"], WAIT_S)
+
+    code, done = lichen_git(owners, "republish")
+    assert (code, done["objects"], done["isSelfContained"]) == (0, 3, True)
+    (key,) = done["updates"]
+    assert json.loads(dict(owner.messages(owner.feed))[key])["content"].endswith(".box2")
+    assert lichen_git(owners, "sync")[0] == 0
 
 
 def test_a_former_owners_messages_cannot_be_replaced(start_peer: Any, tmp_path: Path) -> None:
@@ -316,6 +350,50 @@ def test_a_cancelled_push_that_is_built_on_is_taken(visit: Any, project: Any, wr
         await made.change(remove=[ben.id])
         done, objects = await republish(made)
         assert (objects, done["isSelfContained"]) == (objects_in(made, theirs, f"^{theirs}~"), True)
+
+    visit(scene)
+
+
+def test_a_fork_is_republished_after_its_original(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        made, ben = await project(site, {"a": "1"}), writer(1)
+        await made.change(add=[ben.id])
+        await push_on(made, ben, "second")
+        await made.change(remove=[ben.id], is_from_now=True)
+        fork = {"repo": (await site.call("git.fork", {"repo": "notes"}))["id"]}
+        with pytest.raises(ApiError, match="original") as refusal:
+            await site.call("git.republish", fork)
+        assert refusal.value.hint.endswith(made.repo.url)
+        await republish(made)
+        done = await site.call("git.republish", fork)
+        assert (done["updates"], done["isSelfContained"]) == ([], True)
+
+    visit(scene)
+
+
+def test_the_people_tab_warns_until_the_republication(
+    visit: Any, project: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, mirror = await project(site, {"a": "1"}), writer(1), writer(2)
+        await made.change(add=[ben.id])
+        await push_on(made, ben, "second")
+        await made.change(remove=[ben.id], is_from_now=True)
+        monkeypatch.setattr(Peer, "neighbours", lambda _peer: [mirror.id])
+        monkeypatch.setattr(Peer, "replicates", lambda _peer, _feed: True)
+        monkeypatch.setattr(Peer, "has_copy", AsyncMock(return_value=True))
+        monkeypatch.setattr(Peer, "serves_message", AsyncMock(return_value=False))
+
+        async def people_tab() -> str:
+            return str((await site.get(f"{repo_path(made.repo)}/people")).text)
+
+        await site.post(f"{repo_path(made.repo)}/copies", {})
+        assert "lichen git republish" in await people_tab()
+        assert "No other computer has confirmed" in await people_tab()
+        await republish(made)
+        assert "lichen git republish" not in await people_tab()
+        await site.post(f"{repo_path(made.repo)}/copies", {})
+        assert "Confirmed:" in await people_tab()
 
     visit(scene)
 

@@ -116,16 +116,20 @@ async def ask_holders(peer: Peer, mirror: Mirror) -> Answers:
             return
         # A question about a message tells who pushes to a private repository. Only its readers may
         # learn that, and a mirror that was given its files.
-        has_files = bool(_blobs_in([own_part, *parts.essential.values()])) and not without_essential
-        if mirror.repo.is_private and neighbour not in readers and not has_files:
-            if not (parts.essential or parts.replaceable):
-                answers.holders.append(neighbour)
-            return
-        without_essential += await _without_messages(peer, neighbour, parts.essential)
+        sent = [own_part, *parts.essential.values()]
+        sent += [] if without_replaceable else parts.replaceable.values()
+        has_files = bool(_blobs_in(sent)) and not without_essential
+        may_ask = not mirror.repo.is_private or neighbour in readers or has_files
+
+        async def without_messages(needed: dict[FeedId, _Part]) -> list[FeedId]:
+            lengths = {feed: part.sequence for feed, part in needed.items() if part.sequence}
+            return await _without_messages(peer, neighbour, lengths) if may_ask else [*lengths]
+
+        without_essential += await without_messages(parts.essential)
         if without_essential:
             answers.partial[neighbour] = [*dict.fromkeys(without_essential)]
             return
-        without_replaceable += await _without_messages(peer, neighbour, parts.replaceable)
+        without_replaceable += await without_messages(parts.replaceable)
         if without_replaceable and not await is_self_contained(peer, mirror):
             answers.dependent[neighbour] = [*dict.fromkeys(without_replaceable)]
         else:
@@ -145,13 +149,13 @@ async def _without_blobs(peer: Peer, neighbour: FeedId, parts: dict[FeedId, _Par
 
 
 async def _without_messages(
-    peer: Peer, neighbour: FeedId, parts: dict[FeedId, _Part]
+    peer: Peer, neighbour: FeedId, lengths: dict[FeedId, int]
 ) -> list[FeedId]:
-    """Return the people whose feeds a neighbour does not serve as far as a copy needs them."""
+    """Return the people whose feeds a neighbour does not serve up to these lengths."""
     return [
         feed
-        for feed, part in parts.items()
-        if part.sequence and not await peer.serves_message(neighbour, feed, part.sequence)
+        for feed, length in lengths.items()
+        if not await peer.serves_message(neighbour, feed, length)
     ]
 
 

@@ -88,7 +88,9 @@ async def _publish_missing(peer: Peer, mirror: Mirror) -> tuple[list[MsgId], int
     if len(files) > limits.STAND_IN_FILES_MAX:
         raise ApiError("limit", N_("The former maintainers have made too many pushes for this."))
     missing = reached - available
-    if not missing and _is_described(mirror, files):
+    # A fork may depend only on outsiders of its upstreams, whose republications describe them.
+    needs_stand_ins = bool(outsiders_of(mirror.lineage[-1])) and not _is_described(mirror, files)
+    if not (missing or needs_stand_ins):
         return [], 0
     return await publish_republication(peer, mirror, available, files), len(missing)
 
