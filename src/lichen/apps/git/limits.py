@@ -23,6 +23,7 @@ PERIODS_MAX = 100  # earlier thresholds that still apply: each ref is decided on
 RECENT_CLAIMS_MAX = 20  # pushes to a ref that a proposal can approve after their authors' next one
 STAND_INS_PER_FILE_MAX = 500  # pushes that one file describes: each is smaller than its message
 STAND_IN_FILES_MAX = 20  # such files of one republication: their links must fit into a message
+LINKING_STAND_INS_MAX = 1_000  # described pushes that do not count: anybody can make any number
 REPUBLICATIONS_MAX = 3  # tried from the newest, while the files of one are missing or malformed
 UPSTREAMS_MAX = 16  # the depth of forks that is followed; each upstream is read with every fork
 REF_BYTES_MAX = 240  # a ref is a file name in a clone

@@ -5,12 +5,13 @@ A clone needs the messages and packs of former maintainers, which a block can ke
 
 - Its packs have the objects that the refs reach, and that the present maintainers' packs lack.
 - Its files ``standIns`` describe the former maintainers' updates that count. Each *stand-in* has
-  the id, author, links and refs of one such update, but no packs and no texts.
+  the id, author, links and refs of one such update, but no packs and no texts. Updates that do not
+  count have stand-ins without refs, because their links order the others.
 
-A reader uses a stand-in only in place of a message that it lacks, and applies the ordinary rules to
-it. So a republication is nobody's push or approval, moves no ref for a reader who has the messages,
-and follows later changes of the team. A reader without the messages has to take its author's word.
-It therefore counts only from somebody who could have moved the refs alone.
+Only a reader who lacks messages of a former maintainer uses stand-ins, and only in place of missing
+messages. The ordinary rules apply to them. So a republication is nobody's push or approval, moves
+no ref for the team, and follows later changes of the team. A reader without the messages has to
+take its author's word. It therefore counts only from somebody who could have moved the refs alone.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -23,7 +24,7 @@ from lichen.apps.git.content import Content, Update, parse_update
 from lichen.apps.git.limits import STAND_INS_PER_FILE_MAX
 from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_msg_id
+from lichen.feed.refs import is_feed_id, is_msg_id
 
 
 class _Entry(msgspec.Struct, frozen=True):
@@ -41,10 +42,9 @@ class Republication(msgspec.Struct, frozen=True):
 
     key: MsgId
     author: FeedId
-    covered: frozenset[FeedId]
-    """The former maintainers whose departure its author knew of."""
+    covered: dict[FeedId, int]
+    """The former maintainers whose departure its author knew of, each with ``Departure.last``."""
     stand_ins: list[Update]
-    """The stand-ins for their updates."""
 
 
 def is_valid_republication(update: Update, trust: Trust) -> bool:
@@ -64,9 +64,11 @@ def read_republication(update: Update, stand_ins: Iterable[Update], trust: Trust
     """
     assert update.team is not None, "a valid republication names a list"
     known_list = trust.lists[update.team]
-    covered = frozenset(feed for feed, left in trust.former.items() if left.number <= known_list)
+    covered = {feed: left.last for feed, left in trust.former.items() if left.number <= known_list}
     allowed = [
-        stand_in for stand_in in stand_ins if stand_in.author in covered and trust.counts(stand_in)
+        stand_in if trust.counts(stand_in) else replace(stand_in, refs={}, head=None)
+        for stand_in in stand_ins
+        if stand_in.author in covered or not trust.counts(stand_in)
     ]
     return Republication(update.key, update.author, covered, allowed)
 
@@ -74,7 +76,12 @@ def read_republication(update: Update, stand_ins: Iterable[Update], trust: Trust
 def with_stand_ins(
     updates: Sequence[Update], republication: Republication, received: Mapping[FeedId, int]
 ) -> list[Update]:
-    """Return the updates, and the stand-ins beyond the part of each feed that was ``received``."""
+    """Return the updates, and the stand-ins beyond the part of each feed that was ``received``.
+
+    A reader who has all that counts of the covered feeds gets no stand-in at all.
+    """
+    if all(received.get(feed, 0) >= last for feed, last in republication.covered.items()):
+        return [*updates]
     keys = {update.key for update in updates}
     missing = (
         stand_in
@@ -117,7 +124,7 @@ def parse_stand_ins(files: Iterable[bytes]) -> list[Update] | None:
             entries = msgspec.json.decode(data, type=list[_Entry])
         except (msgspec.DecodeError, UnicodeError, RecursionError):
             return None
-        has_ids = all(is_msg_id(entry.key) for entry in entries)
+        has_ids = all(is_msg_id(entry.key) and is_feed_id(entry.author) for entry in entries)
         if len(entries) > STAND_INS_PER_FILE_MAX or not has_ids:
             return None
         stand_ins += map(_parse_entry, entries)

@@ -5,15 +5,14 @@
 
 from pathlib import Path
 
-import msgspec
+from msgspec.structs import replace
 
 from lichen.apps.git import limits
 from lichen.apps.git.api import Republished
-from lichen.apps.git.content import HEADS, MaintainerList, Refs, Repo, Update
+from lichen.apps.git.content import HEADS, MaintainerList, Refs, Repo, Update, conflict_base
 from lichen.apps.git.process import lines_of, read_git
 from lichen.apps.git.remote.actions import publish_republication, push_lock
-from lichen.apps.git.repos import queries
-from lichen.apps.git.repos.ancestry import Ancestry
+from lichen.apps.git.repos import checks, queries
 from lichen.apps.git.repos.copies import republish_advice
 from lichen.apps.git.repos.mirror import Mirror, preview_mirror
 from lichen.apps.git.repos.plain_clone import (
@@ -44,9 +43,12 @@ async def republish(peer: Peer, repo: Repo) -> Republished:
             mirror = await _common_mirror(peer, repo)
             _check_may_republish(peer, mirror)
             outsiders = [feed for history in mirror.lineage for feed in outsiders_of(history)]
-            updates, object_count = await _publish_missing(peer, mirror) if outsiders else ([], 0)
+            people = [*dict.fromkeys(outsiders)]
+            if await is_self_contained(peer, mirror):
+                return Republished(people, [], 0, is_self_contained=True)
+            updates, object_count = await _publish_missing(peer, mirror)
             is_done = await is_self_contained(peer, await _common_mirror(peer, repo))
-            return Republished([*dict.fromkeys(outsiders)], updates, object_count, is_done)
+            return Republished(people, updates, object_count, is_done)
 
     return await finish(run())
 
@@ -88,9 +90,7 @@ async def _publish_missing(peer: Peer, mirror: Mirror) -> tuple[list[MsgId], int
     if len(files) > limits.STAND_IN_FILES_MAX:
         raise ApiError("limit", N_("The former maintainers have made too many pushes for this."))
     missing = reached - available
-    # A fork may depend only on outsiders of its upstreams, whose republications describe them.
-    needs_stand_ins = bool(outsiders_of(mirror.lineage[-1])) and not _is_described(mirror, files)
-    if not (missing or needs_stand_ins):
+    if not missing and _is_described(mirror, files):
         return [], 0
     return await publish_republication(peer, mirror, available, files), len(missing)
 
@@ -102,37 +102,37 @@ async def _object_ids(path: Path, *command: str, data: bytes = b"") -> set[bytes
 
 
 async def stand_ins_for(mirror: Mirror, reached: set[bytes]) -> list[Update]:
-    """Return the former maintainers' updates that count, reduced to the ``reached`` objects."""
+    """Return the updates of all but the maintainers, reduced to the ``reached`` objects.
+
+    Of an update that does not count only the links remain, which order the others.
+    """
     history = mirror.lineage[-1]
-    ancestry = Ancestry(mirror.path)
+    updates = [update for update in history.updates if update.author not in history.trust.counted]
+    uncounted = [update.key for update in updates if not history.counts_update(update)]
+    linking = set(uncounted[-limits.LINKING_STAND_INS_MAX :])
     stand_ins = []
-    for update in history.updates:
-        if update.author not in history.trust.former or not history.counts_update(update):
-            continue
-        refs: Refs = {}
-        for name, sha in update.refs.items():
-            if sha is None or sha.encode() in reached:
-                refs[name] = sha
-            # With a threshold, a push that no ref reaches has still approved the commits below it.
-            elif name.startswith(HEADS) and history.trust.threshold_of(update) > 1:
-                values = [claim.sha for claim in history.claims if claim.name == name]
-                candidates = [value for value in values if value and value.encode() in reached]
-                if approved := await _furthest_below(sha, candidates, ancestry):
-                    refs[name] = approved
-        stand_ins.append(msgspec.structs.replace(update, refs=refs))
+    for update in updates:
+        if history.counts_update(update):
+            stand_ins.append(replace(update, refs=await _reached_refs(mirror, update, reached)))
+        elif update.key in linking:
+            stand_ins.append(replace(update, refs={}, head=None))
     return stand_ins
 
 
-async def _furthest_below(commit: str, candidates: list[str], ancestry: Ancestry) -> str | None:
-    """Return the furthest of the candidates that ``commit`` contains; None if it contains none."""
-    if len(candidates) > Ancestry.SINGLE_QUERIES_MAX:
-        await ancestry.load({commit, *candidates})
-    furthest = None
-    for candidate in candidates:
-        is_passed = furthest is not None and await ancestry.contains(furthest, candidate)
-        if not is_passed and await ancestry.contains(commit, candidate):
-            furthest = candidate
-    return furthest
+async def _reached_refs(mirror: Mirror, update: Update, reached: set[bytes]) -> Refs:
+    """Return the refs of an update without the values whose objects are not republished."""
+    refs: Refs = {}
+    for name, sha in update.refs.items():
+        if sha is None or sha.encode() in reached:
+            refs[name] = sha
+        # With a threshold, a push that no ref reaches may still have approved the branch's value.
+        # An older commit must not take its place: that would be a vote for going back.
+        elif name.startswith(HEADS) and mirror.trust.threshold_of(update) > 1:
+            for ref, value in mirror.refs.items():
+                is_value_of_branch = name in {ref, conflict_base(ref)}
+                if is_value_of_branch and await checks.contains(mirror.path, sha, value):
+                    refs[name] = value
+    return refs
 
 
 def _is_described(mirror: Mirror, files: list[bytes]) -> bool:
