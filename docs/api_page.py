@@ -107,6 +107,7 @@ OWN_GROUPS = {
     "State of the peer": "status",
     "Health": "health",
     "Stopping": "stop",
+    "Shared paths": "shared_paths",
     "Allowing publishing": "pause",
     "Blobs": "blobs",
     "Connections": "connections",
