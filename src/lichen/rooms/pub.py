@@ -22,11 +22,13 @@ from lichen.rooms import adoption, limits
 from lichen.rooms.database import ServerDatabase
 from lichen.rooms.pub_health import problems_of_peer
 from lichen.rooms.server import Server
-from lichen.store.maintenance.servers import DOUBTS_PUB_FILE
+from lichen.store.maintenance.files import RESTORED_FILE
 from lichen.store.views.rows import decode_row
 
 HOPS_DEFAULT = 1
 """By default, a pub stores only the feeds of its members."""
+_HAS_RUN = "pub-records-applied"
+"""A setting of the peer: a pub that records what it has applied has run on this folder."""
 _FOLLOWED = 1
 _BLOCKED = -1
 _NEITHER = -2
@@ -54,13 +56,16 @@ class Pub(Server):
         """Record the whole feed as applied, for a database that an earlier release ran with here.
 
         Those releases kept no record, so a removal that they have yet to publish looks like a
-        follow that an old copy lacks. Only the history of the folder tells the two apart.
+        follow that an old copy lacks. Only the history of the folder tells the two apart: their
+        backups lacked the database, and their manual said to copy it back by hand.
         """
         local = self._service.store.local
         is_unrecorded = adoption.has_adopted(self.db) and adoption.applied_sequence(self.db) is None
-        if is_unrecorded and self._may_publish and not local.setting(DOUBTS_PUB_FILE):
+        was_restored = (self._service.home.directory / RESTORED_FILE).exists()
+        may_be_old_copy = was_restored or local.setting(_HAS_RUN) or not self._may_publish
+        if is_unrecorded and not may_be_old_copy:
             self.db.settings.put(adoption.APPLIED, str(self._own_sequence))
-        local.set_setting(DOUBTS_PUB_FILE, True)
+        local.set_setting(_HAS_RUN, True)
 
     @property
     def _own_sequence(self) -> int:

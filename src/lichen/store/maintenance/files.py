@@ -25,6 +25,8 @@ HOST_FOLDERS = (HOSTING_FOLDER, "devices")
 """What the restore of a host can add. Devices come only with the last backup before a move."""
 RESTORING_FILE = "restoring"
 """Exists from before the first step of a restore until after its last."""
+RESTORED_FILE = "restored"
+"""What that file is then renamed to. A pub learns from it that its database may be an old copy."""
 SCHEMAS: Mapping[str, Schema] = {
     LOG_FILE: LOG_SCHEMA,
     LOCAL_FILE: LOCAL_SCHEMA,

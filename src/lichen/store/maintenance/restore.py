@@ -1,6 +1,6 @@
 """Restoring a backup into an empty folder.
 
-The folder is marked first, and the mark is removed last. Everything else refuses a marked folder,
+The folder is marked first, and the mark is renamed last. Everything else refuses a marked folder,
 so an interrupted restore can be repeated and no new identity is created there.
 
 The backup is checked before anything is copied: the manifest, each file's hash and format, and that
@@ -29,6 +29,7 @@ from lichen.store.maintenance.backup import (
 from lichen.store.maintenance.files import (
     HOST_FOLDERS,
     LOCAL_FILE,
+    RESTORED_FILE,
     RESTORING_FILE,
     SCHEMAS,
     SECRET_FILE,
@@ -49,7 +50,6 @@ from lichen.store.maintenance.restored_blobs import write_blob
 from lichen.store.maintenance.servers import (
     SERVER_FORMAT,
     RestoredServer,
-    doubt_pub_file,
     prepare_restored_server,
 )
 from lichen.store.origin import ORIGIN_FILE, forget_origin
@@ -70,7 +70,7 @@ from lichen.words import N_
 BLOBS_AT_ONCE = 20
 """Blobs between two progress reports."""
 _KNOWN_FILES = frozenset({*DATABASES, SECRET_FILE})
-NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, "config.toml"})
+NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, RESTORED_FILE, "config.toml"})
 """A folder with only these files counts as empty."""
 _OTHER_HOME_HINT = N_("Choose another one with --home.")
 
@@ -138,7 +138,7 @@ class Restore:
             if not os.path.isdir(self.backup):  # noqa: PTH112 (never raises)
                 words = N_("The disk with the backup was removed during the restore.")
                 raise BackupRefused(words, reconnect_hint(self.backup))
-            remove_file(self._mark)
+            replace_file(self._mark, self._directory / RESTORED_FILE)
             flush_folder(self._directory)
 
     def _undo(self) -> None:
@@ -226,7 +226,6 @@ class Restore:
             with closing(open_for_writing(scratch, LOCAL_SCHEMA)) as local, durable(local):
                 forget_beeps_default(local)
             self.links_closed = close_friend_links(scratch)
-            doubt_pub_file(scratch)
         if name in SERVER_FILES:
             self.server = prepare_restored_server(scratch, name, self.manifest.own_sequence)
         if name in DATABASES:

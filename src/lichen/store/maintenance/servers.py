@@ -14,15 +14,12 @@ import apsw
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.store.local import LOCAL_SCHEMA
-from lichen.store.schema import durable, open_file, open_for_writing
+from lichen.store.schema import durable, open_file
 from lichen.store.server_files import PUB_FILE
 
 SERVER_FORMAT = 1
 RESTORED = "restored"
 """The setting of a server's database that holds its ``RestorePoint``."""
-DOUBTS_PUB_FILE = "doubts-pub-file"
-"""A setting of ``local.db``: a ``pub.db`` of Lichen 0.5.0 or earlier here may be an old copy."""
 
 
 class RestorePoint(msgspec.Struct, frozen=True):
@@ -95,12 +92,3 @@ def _open_invites(db: apsw.Connection) -> list[RestoredInvite]:
         (time.time(),),
     )
     return [RestoredInvite(*row) for row in rows]
-
-
-def doubt_pub_file(local_path: Path) -> None:
-    """Set ``DOUBTS_PUB_FILE`` in a restored ``local.db``.
-
-    Backups of Lichen 0.5.0 and earlier lack ``pub.db``, and their manual said to copy it back.
-    """
-    with closing(open_for_writing(local_path, LOCAL_SCHEMA)) as db, durable(db):
-        db.execute("REPLACE INTO settings VALUES (?, 'true')", (DOUBTS_PUB_FILE,))
