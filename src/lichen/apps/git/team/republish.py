@@ -128,10 +128,11 @@ async def _reached_refs(mirror: Mirror, update: Update, reached: set[bytes]) -> 
         # With a threshold, a push that no ref reaches may still have approved the branch's value.
         # An older commit must not take its place: that would be a vote for going back.
         elif name.startswith(HEADS) and mirror.trust.threshold_of(update) > 1:
-            for ref, value in mirror.refs.items():
-                is_value_of_branch = name in {ref, conflict_base(ref)}
-                if is_value_of_branch and await checks.contains(mirror.path, sha, value):
+            losers = [ref for ref in mirror.refs if conflict_base(ref) == name]
+            for value in filter(None, map(mirror.refs.get, (name, *losers))):
+                if await checks.contains(mirror.path, sha, value):
                     refs[name] = value
+                    break
     return refs
 
 
