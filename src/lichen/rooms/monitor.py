@@ -22,6 +22,7 @@ from lichen.rooms import limits
 from lichen.rooms.database.sqlite import FREE_UP_SPACE
 from lichen.rooms.server import Server
 from lichen.store.errors import DISK_FULL, reason_of
+from lichen.system.drives import has_space
 from lichen.system.files import remove_file
 from lichen.words import N_, phrase_of
 
@@ -124,7 +125,5 @@ def _fill_reserve(directory: Path) -> None:
 
 def _require_space(directory: Path, size: int) -> None:
     """Raise ``OSError`` unless the disk of a folder has space for a new file of this size."""
-    disk = os.statvfs(directory)
-    lacks_inodes = disk.f_files > 0 and disk.f_favail == 0  # some file systems count none
-    if lacks_inodes or disk.f_bavail * disk.f_frsize < size:
+    if not has_space(directory, size):
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))

@@ -150,3 +150,22 @@ if sys.platform == "win32":
             *_, flags, kind = win32api.GetVolumeInformation(root)
             is_remote = win32file.GetDriveType(root) == win32file.DRIVE_REMOTE
         return Volume(REMOTE if is_remote else kind.lower(), flags)
+
+
+def is_read_only(path: Path) -> bool:
+    """Return whether a path is mounted read-only; False on Windows. Raises ``OSError``."""
+    if sys.platform == "win32":
+        return False
+    return bool(os.statvfs(path).f_flag & os.ST_RDONLY)
+
+
+def has_space(folder: Path, size: int) -> bool:
+    """Return whether a folder's disk takes a new file of this size. Raises ``OSError``.
+
+    Only servers ask, which do not run on Windows. There the answer is always True.
+    """
+    if sys.platform == "win32":
+        return True
+    disk = os.statvfs(folder)
+    lacks_inodes = disk.f_files > 0 and disk.f_favail == 0  # some file systems count none
+    return not lacks_inodes and disk.f_bavail * disk.f_frsize >= size

@@ -17,6 +17,7 @@ import msgspec
 from lichen.node.errors import ApiError, is_missing_method
 from lichen.node.interface.requests import Caller, PathUse, Request
 from lichen.node.runtime.installation import replaced_error
+from lichen.system.drives import is_read_only
 from lichen.words import N_
 
 
@@ -60,12 +61,8 @@ def locate(path: str) -> Place:
     for missing_names, existing in enumerate((real, *real.parents)):
         with suppress(OSError):
             status = existing.stat()
-            return Place(f"{status.st_dev}:{status.st_ino}", missing_names, _is_read_only(existing))
+            return Place(f"{status.st_dev}:{status.st_ino}", missing_names, is_read_only(existing))
     return Place("", len(real.parts), is_read_only=False)  # a drive that Windows does not have
-
-
-def _is_read_only(path: Path) -> bool:
-    return hasattr(os, "statvfs") and bool(os.statvfs(path).f_flag & os.ST_RDONLY)
 
 
 async def require_shared(peer: Caller, path: str, use: PathUse) -> None:
