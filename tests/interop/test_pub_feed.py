@@ -112,11 +112,14 @@ def test_pubs_peer_and_stay_peers(
         run(north, "pub", "invite")
         north.stop()
         writer.publish({"type": "post", "text": "While the north pub was off"})
-        north.start("--hops", "2")
+        north.start()
         wait_until(lambda: len(run(north, "log", "--author", writer.feed)) == 2)
         change(north, "remove", south.feed)
         contacts = [content for content in contents(north) if content["type"] == "contact"]
         assert [contact["following"] for contact in contacts] == [True, False]
+        wait_until(lambda: north.metric("connections") == 0)
+        north.stop()
+        assert run(north, "addresses") == []
     finally:
         north.kill()
         south.kill()

@@ -61,7 +61,12 @@ def test_each_later_message_overrules_the_database(
 @pytest.mark.parametrize("value", STATES)
 @pytest.mark.parametrize(
     ("changes", "state"),
-    [("ban", "banned"), ("remove", "stranger"), ("add", "member"), ("ban unban", "stranger")],
+    [
+        ("ban", "banned"),
+        ("remove", "stranger"),
+        ("remove add", "member"),
+        ("ban unban", "stranger"),
+    ],
 )
 def test_an_unpublished_change_holds_until_it_is_published(
     db: ServerDatabase, changes: str, state: str, value: int
@@ -85,8 +90,7 @@ def test_a_change_during_publishing_stays_unpublished(db: ServerDatabase) -> Non
 
 
 def test_a_later_ban_ends_the_role_sessions_and_invites(db: ServerDatabase) -> None:
-    db.members.add(ANNA, Role.ADMIN)
-    db.unpublished.forget(db.unpublished.numbers()[ANNA])
+    db.members.add(ANNA, Role.ADMIN)  # a role is no change that the feed lacks
     token = db.sessions.begin(ANNA)
     db.invites.create(ANNA)
     apply(db, FOLLOW, sequence=11)

@@ -55,6 +55,7 @@ def test_a_running_server_comes_back_whole(tmp_path: Path, kind: str) -> None:
         assert member not in restored.stdout
         assert "Choir" in restored.stdout
         assert f"lichen {kind} invites --revoke-restored --home {server.home}" in restored.stdout
+        assert "Repeat any later changes" in restored.stderr
         assert ("allow-publishing" in restored.stderr) == (kind == "pub")
 
         assert server.start().address == address
@@ -128,7 +129,7 @@ def test_an_encrypted_backup_of_a_pub_has_its_database(tmp_path: Path) -> None:
 
 
 def test_a_restored_pub_signs_nothing_until_publishing_is_allowed(tmp_path: Path) -> None:
-    banned = Caller().id
+    banned, member = Caller().id, Caller().id
     with LichenRoom(tmp_path, "pub") as pub:
         wait_until(lambda: pub.metric("messages") == 1)
     run(pub.home, "pub", "ban", banned)
@@ -136,9 +137,15 @@ def test_a_restored_pub_signs_nothing_until_publishing_is_allowed(tmp_path: Path
     shutil.rmtree(pub.home)
     run(pub.home, "restore", tmp_path / "backup")
     with pub, pub.browser() as browser:
-        wait_until(lambda: browser.get("/health").status_code == 503)  # it has tried
+        wait_until(lambda: browser.get("/health").status_code == 503)
+        (problem,) = json.loads(run_command(pub.home, "health", "--json").stdout)["problems"]
+        assert f"lichen allow-publishing --home {pub.home}" in problem["words"]
+        run(pub.home, "pub", "add", member)
+        wait_until(lambda: "joined" in pub.printed)  # the pub has seen both changes
         assert pub.metric("messages") == 1
         run(pub.home, "allow-publishing", SENTENCES["guard"])
-        wait_until(lambda: pub.metric("messages") == 2)
-        content = run(pub.home, "log")[-1]["value"]["content"]
-    assert (content["contact"], content["blocking"]) == (banned, True)
+        wait_until(lambda: pub.metric("messages") == 3)
+        wait_until(lambda: browser.get("/health").status_code == 200)
+        contents = [message["value"]["content"] for message in run(pub.home, "log")[1:]]
+    blocking = {content["contact"]: content["blocking"] for content in contents}
+    assert blocking == {banned: True, member: False}

@@ -11,6 +11,7 @@ import pytest
 import structlog
 from callers import Caller
 from commanding import run_command
+from lichen_peer import LichenPeer
 from lichen_room import LichenRoom
 from peers import PeerError, wait_until
 
@@ -131,3 +132,14 @@ def test_a_pub_says_that_it_lacks_the_commands_of_apps(tmp_path: Path) -> None:
         ended = run_command(pub.home, "hidden")
     assert (ended.returncode, "folder of a pub" in ended.stderr) == (1, True)
     assert "lichen pub --help" in ended.stderr
+
+
+def test_the_folder_of_a_stopped_pub_leads_back_to_the_pub(tmp_path: Path) -> None:
+    with LichenRoom(tmp_path, "pub") as pub:
+        assert run_command(pub.home, "hops").stdout.split() == ["1"]
+        code = pub.invite()
+    start = f"lichen --home {pub.home} pub start"
+    assert start in run_command(pub.home, "join", code).stderr
+    peer = LichenPeer(pub.home).start()
+    peer.stop()
+    assert start in peer.printed

@@ -100,10 +100,7 @@ def wait_notice(db: ServerDatabase, directory: Path) -> str:
     """Return what a pub that may not publish waits for, with the command that ends the wait."""
     command = shell.join(["lichen", "allow-publishing", "--home", str(directory)])
     if has_adopted(db):
-        return N_(
-            "The pub accepts invites once it runs and you have confirmed: {command}",
-            command=command,
-        )
+        return N_("The pub accepts invites once you have confirmed: {command}", command=command)
     return N_(
         "The pub keeps the follows, blocks and name in its feed. It lists its members and bans, "
         "and accepts invites, once it runs and you have confirmed: {command}",

@@ -11,7 +11,7 @@ from lichen.api.requests.health import Problem
 from lichen.features.invites.friend_links import REFUSALS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, Message
-from lichen.gossip.events import DisclosureChanged, PeerDismissed
+from lichen.gossip.events import FROM_INVITE, AddressForgotten, DisclosureChanged, PeerDismissed
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites.guests import Guests
 from lichen.node.net.links import Link
@@ -147,22 +147,23 @@ class Pub(Server):
                 shell.deliver(PeerDismissed(connected.peer))
         async with self._service.lock("pub"):
             await self._apply_feed()
+            if not self._may_publish:  # this fails the health check, and is retried
+                notice = adoption.wait_notice(self.db, self._service.home.directory)
+                raise ApiError("refused", notice)
             await self._publish_members()
+        self._leave_former_peers()
         await self._describe(self.db.settings.name, self.db.settings.policy.description)
 
     async def _apply_feed(self) -> None:
-        """Apply the own messages that the database lacks, also those that arrive meanwhile.
-
-        Raises ApiError if the database has no record yet, and the feed may be incomplete.
-        """
+        """Apply the own messages that the database lacks, also those that arrive meanwhile."""
         service = self._service
         applied = adoption.applied_sequence(self.db)
-        if applied is None:
+        if not adoption.has_adopted(self.db):
             if not self._may_publish:
-                raise ApiError("refused", adoption.wait_notice(self.db, service.home.directory))
+                return  # an old server may still be writing this feed
             with automatic():
                 await service.gate.prepare([])  # reads the rest of an old server's log
-        elif applied > self._own_sequence and not self._may_publish:
+        elif applied and applied > self._own_sequence and not self._may_publish:
             return  # the log is older than the database, and peers may still send the rest
         while applied != self._own_sequence:
             with store_errors():
@@ -180,10 +181,18 @@ class Pub(Server):
         wanted = {member.id: _FOLLOWED for member in self.db.members.all()}
         wanted |= {ban.id: _BLOCKED for ban in self.db.members.bans()}
         await self._publish(dict.fromkeys(self._ended(wanted), _NEITHER) | wanted)
-        # While the feed may be incomplete, a message that is yet to arrive may contradict a change.
-        if last_change and self._may_publish:
-            await self._apply_feed()
+        if last_change:
+            await self._apply_feed()  # first, or an older message could overrule a change
             await self.db.write(self.db.unpublished.forget, last_change)
+
+    def _leave_former_peers(self) -> None:
+        """Stop dialling the pubs that were joined by an invite, and then removed or banned."""
+        for saved in self._service.store.local.addresses():
+            relation = self._shell.core.graph.value(self.site.id, saved.peer)
+            if saved.source == FROM_INVITE and relation in (_NEITHER, _BLOCKED):
+                self._shell.deliver(AddressForgotten(saved.address))
+                self._service.candidates.forget(saved.peer)  # the feed still has its address
+                self._shell.deliver(PeerDismissed(saved.peer))
 
     def _ended(self, wanted: Mapping[FeedId, int]) -> list[FeedId]:
         """Return the feeds that the pub follows or blocks in public, and no longer should.

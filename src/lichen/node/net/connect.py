@@ -43,9 +43,10 @@ async def reach(context: Context, address: events.Address) -> None:
 def require_running(context: Context) -> None:
     """Raise ApiError if the data folder is open without a network."""
     if not context.is_listening:
-        raise ApiError(
-            "unreachable", N_("A running peer is needed to connect."), N_("Start one: lichen start")
-        )
+        hint = N_("Start one: lichen start")
+        if context.root_home.server_kind == "pub":
+            hint = N_("Next: {command}", command=context.root_home.start_command)
+        raise ApiError("unreachable", N_("A running peer is needed to connect."), hint)
 
 
 def refuse_blocked(context: Context, peer: FeedId) -> None:

@@ -148,6 +148,12 @@ class Home(msgspec.Struct, frozen=True):
         return "pub" if name == PUB_FILE else "room"
 
     @property
+    def start_command(self) -> str:
+        """Return the command line that starts the peer, room or pub of this folder."""
+        kind = [self.server_kind] if self.server_kind else []
+        return shell.join(["lichen", "--home", str(self.directory), *kind, "start"])
+
+    @property
     def has_secret(self) -> bool:
         """Return whether the secret file exists."""
         return os.path.exists(self.secret)  # noqa: PTH110 (never raises)
@@ -201,11 +207,10 @@ def make_private_directory(path: Path) -> None:
             N_("Choose the folder itself with --home."),
         )
     if not is_ours:
-        raise ApiError(
-            "refused",
-            N_("{path} is not a folder of your own.", path=path),
-            N_("Move it away, or choose another place with --home."),
-        )
+        hint = N_("Move it away, or choose another place with --home.")
+        if os.path.exists(Home(path).secret):  # noqa: PTH110 (never raises)
+            hint = N_("Run the command as the user who owns it, for example with sudo -u.")
+        raise ApiError("refused", N_("{path} is not a folder of your own.", path=path), hint)
 
 
 def refuse_opening() -> None:

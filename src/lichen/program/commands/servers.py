@@ -291,7 +291,7 @@ def _introduce(session: Session, db: "ServerDatabase", listening: str, *, is_new
         words = _("A reverse proxy must pass {url} on to {listening}.")
         out.info(words.format(url=site.url, listening=listening))
     start = shell.join(["lichen", *session.named_home, site.kind])
-    if site.host in LOOPBACK_HOSTS:
+    if site.kind == "room" and site.host in LOOPBACK_HOSTS:
         out.info(_("To try a room on this computer, start Lichen with LICHEN_ALLOW_LOOPBACK=1."))
     _warn_if_private(session, site)
     out.info(_("Invite somebody: {command}").format(command=f"{start} invite"))
@@ -460,7 +460,8 @@ def invites_command(session: Session, revoke: int | None, revoke_restored: bool)
         if revoke is not None:
             db.invites.revoke(revoke)
         if revoke_restored:
-            db.invites.revoke_restored()
+            count = WORDS.number(db.invites.revoke_restored())
+            session.out.info(_("Invites revoked: {count}").format(count=count))
         header = ("#", _("Uses left"), _("Valid until"), _("Made by"), _("Note for moderators"))
         show_rows(
             session,

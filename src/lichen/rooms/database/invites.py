@@ -109,10 +109,14 @@ class Invites:
         ):
             raise ApiError("not-found", N_("This invite is not known here."))
 
-    def revoke_restored(self) -> None:
-        """Revoke the invites that came back with a backup. Those made since then stay open."""
+    def revoke_restored(self) -> int:
+        """Revoke the open invites that came back with a backup, and return how many those were."""
         last_restored = self._settings.restore_point.last_invite
-        self._db.run("UPDATE invites SET is_revoked = 1 WHERE number <= ?", last_restored)
+        with self._db.transaction():
+            numbers = [invite.number for invite in self.all() if invite.number <= last_restored]
+            for number in numbers:
+                self.revoke(number)
+        return len(numbers)
 
     def is_known(self, key: FeedId) -> bool:
         """Return whether a key belongs to an invite, even one that is no longer valid."""

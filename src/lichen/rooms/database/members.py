@@ -116,8 +116,6 @@ class Members:
                 note and parse_line(note),
                 feed,
             )
-            # Even an existing member: the feed may have a removal that has not arrived yet.
-            self._unpublished.add(feed)
 
     def remove(self, feed: FeedId) -> None:
         """Remove a member with aliases, open invites and sessions."""

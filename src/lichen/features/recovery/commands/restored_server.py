@@ -32,10 +32,13 @@ def describe_restored_server(out: Output, restored: Restored, server: RestoredSe
         revoke = command_line(server.kind, "invites", "--revoke-restored")
         out.text(_("To revoke them all: {command}").format(command=revoke))
     out.flush()
+    backup_time = WORDS.moment(restored.manifest.created_ms / 1000)
     if server.kind == "room":
-        words = _("Members, bans and names are as of {time}. Repeat any later changes.")
-        out.warning(words.format(time=WORDS.moment(restored.manifest.created_ms / 1000)))
+        words = _("Members, bans, names and settings are as of {time}. Repeat any later changes.")
+        out.warning(words.format(time=backup_time))
     else:
+        words = _("Roles, privacy mode and quotas are as of {time}. Repeat any later changes.")
+        out.warning(words.format(time=backup_time))
         words = _(
             "Never start the old pub again. Start this one, and let members connect, which brings "
             "back its later follows and bans. It signs nothing until you confirm: {command}"

@@ -84,6 +84,9 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
         session.out.warning(f"{WORDS.translate(missing.words)}\n{WORDS.translate(missing.remedy)}")
     for error in broken_commands():
         session.out.warning(error)
+    if session.home.server_kind == "pub":
+        words = _("This runs the pub's identity as an ordinary peer. To run the pub: {command}")
+        session.out.alert(words.format(command=session.home.start_command))
     chosen = msgspec.structs.replace(
         session.settings, has_lan=True, has_pubs=True, ssb_folder=folder
     )
