@@ -50,6 +50,12 @@ StartUnit = Callable[..., None]
 
 
 @pytest.fixture
+def tmp_path(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a short path. With a long one, the peer's socket would be in its read-only /tmp."""
+    return tmp_path_factory.mktemp("unit")
+
+
+@pytest.fixture
 def start_unit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[StartUnit]:
     """Return a function that starts the peer of the folder ``Ana``."""
     for name in ("tmp", "private-tmp", "home", "backups", "srv", "volume"):

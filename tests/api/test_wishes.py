@@ -21,7 +21,8 @@ activity.openRequest activity.requests activity.threads add backlinks.read blobs
 blobs.changes blobs.createWants blobs.pin blobs.rm blobs.room blobs.want bookmarks.list circles.get
 circles.list circles.minutes circles.people circles.previewReplacement conn.connect conn.disconnect
 conn.forget createWriteStream del ebt.block ebt.request friends.stream gatherings.reminders
-git.defaultBranch git.forget git.forks git.get git.issues.list git.issues.read git.list git.log
+git.defaultBranch git.forget git.forks git.get git.issues.list git.issues.missing git.issues.read
+git.list git.log
 git.open git.pulls.diff git.pulls.locate git.quota git.releases.list git.status git.sync git.who
 gossip.add
 gossip.changes gossip.connect gossip.disable gossip.disconnect gossip.enable gossip.ping

@@ -21,7 +21,7 @@ REVIEWED = {
     "git.issues.read": "id",
     "git.pulls.diff": "id revision since",
     # Its path names a file in a commit, and is never opened.
-    "git.issues.comment": "id verdict revision path line side recps text people",
+    "git.issues.comment": "id verdict revision path line side base recps text people",
     "social.post": "text root branch fork answers channel contentWarning people asWritten dryRun "
     "recps",
 }

@@ -4,7 +4,6 @@ import os
 import re
 from pathlib import Path
 
-from lichen.api.shared_paths import is_private_place, writable_folders
 from lichen.node.errors import ApiError
 from lichen.node.interface.shared_paths import not_shared, suggest_folder
 from lichen.system.mounts import is_hidden_from_system
@@ -45,6 +44,8 @@ def parse_backup_folder(typed: str, data_folder: Path) -> Path:
 
     A page has no command to compare places with, so the peer judges by its own mounts.
     """
+    from lichen.api.shared_paths import is_private_place  # noqa: PLC0415 (slow, and not for --help)
+
     path = parse_path(typed)
     if is_private_place(path, data_folder):
         raise _private_place(path, data_folder)
@@ -58,6 +59,8 @@ def refuse_hidden(path: Path, data_folder: Path) -> None:
 
 
 def _private_place(path: Path, data_folder: Path) -> ApiError:
+    from lichen.api.shared_paths import writable_folders  # noqa: PLC0415 (slow, and not for --help)
+
     folders = writable_folders(data_folder)
     hint = N_("Choose a disk or volume that the service or container of Lichen may use.")
     return ApiError("refused", not_shared(path), suggest_folder(folders[0]) if folders else hint)
