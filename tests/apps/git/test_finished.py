@@ -1,4 +1,4 @@
-"""A branch that was merged or deleted is no longer served to whoever pushed it."""
+"""A contributor's branch is served to its author until it is merged or deleted."""
 
 from pathlib import Path
 from typing import Any
@@ -22,7 +22,7 @@ def test_a_finished_branch_is_pruned(start_peer: Any, tmp_path: Path) -> None:
         """Push a branch of hers with one commit, which the owner fetches."""
         hers.git("switch", "-c", name, "origin/main")
         commit = hers.commit(name, {name: "1"})
-        hers.git("push", "-u", "origin", name)
+        hers.git("push", "origin", name)
         settle()
         ours.git("fetch", url, commit)
         return commit
@@ -55,10 +55,15 @@ def test_a_finished_branch_is_pruned(start_peer: Any, tmp_path: Path) -> None:
 
     hers.git("switch", "merged")
     hers.commit("More")
-    hers.git("push")
+    hers.git("push", "origin", "merged")
     assert branches() == {"begun", "merged"}
     hers.git("push", "origin", ":merged", ":begun")
     assert branches() == set()
+
+    hers.git("push", "origin", "HEAD:refs/for/main")
+    (requested,) = branches()
+    hers.git("pull", "origin", requested)
+    assert requested not in ours.git("ls-remote", "--heads", url)
 
     # As a maintainer, her branch is an ordinary one, which a colleague can delete.
     owner.call("git.who", {"repo": url, "add": [contributor.feed]})

@@ -38,7 +38,7 @@ def test_a_mirror_push_leaves_proposals_alone(start_peer: Any, tmp_path: Path) -
     before = set(ours.git("ls-remote", url).splitlines())
 
     published = owner.received(owner.feed)
-    copy.git("push", "--mirror")
+    assert b"[new" not in copy.run("git", "push", "--mirror").stderr
     assert owner.received(owner.feed) == published
 
     copy.git("tag", "v1", "main")
@@ -48,10 +48,25 @@ def test_a_mirror_push_leaves_proposals_alone(start_peer: Any, tmp_path: Path) -
 
     assert copy.run("lichen", "git", "create", "other").returncode == 0
     copy.git("push", "--mirror", "ssb")
+    published = owner.received(owner.feed)
+    for remote in "ssb", copy.git("remote", "get-url", "ssb"):
+        again = copy.run("git", "push", "--mirror", remote)
+        assert (again.returncode, b"[new" in again.stderr) == (0, False)
+    assert owner.received(owner.feed) == published
     assert copy.git("ls-remote", "--refs", "ssb").split()[1::2] == [
         "refs/heads/main",
         "refs/tags/v1",
     ]
+
+    contributor.wait_for({owner.feed: published})
+    theirs.git("fetch")
+    theirs.git("branch", "-m", "fix")
+    refused = theirs.run("git", "push", "--mirror", "origin")
+    assert (refused.returncode, b"[deleted]" in refused.stderr) == (1, False)
+    assert b"Only maintainers can delete main" in refused.stderr
+    theirs.git("branch", "main", "origin/main")
+    theirs.git("push", "--mirror", "origin")
+    assert "remotes" not in theirs.git("ls-remote")
 
     mistaken = ours.run("git", "push", "ssb", "main:refs/proposals/me/heads/main")
     assert (mistaken.returncode, b"not allowed" in mistaken.stderr) == (1, True)

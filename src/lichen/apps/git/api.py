@@ -436,7 +436,7 @@ class Open(StreamRequest[Opening]):
     wait: float | None = None
     """Seconds to wait at most for the next pack; by default until 10 after its last byte."""
     tracked: list[str] = []
-    """Branches that a fetch needs. One that is only the owner's proposal is offered too."""
+    """Branches to offer even if they are only the owner's proposals; ``refs/heads/*`` is all."""
 
 
 class PublishPush(RepoChange[Pushed]):

@@ -20,6 +20,7 @@ Refs = dict[str, str | None]
 """Maps ref names to object ids. None deletes the ref."""
 
 HEADS = "refs/heads/"
+ALL_BRANCHES = "refs/heads/*"
 PROPOSALS = "refs/proposals/"
 REQUESTS = "refs/for/"
 REQUEST_PREFIX = "pr-"

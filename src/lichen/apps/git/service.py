@@ -11,7 +11,7 @@ from msgspec.structs import asdict, replace
 from lichen.appkit.member_names import member_names
 from lichen.appkit.readers import old_key_reads, old_readers
 from lichen.apps.git import api, limits, rules
-from lichen.apps.git.content import HEADS, Repo, is_sha, listed, parse_update
+from lichen.apps.git.content import ALL_BRANCHES, HEADS, Repo, is_sha, listed, parse_update
 from lichen.apps.git.issues import service as issues
 from lichen.apps.git.process import no_git_hosting
 from lichen.apps.git.remote.actions import publish_push, pushable_refs, set_default_branch
@@ -261,12 +261,16 @@ async def _dropped_commits(mirror: Mirror) -> list[str]:
 
 
 def _tracked_proposals(mirror: Mirror, own: FeedId, tracked: list[str]) -> dict[str, str]:
-    """Return own proposals of new branches. After ``push -u``, ``git pull`` fails without them."""
-    # Only open proposals: a branch that is merged or deleted must go with ``fetch --prune``.
-    mine = {
-        claim.name: claim for claim in mirror.resolved.proposals.values() if claim.author == own
+    """Return the owner's open proposals of new refs that ``tracked`` names, by their plain names.
+
+    Without them, ``git pull`` fails on a pushed branch, and ``git fetch --prune`` removes it.
+    """
+    found = {
+        claim.name: str(claim.sha)
+        for claim in mirror.resolved.proposals.values()
+        if claim.author == own and claim.name not in mirror.refs
+        if claim.name in tracked or (ALL_BRANCHES in tracked and claim.name.startswith(HEADS))
     }
-    found = {name: str(mine[name].sha) for name in mine.keys() & {*tracked} - mirror.refs.keys()}
     clashing = rules.clashing({*mirror.refs, *found})
     return {name: found[name] for name in found.keys() - {*clashing, *clashing.values()}}
 

@@ -13,6 +13,7 @@ from lichen.words import N_
 PUSHING_VERSION_MIN = (2, 29)
 """Earlier versions have no ``proc-receive`` hook."""
 ALLOW_SUBMODULES = "git config --global protocol.ssb.allow always"
+_REMOTES = "refs/remotes/"
 
 
 def ask_git(*arguments: str, environment: Mapping[str, str] | None = None) -> str:
@@ -44,23 +45,20 @@ def current_branch(commands: Sequence[Sequence[str]]) -> str:
     return name if name in at_head or not renamed else renamed[0]
 
 
-def copied_proposals(commands: Sequence[Sequence[str]]) -> set[str]:
-    """Return the pushed refs that are only the clone's copies of proposals, as with ``--mirror``.
+def copied_refs(commands: Sequence[Sequence[str]], url: str) -> dict[str, str]:
+    """Return the pushed refs that a clone only copies from Lichen, with their values.
 
-    Lichen derives such refs from people's pushes, so nobody can publish one. Any other push to
-    such a name is a mistake, which the peer refuses.
+    ``--mirror`` pushes them too: proposals, which Lichen derives from people's pushes, and the
+    tracking refs of the repository at ``url``. A push of anything else to such a name is no copy.
     """
-    pushed = {(new, ref) for _old, new, ref in commands if ref.startswith(PROPOSALS)}
+    pushed = {ref: new for _old, new, ref in commands if ref.startswith((PROPOSALS, _REMOTES))}
     if not pushed:
-        return set()
-    local = ask_git("for-each-ref", "--format=%(objectname) %(refname)", PROPOSALS).split("\n")
-    return {ref for new, ref in pushed if f"{new} {ref}" in local}
-
-
-def tracked_branches() -> list[str]:
-    """Return the remote branches from which the user's branches pull."""
-    lines = ask_git("config", "--get-regexp", r"^branch\..*\.merge$").splitlines()
-    return [name for line in lines if (name := line.partition(" ")[2]).isprintable()]
+        return {}
+    remotes = (line.split() for line in ask_git("remote", "--verbose").splitlines())
+    tracking = [f"{_REMOTES}{name}/" for name, *address in remotes if url in address]
+    copies = ask_git("for-each-ref", "--format=%(objectname) %(refname)", PROPOSALS, *tracking)
+    lines = set(copies.split("\n"))
+    return {ref: new for ref, new in pushed.items() if f"{new} {ref}" in lines}
 
 
 def is_cloning() -> bool:

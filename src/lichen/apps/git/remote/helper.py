@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO
 
 from lichen.api.socket_client import running_peer
 from lichen.appkit.peer_paths import require_same_data_folder
+from lichen.apps.git.content import ALL_BRANCHES
 from lichen.apps.git.process import find_git
 from lichen.apps.git.remote import checks
 from lichen.apps.git.remote.hook_folder import hook_folder
@@ -140,7 +141,7 @@ async def _open(client: "Client", url: str, is_quiet: bool, **members: Any) -> d
 def _fetch(url: str, is_quiet: bool, program: str) -> None:
     async def open_repo() -> dict[str, Any]:
         async with _connect() as client:
-            return await _open(client, url, is_quiet, tracked=checks.tracked_branches())
+            return await _open(client, url, is_quiet, tracked=[ALL_BRANCHES])
 
     opened = asyncio.run(open_repo())
     path = Path(opened["path"])
@@ -189,10 +190,11 @@ async def _publish(
     ``unmerged`` are the warnings from before the push, which still hold if it fails.
     """
     names = [name for _old, _new, name in request["commands"]]
-    if left_out := checks.copied_proposals(request["commands"]):
-        _print(N_("The refs under refs/proposals are left out: Lichen makes them from pushes."))
+    left_out = checks.copied_refs(request["commands"], request["repo"])
+    if left_out:
+        _print(N_("Copies of proposals and of this remote's branches are left out."))
         request["commands"] = [move for move in request["commands"] if move[2] not in left_out]
-    if not is_quiet:
+    if request["commands"] and not is_quiet:
         _print(N_("Packing and publishing…"))
     try:
         done: Any = await client.call("git.push", request)
@@ -205,6 +207,9 @@ async def _publish(
     report = []
     for name in names:
         report.append(f"ok {name}")
+        if name in left_out:
+            # Git knows no "skipped", and a refusal fails the push. So report the ref as unchanged.
+            report.append(f"option old-oid {left_out[name]}")
         if name in done["reported"]:
             report.append(f"option refname {done['reported'][name]}")
     return report
