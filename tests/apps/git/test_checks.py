@@ -118,11 +118,8 @@ def test_activity_has_what_concerns_the_owner(visit: Any, project: Any, writer: 
             ("{name} merged a pull request", "tools: Mine", False),
         }
         page = (await site.get("/activity")).text
-        assert [text in page for text in ("notes: Crash", "Approved.", "Spam")] == [
-            True,
-            True,
-            False,
-        ]
+        texts = "notes: Crash", "approved a pull request", "Approved.", "Spam"
+        assert [text in page for text in texts] == [True, True, False, False]
 
     visit(scene)
 

@@ -9,6 +9,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of
 from lichen.feed.foreign import is_meant_private
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posts import is_of_repository
 from lichen.feed.refs import is_msg_id
 from lichen.people.abouts import link_of, parse_about
 from lichen.people.rules import NAME_CHARACTERS_MAX
@@ -152,6 +153,9 @@ def excerpt_of(content: JsonValue) -> str:
 
 def _post(key: MsgId, content: Content, received_ms: float, interests: Interests) -> Concern | None:
     thread = thread_of(key, content)
+    # The git app lists a review of the owner's pull request, with its verdict.
+    if "review" in content and is_of_repository(content) and thread in interests.written:
+        return None
     mentions = content.get("mentions")
     since_ms = min(
         interests.joined.get(thread, received_ms), interests.followed.get(thread, received_ms)

@@ -2,8 +2,8 @@
 
 Maintainers hear of what is opened and merged. Whoever has written in an issue, or is mentioned or
 assigned there, hears of the rest. Activity itself lists public comments, and the chat has those of
-a repository with fixed readers. A public review is such a comment, so only the author of the pull
-request gets an item with its verdict too.
+a repository with fixed readers. A public review is such a comment, except for the author of the
+pull request, who gets an item with its verdict instead.
 """
 
 import asyncio
