@@ -1,10 +1,12 @@
 """The base of a pull request: changing it, losing it, and what that does to reviews and merges."""
 
 from itertools import permutations
+from pathlib import Path
 from typing import Any
 
 import pytest
 from pull_requests import MAIN, change_as, issue_of, offer
+from working import Work, lichen_environment
 
 from lichen.apps.git.app import issue_path
 from lichen.apps.git.content import Message, Repo
@@ -52,6 +54,7 @@ def test_a_renamed_base_is_shown_with_its_remedy(visit: Any, project: Any, write
         assert "for an earlier base" in (await site.get(path)).text
         assert (await site.call("git.pulls.merge", {"id": key}))["refs"] == {TRUNK: commit}
         assert (await issue_of(made, key)).pull.base == "trunk"
+        assert (await site.get(path)).text.count("Base branch:") == 1
         await made.push({LOWER: start})
         with pytest.raises(ApiError, match="already merged"):
             await site.call("git.issues.edit", {"id": key, "base": "lower"})
@@ -74,8 +77,9 @@ def test_nobody_reviews_or_merges_for_a_base_they_have_not_seen(
         assert made.peer.id in (await issue_of(made, key)).reviews
         await change_as(made, author, key, base="main")
 
-        with pytest.raises(ApiError, match="base is now main"):
+        with pytest.raises(ApiError, match="base is now main") as refusal:
             await site.call("git.pulls.merge", {"id": key})
+        assert "--revision 1" in refusal.value.hint
         stale = await site.post(f"{path}/merge", {"revision": commit, "terms": terms})
         assert "has changed" in stale.text
         review = {"act": "publish", "text": "", "verdict": "approve", "seen_base": "lower"}
@@ -84,6 +88,34 @@ def test_nobody_reviews_or_merges_for_a_base_they_have_not_seen(
         assert (await site.call("git.pulls.merge", {"id": key}))["refs"] == {MAIN: commit}
 
     visit(scene)
+
+
+def test_a_change_of_the_base_says_that_reviews_are_void(
+    visit: Any, project: Any, writer: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"})
+        await made.push({LOWER: made.work.refs()[MAIN]})
+        key, _commit = await offer(made, writer(1))
+        assert "notes" not in await site.call("git.issues.edit", {"id": key, "base": "lower"})
+        await site.call("git.issues.comment", {"id": key, "verdict": "approve"})
+        edited = await site.call("git.issues.edit", {"id": key, "base": "main"})
+        assert "no longer count" in str(edited.get("notes"))
+
+    visit(scene)
+
+
+def test_the_command_lists_a_request_without_its_base(start_peer: Any, tmp_path: Path) -> None:
+    work = Work(tmp_path / "notes", lichen_environment(start_peer().home)).init()
+    work.run("lichen", "git", "create")
+    work.commit("First")
+    work.git("push", "ssb", "main", "main:lower")
+    for base in "main", "lower":
+        work.commit(f"For {base}")
+        work.git("push", "ssb", f"HEAD:refs/for/{base}")
+    work.git("push", "ssb", ":lower")
+    _heading, *rows = work.run("lichen", "git", "pr", "list").stdout.decode().splitlines()
+    assert ["Needs another base" in row for row in rows] == [True, False]
 
 
 def test_pushes_to_the_first_base_never_become_revisions(
@@ -126,7 +158,9 @@ def test_without_its_base_a_request_is_merged_in_the_default_branch(
         key, upper = await offer(made, writer(1), "lower")
         for refs in pushes:
             assert (await issue_of(made, key)).state == "open"
-            await made.push({name: value and upper for name, value in refs.items()})
+            push = await made.push({name: value and upper for name, value in refs.items()})
+            is_stranded = LOWER in refs and (await issue_of(made, key)).state == "open"
+            assert any(key[:9] in note and "--base" in note for note in push.notes) == is_stranded
         issue = await issue_of(made, key)
         assert (issue.state, issue.pull.base) == ("merged", base)
         assert ">offer<" in (await site.get(f"{issue_path(key)}/files")).text

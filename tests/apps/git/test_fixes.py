@@ -113,3 +113,26 @@ def test_a_private_request_leaves_public_issues_alone(visit: Any, project: Any) 
         assert {type(content) for content in site.own_messages()[count:]} == {str}
 
     visit(scene)
+
+
+@pytest.mark.parametrize(
+    "code",
+    ["`Fixes {}`", "``a ` fixes {}``", "```\nFixes {}\n```", "> ~~~\n> Fixes {}", "    Fixes {}"],
+)
+def test_code_neither_links_nor_closes(visit: Any, project: Any, writer: Any, code: str) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"})
+        quoted, fixed = [await open_issue(made, title) for title in "AB"]
+        examples = "\n\n".join(code.format(id_[:9]) for id_ in (quoted, fixed))
+        text = f"Mend\n\nA lone ` fixes {fixed[:9]}\n\n{examples}"
+        key, _commit = await offer(made, writer(1), text=text)
+        page = (await site.get(issue_path(key))).text
+        description = page.partition('class="voice"')[2].partition("</div>")[0]
+        assert issue_path(fixed) in description
+        assert quoted not in description
+        assert fixed not in description.partition("<code")[2]
+        assert issue_path(key) not in (await site.get(issue_path(quoted))).text
+        await site.call("git.pulls.merge", {"id": key})
+        assert [(await issue_of(made, id_)).state for id_ in (quoted, fixed)] == ["open", "closed"]
+
+    visit(scene)

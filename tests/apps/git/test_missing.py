@@ -43,7 +43,10 @@ def test_only_maintainers_references_count(visit: Any, project: Any, writer: Any
         assert await missing_of(elsewhere, "issue") == []
         root = repo_path(made.repo)
         assert f'name="who" value="{stranger.id}"' in (await site.get(f"{root}/issues")).text
-        assert "for the id of its author" in (await site.get(f"{root}/pulls")).text
+        open_list = (await site.get(f"{root}/pulls")).text
+        assert "1 closed one is missing here" in open_list
+        assert "for the id of its author" not in open_list
+        assert "for the id of its author" in (await site.get(f"{root}/pulls?state=closed")).text
         for text, hint in ((issue, "mirror add"), (old[:8], "Ask them"), (made_up, "Check the id")):
             with pytest.raises(ApiError) as error:
                 await queries.open_issue(made.peer, text)
@@ -85,7 +88,9 @@ def test_one_step_fetches_a_strangers_merged_request(start_peer: Any, tmp_path: 
     stranger.wait_for({owner.feed: owner.received(owner.feed)})
     strangers.commit("Offer")
     strangers.git("push", url, "HEAD:refs/for/main")
+    issue = stranger.call("git.issues.create", {"repo": url, "title": "Leak"})["id"]
     owner.wait_for({stranger.feed: stranger.received(stranger.feed)})
+    owner.call("git.issues.comment", {"id": issue, "text": "Seen"})
     owners.git("push", url, "main")
     member.connect(owner.address)
     member.wait_for({owner.feed: owner.received(owner.feed)})
@@ -98,9 +103,12 @@ def test_one_step_fetches_a_strangers_merged_request(start_peer: Any, tmp_path: 
     absent = json.loads(listed("--missing", "--json").stdout)
     assert (absent["author"], absent["state"]) == (stranger.feed, "merged")
     assert listed("--state", "all", "--json").stdout == b""
-    shown = listed()
+    counted = listed()
+    assert (counted.stdout, b"1 closed one is missing here" in counted.stderr) == (b"", True)
+    shown = listed("--state", "closed")
     assert absent["id"][:9] in shown.stdout.decode()
     assert f"lichen mirror add {stranger.feed}" in shown.stderr.decode()
+    assert b"Unknown" in members.run("lichen", "git", "issue", "list", url).stdout
     assert member.received(stranger.feed) == 0
 
     assert members.run("lichen", "mirror", "add", stranger.feed).returncode == 0

@@ -77,7 +77,8 @@ def test_a_newcomer_without_the_new_key_is_warned(start_peer: Any, tmp_path: Pat
     wait_until(lambda: old in newcomers.run("git", "ls-remote", url).stdout.decode(), 120)
     assert NO_KEY in newcomers.run("git", "clone", "-q", url, ".").stderr.decode()
     assert newcomers.git("rev-parse", "HEAD") == old
-    for command in "git pull", "lichen git who", "lichen git log", "lichen git sync":
+    names = "who", "log", "issue list", "pr list", "sync"
+    for command in "git pull", *(f"lichen git {name}" for name in names):
         assert NO_KEY in newcomers.run(*command.split()).stderr.decode(), command
     synced = newcomers.run("lichen", "git", "sync")
     assert (synced.returncode, b"is incomplete" in synced.stdout) == (3, True)

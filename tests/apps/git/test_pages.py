@@ -208,3 +208,33 @@ def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
         assert (await git.get(root + ADVERTISE, auth=("git", own))).status_code == 401
 
     visit(scene)
+
+
+@pytest.mark.parametrize(("date", "has_date"), [("0", True), ("99999999999999", False)])
+def test_a_commit_with_an_odd_date(visit: Any, project: Any, date: str, has_date: bool) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"})
+        made.work.git(
+            "commit", "--amend", "--no-edit", "--author=Odd <o@x>", f"--date=@{date} +0000"
+        )
+        await made.push()
+        for path in "", "/commits", f"/commit/{made.work.git('rev-parse', 'HEAD')}":
+            page = (await site.get(repo_path(made.repo) + path)).text
+            after_author = page.partition("<bdi>Odd</bdi>")[2]
+            assert after_author.startswith(' · <time datetime="1970' if has_date else "</")
+
+    visit(scene)
+
+
+def test_a_warning_replaces_the_usual_reason_for_an_empty_list(
+    visit: Any, project: Any, writer: Any
+) -> None:
+    async def scene(site: Any) -> None:
+        made = await project(site, {"a": "1"})
+        path = f"{repo_path(made.repo)}/issues"
+        assert "You see only issues" in (await site.get(path)).text
+        await made.change(add=[writer(1).id])
+        page = (await site.get(path)).text
+        assert ("may be out of date" in page, "You see only issues" in page) == (True, False)
+
+    visit(scene)

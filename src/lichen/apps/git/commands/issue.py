@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from copy import copy
 from pathlib import Path
 from typing import Any, Literal
@@ -15,7 +15,7 @@ from typing import Any, Literal
 import click
 
 from lichen.appkit.peer_paths import require_same_data_folder
-from lichen.apps.git.api import Get
+from lichen.apps.git.api import Get, GetStatus
 from lichen.apps.git.commands.working_copy import (
     EXITS,
     before_option,
@@ -53,6 +53,7 @@ from lichen.sdk.cli import (
 )
 from lichen.sdk.web import segment_of
 from lichen.text.lines import split_commas
+from lichen.words import N_many
 
 SILENCE_S_MAX = 5.0
 """A command that may have to fetch packs says so after this long."""
@@ -181,6 +182,11 @@ def _state_of(issue: Issue) -> str:
     return _("Merged") if issue.state == "merged" else _("Closed")
 
 
+def _listed_state(issue: api.ListedIssue) -> str:
+    state = _state_of(issue)
+    return f"{state} · {_('Needs another base')}" if issue.lacks_base else state
+
+
 def _issue_lines(
     issue: IssueWithRevisions, names: Names, texts: Mapping[str, str]
 ) -> Iterator[str]:
@@ -248,7 +254,7 @@ def _changes(change: IssueChange, names: Names) -> Iterator[str]:
         yield f"{state} {commit}"
     if change.pull:
         yield f"{_('Pull request')}: {change.pull[:9]}"
-    if change.base:
+    if change.base and not change.merged:
         yield f"{_('Base branch')}: {change.base}"
     if change.draft is not None:
         yield _("Draft") if change.draft else _("Ready for review")
@@ -311,7 +317,7 @@ async def list_command(
     if missing:
         if is_narrowed or state:
             raise usage_error(_("Missing ones cannot be filtered."))
-        if not await _print_missing(session, api.ListMissing(resolve_repo(repo), is_pulls)):
+        if not await _print_missing(session, api.ListMissing(resolve_repo(repo), is_pulls), "all"):
             out.info(_("Nothing found."))
         return
     request = api.ListIssues(
@@ -324,6 +330,9 @@ async def list_command(
         before=before,
     )
     async with session.client() as client:
+        with suppress(ApiError):  # the list needs no git, and reports a wrong repository itself
+            status = await GetStatus(request.repo).call(client)
+            print_phrases(session, [] if status.is_complete else status.warnings)
         if assignee:
             request.assignee = await resolve_id(client, assignee, FEED)
         found, names = await since.page(client, request, field="createdMs"), Names(client)
@@ -333,7 +342,7 @@ async def list_command(
             out.line_of_json(each)
     elif found:
         rows = [
-            (e.id[:9], _state_of(e), names.name(e.author), ", ".join(e.labels), e.title)
+            (e.id[:9], _listed_state(e), names.name(e.author), ", ".join(e.labels), e.title)
             for e in found
         ]
         out.table(("ID", _("State"), _("Author"), _("Labels"), _("Title")), rows)
@@ -342,25 +351,26 @@ async def list_command(
     if len(found) == request.limit:
         out.info(_("For more, add: --before {number}").format(number=found[-1].received_no))
     if not (out.is_json or is_narrowed):
-        await _print_missing(session, api.ListMissing(request.repo, is_pulls))
+        await _print_missing(session, api.ListMissing(request.repo, is_pulls), request.state)
 
 
-async def _print_missing(session: Session, request: api.ListMissing) -> bool:
-    """Print the missing issues, and the command that fetches them. Return whether there are any."""
+async def _print_missing(session: Session, request: api.ListMissing, state: str) -> bool:
+    """Print the missing issues of a state, and how to fetch them. Return whether there are any."""
     out = session.out
     async with session.client() as client:
-        issues = [issue async for issue in request.stream(client)]
+        missing = [issue async for issue in request.stream(client)]
+        issues, closed_count = api.missing_for_list(missing, state)
         names = Names(client)
         await names.learn(issue.referrer for issue in issues)
     if out.is_json:
         for issue in issues:
             out.line_of_json(issue)
     elif issues:
-        states = {"merged": _("Merged"), "closed": _("Closed")}
+        states = {"open": _("Open"), "merged": _("Merged"), "closed": _("Closed")}
         rows = [
             (
                 issue.id[:9],
-                states.get(issue.state or "", ""),
+                states.get(issue.state or "", _("Unknown")),
                 names.name(issue.referrer),
                 issue.author or "?",
             )
@@ -372,6 +382,13 @@ async def _print_missing(session: Session, request: api.ListMissing) -> bool:
             out.info(words.format(command=fetch_command(authors)))
         if any(issue.author is None for issue in issues):
             out.info(_("Where the author is unknown, ask the maintainer for their id."))
+    if closed_count:
+        words = N_many(
+            "{n} closed one is missing here. See it with --missing.",
+            "{n} closed ones are missing here. See them with --missing.",
+            closed_count,
+        )
+        out.info(WORDS.translate(words))
     return bool(issues)
 
 

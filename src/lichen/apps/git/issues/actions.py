@@ -161,6 +161,8 @@ async def edit(peer: Peer, request: api.Edit) -> api.Published:
         key = (await _publish(peer, issue.repo, rules.encode_edit(issue.repo, item), linked)).id
     assigned = [feed for feed, is_set in change.assignees.items() if is_set]
     notes = await asyncio.to_thread(unseen_by, peer, issue, assigned)
+    if change.base and issue.reviews:
+        notes.append(N_("Earlier reviews and checks no longer count."))
     return api.Published(key, notes=encode_phrases(notes))
 
 
@@ -270,14 +272,15 @@ async def merge(peer: Peer, issue: Issue, seen: str = "") -> Push:
 
 def _check_seen(peer: Peer, issue: Issue, known: Sequence[Revision], seen: str) -> None:
     """Refuse to merge anything but what the owner has chosen as ``seen``, or else has reviewed."""
-    hint = N_("Review it, or choose it when you merge.")
     event = None if seen else issue.last_review_by(peer.id)
     chosen = pulls.pick(known, seen)
     commit = event.review.commit if event and event.review else chosen.commit
     if commit != known[-1].commit:
+        hint = N_("Review it, or choose it when you merge.")
         raise ApiError("refused", N_("There is a newer revision. Look at it first."), hint)
     base_change = issue.last_change_of_base()
     if event and event.is_void and base_change and base_change.author != peer.id:
+        hint = N_("Then review again, or merge with --revision {number}.", number=chosen.number)
         raise _changed_base(pulls.pull_of(issue).base, hint)
 
 

@@ -26,7 +26,7 @@ class Published(msgspec.Struct, frozen=True, omit_defaults=True):
     id: MsgId | None = None
     already: bool = False
     notes: list[Json] = []
-    """A warning and a text to send, if the maintainers or a new assignee may not get the issue."""
+    """Warnings, such as that the maintainers may not get the issue, with a text to send them."""
 
 
 class LinkedIssue(msgspec.Struct, frozen=True):
@@ -50,7 +50,27 @@ class MissingIssue(msgspec.Struct, rename="camel"):
     """What a maintainer has last made it: open, closed or merged; null if none has changed that."""
 
 
-class IssueWithRevisions(Issue):
+def missing_for_list(issues: list[MissingIssue], state: str) -> tuple[list[MissingIssue], int]:
+    """Return the missing issues that a list of a state shows, and how many closed ones it counts.
+
+    Only the open list counts them, so that it still tells of a merged request that is missing.
+    """
+    closed = [issue for issue in issues if issue.state in {"closed", "merged"}]
+    if state == "open":
+        return [issue for issue in issues if issue not in closed], len(closed)
+    if state == "all":
+        return issues, 0
+    return [issue for issue in closed if state in {"closed", issue.state}], 0
+
+
+class ListedIssue(Issue):
+    """An issue or pull request in a list."""
+
+    lacks_base: bool = False
+    """It is an open pull request whose base is no branch. ``git.issues.edit`` sets another."""
+
+
+class IssueWithRevisions(ListedIssue):
     """An issue, or a pull request with its revisions."""
 
     revisions: list[Revision] = []
@@ -58,8 +78,6 @@ class IssueWithRevisions(Issue):
     """Those of its repository, as the owner lists them."""
     mergers: list[FeedId] = []
     """The maintainers whose merge of the latest revision waits for the threshold."""
-    lacks_base: bool = False
-    """It is an open pull request whose base is no branch. ``git.issues.edit`` sets another."""
     closes: list[LinkedIssue] = []
     """The issues that the owner would close by merging this pull request."""
     fixes: list[LinkedIssue] = []
@@ -98,7 +116,7 @@ def _from_strings(request: type[msgspec.Struct], args: Sequence[Json]) -> list[J
     return [members]
 
 
-class ListIssues(StreamRequest[Issue]):
+class ListIssues(StreamRequest[ListedIssue]):
     """List the issues of a repository without their events, last received first."""
 
     METHOD = "git.issues.list"

@@ -2,7 +2,7 @@
 
 A description closes nothing by itself. The peer of the maintainer who merges the request into the
 default branch reads it then, and publishes a change for each issue. So all peers agree, and an edit
-after the merge has no effect.
+after the merge has no effect. A keyword in a code span or a code block is only quoted.
 
 Only issues of the same repository count. They have the same readers, so no change or link tells
 anybody of a private request. The functions that take a peer block, and are thread-safe.
@@ -19,11 +19,17 @@ from lichen.apps.git.issues.rules import Issue, encode_change
 from lichen.apps.git.repos.queries import get_message, trust_of
 from lichen.feed.message import MsgId
 from lichen.sdk import Peer, network_of
+from lichen.text.markdown import parse_text as parse_markdown
 
 KEYWORDS_MAX = 50
 """The number of ids that are looked up for one pull request."""
 PULLS_SEARCHED_MAX = 100
 """The number of last received pull requests among which those that fix an issue are found."""
+PREFIX_CHARACTERS_MIN = 7
+"""The shortest prefix that ``CLOSING`` captures, with its ``%``."""
+_MARK = "\ue000"
+"""A character for private use, which means nothing in Markdown."""
+_MARKED_POSITION = re.compile(f"{_MARK}([0-9]{{1,9}}){_MARK}")
 
 
 def issue_with_prefix(peer: Peer, repo: Repo, id_prefix: str) -> Issue | None:
@@ -36,7 +42,7 @@ def issue_with_prefix(peer: Peer, repo: Repo, id_prefix: str) -> Issue | None:
 
 def wording_of(pull: Issue) -> str:
     """Return the text whose closing keywords count: the title and the description."""
-    return f"{pull.title}\n{pull.text}"
+    return f"{pull.title}\n\n{pull.text}"
 
 
 def without_keywords(title: str) -> str:
@@ -44,8 +50,23 @@ def without_keywords(title: str) -> str:
     return CLOSING.sub(lambda keyword: keyword[0].replace("%", ""), title)
 
 
-def _prefixes_in(text: str) -> list[str]:
-    return list(dict.fromkeys(CLOSING.findall(text)))[:KEYWORDS_MAX]
+def _quoted_positions(text: str) -> set[int]:
+    """Return the positions of the closing keywords that are within code in a Markdown text."""
+    # The parser reports no positions, so each keyword carries its own through it.
+    marked, count = CLOSING.subn(
+        lambda keyword: f"{keyword[0]}{_MARK}{keyword.start()}{_MARK}", text
+    )
+    blocks = parse_markdown(marked, words_only=True) if count else ()
+    tokens = (token for block in blocks for token in (block, *(block.children or ())))
+    code = " ".join(token.content for token in tokens if token.tag == "code")
+    return set(map(int, _MARKED_POSITION.findall(code)))
+
+
+def prefixes_in(text: str) -> list[str]:
+    """Return the id prefixes after the closing keywords of a Markdown text, except within code."""
+    quoted = _quoted_positions(text)
+    prefixes = (keyword[1] for keyword in CLOSING.finditer(text) if keyword.start() not in quoted)
+    return list(dict.fromkeys(prefixes))[:KEYWORDS_MAX]
 
 
 def linked_description(peer: Peer, issue: Issue) -> tuple[str, list[MsgId]]:
@@ -55,12 +76,13 @@ def linked_description(peer: Peer, issue: Issue) -> tuple[str, list[MsgId]]:
     """
     ids = {
         prefix: target.id
-        for prefix in _prefixes_in(issue.text)
+        for prefix in prefixes_in(issue.text)
         if (target := issue_with_prefix(peer, issue.repo, prefix))
     }
+    quoted = _quoted_positions(issue.text)
 
     def complete(keyword: re.Match[str]) -> str:
-        full_id = ids.get(keyword[1])
+        full_id = None if keyword.start() in quoted else ids.get(keyword[1])
         if full_id is None or issue.text.startswith(full_id, keyword.start(1)):
             return keyword[0]
         return keyword[0].removesuffix(keyword[1]) + full_id
@@ -73,10 +95,10 @@ def closed_by_merge(peer: Peer, pull: Issue) -> list[Issue]:
 
     If the owner has approved the request, those that a stranger has named since then are left out.
     """
-    prefixes = _prefixes_in(wording_of(pull))
+    prefixes = prefixes_in(wording_of(pull))
     if not prefixes:
         return []
-    approved = tuple(_prefixes_in(_approved_wording(peer, pull)))
+    approved = tuple(prefixes_in(_approved_wording(peer, pull)))
     issues = filter(None, (issue_with_prefix(peer, pull.repo, prefix) for prefix in prefixes))
     closed = {
         issue.id: issue
@@ -102,7 +124,7 @@ def _approved_wording(peer: Peer, pull: Issue) -> str:
         if stored and stored.received_no < approval.received_no:
             title = edit.change.title or title
             text = text if edit.change.text is None else edit.change.text
-    return f"{title}\n{text}"
+    return f"{title}\n\n{text}"
 
 
 def merge_items(peer: Peer, pull: Issue, commit: str, base: str, default: str) -> list[Content]:
@@ -133,5 +155,6 @@ def fixes_for(peer: Peer, issue: Issue) -> list[LinkedIssue]:
         LinkedIssue(pull.id, pull.title)
         for pull in islice(queries.issues_of(peer, issue.repo, PULL), PULLS_SEARCHED_MAX)
         if pull.state == "open" and pull.author not in hidden
-        if issue.id.startswith(tuple(_prefixes_in(wording_of(pull))))
+        if issue.id[:PREFIX_CHARACTERS_MIN] in wording_of(pull)  # spares parsing most descriptions
+        if issue.id.startswith(tuple(prefixes_in(wording_of(pull))))
     ]

@@ -12,7 +12,7 @@ from lichen.apps.git.app import issue_path
 from lichen.apps.git.content import HEADS, Repo
 from lichen.apps.git.issues import actions, api, fixes, missing, pulls, queries
 from lichen.apps.git.issues.checks import doubts_about
-from lichen.apps.git.issues.content import CLOSING, ISSUE, PULL, label_of
+from lichen.apps.git.issues.content import ISSUE, PULL, label_of
 from lichen.apps.git.issues.rules import Event, Issue
 from lichen.apps.git.pages.frame import NO_PAGE, mirror_of, repo_of, repo_path, show_in_repo
 from lichen.apps.git.remote.actions import pushable_refs
@@ -80,8 +80,10 @@ async def show_list(kind: str, visit: Visit) -> Shown:
     absent = (
         [] if is_narrowed else await asyncio.to_thread(missing.missing_in, peer, mirror.repo, kind)
     )
+    absent, closed_count = api.missing_for_list(absent, filters["state"])
     data = {
         "missing_issues": absent,
+        "missing_closed": closed_count,
         "baseless": [issue.id for issue in found if pulls.lacks_base(mirror, issue)],
         "tab": "pulls" if kind == PULL else "issues",
         "issues": found[:ISSUES_SHOWN_MAX],
@@ -134,7 +136,7 @@ async def _describe_base(peer: Peer, issue: Issue) -> dict[str, Any]:
 def _terms_of(issue: Issue) -> str:
     """Return a digest of what decides where a merge goes, and which issues it closes."""
     base = issue.pull.base if issue.pull else ""
-    return digest_of([base, CLOSING.findall(fixes.wording_of(issue))])
+    return digest_of([base, fixes.prefixes_in(fixes.wording_of(issue))])
 
 
 async def show_files(visit: Visit) -> Shown:

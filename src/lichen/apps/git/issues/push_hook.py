@@ -23,6 +23,7 @@ from lichen.apps.git.remote.push import Push
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.actions import publish_to
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
+from lichen.apps.git.repos.queries import SHOWN_MAX
 from lichen.apps.git.rules import Conflict
 from lichen.apps.git.team.reach import unheard
 from lichen.feed.canonical import encode_compact
@@ -197,8 +198,8 @@ async def _close(peer: Peer, push: Push, offered: _Open) -> None:
         push.members["issues"] = [*items]
 
     async def finish() -> None:
+        after = await open_mirror(peer, mirror.repo)
         if not is_foreseen:
-            after = await open_mirror(peer, mirror.repo)
             move = _Move(
                 tips={name: after.refs[name] for name in intended.tips if name in after.refs},
                 deleted=intended.deleted - after.refs.keys(),
@@ -211,8 +212,26 @@ async def _close(peer: Peer, push: Push, offered: _Open) -> None:
             if not (is_foreseen and push.published):
                 await publish_item(peer, mirror.repo, item)
             push.notes.append(note_of(item))
+        ended = {str(item["link"]) for item in items}
+        still_open = [pull for pull, _last in offered if pull.id not in ended]
+        push.notes += _lost_bases(mirror, after, still_open)
 
     push.callbacks.append(finish)
+
+
+def _lost_bases(before: Mirror, after: Mirror, open_pulls: Sequence[Issue]) -> list[Phrase]:
+    """Return a note with the remedy if a push has deleted the base of open requests."""
+    ids = [
+        pull.id[:9]
+        for pull in open_pulls
+        if pulls.lacks_base(after, pull) and not pulls.lacks_base(before, pull)
+    ]
+    words = N_(
+        "These pull requests now need another base: {ids}. Choose it with: {command}",
+        ids=", ".join(ids[:SHOWN_MAX]) + (", …" if ids[SHOWN_MAX:] else ""),
+        command="lichen git pr edit ID --base BRANCH",
+    )
+    return [words] if ids else []
 
 
 async def after_move(peer: Peer, before: Mirror, after: Mirror) -> list[Phrase]:

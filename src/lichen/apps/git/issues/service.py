@@ -9,7 +9,7 @@ from msgspec.structs import asdict
 from lichen.apps.git.content import HEADS
 from lichen.apps.git.issues import actions, api, fixes, missing, pulls, queries
 from lichen.apps.git.issues.content import ISSUE, PULL
-from lichen.apps.git.issues.rules import Event, Issue
+from lichen.apps.git.issues.rules import Event
 from lichen.apps.git.limits import WAIT_S
 from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.queries import open_repo, trust_of
@@ -20,15 +20,20 @@ PIECE_CHARACTERS = 8_000
 """A diff is sent in pieces, each of which fits into a packet of the local socket."""
 
 
-async def _list(peer: Peer, request: api.ListIssues) -> AsyncIterator[Issue]:
+async def _list(peer: Peer, request: api.ListIssues) -> AsyncIterator[api.ListedIssue]:
     await queries.folded(peer)
     repo = await open_repo(peer, request.repo)
     before = EVERYTHING if request.before is None else request.before
     issues = queries.issues_of(peer, repo, PULL if request.pulls else ISSUE, before)
     filters = {name: getattr(request, name) for name in ("state", "label", "assignee", "search")}
     found = await asyncio.to_thread(queries.filter_issues, peer, issues, request.limit, **filters)
+    mirror = None
+    if any(issue.pull and issue.state == "open" for issue in found):
+        with suppress(ApiError):  # a list can be read without git, and on a full disk
+            mirror = await open_mirror(peer, repo)
     for issue in found:
-        yield issue
+        lacks_base = mirror is not None and pulls.lacks_base(mirror, issue)
+        yield api.ListedIssue(**asdict(issue), lacks_base=lacks_base)
 
 
 async def _list_missing(peer: Peer, request: api.ListMissing) -> AsyncIterator[api.MissingIssue]:
