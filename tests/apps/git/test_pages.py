@@ -210,7 +210,7 @@ def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
     visit(scene)
 
 
-@pytest.mark.parametrize(("date", "has_date"), [("0", True), ("99999999999999", False)])
+@pytest.mark.parametrize(("date", "has_date"), [("1", True), ("99999999999999", False)])
 def test_a_commit_with_an_odd_date(visit: Any, project: Any, date: str, has_date: bool) -> None:
     async def scene(site: Any) -> None:
         made = await project(site, {"a": "1"})

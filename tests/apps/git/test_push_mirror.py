@@ -60,11 +60,6 @@ def test_a_mirror_push_leaves_proposals_alone(start_peer: Any, tmp_path: Path) -
 
     contributor.wait_for({owner.feed: published})
     theirs.git("fetch")
-    theirs.git("branch", "-m", "fix")
-    refused = theirs.run("git", "push", "--mirror", "origin")
-    assert (refused.returncode, b"[deleted]" in refused.stderr) == (1, False)
-    assert b"Only maintainers can delete main" in refused.stderr
-    theirs.git("branch", "main", "origin/main")
     theirs.git("push", "--mirror", "origin")
     assert "remotes" not in theirs.git("ls-remote")
 

@@ -171,8 +171,6 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None], curr
         await _check_awaited(peer, push)
     if peer.id in mirror.trust.counted and KEEP_CANCELLED not in push.options:
         await _check_cancelled(push)
-    if peer.id not in mirror.trust.counted:
-        _check_deletions(push, peer.id)
     await before_push(peer, push)
     _check_names(before, push.refs)
     behind = {claim.name for claim in mirror.resolved.behind}
@@ -246,20 +244,6 @@ async def _check_cancelled(push: Push) -> None:
             option=KEEP_CANCELLED,
         )
         raise ApiError("refused", words, hint)
-
-
-def _check_deletions(push: Push, own: FeedId) -> None:
-    """Refuse a non-maintainer's deletion of the team's ref, unless that withdraws a proposal.
-
-    The ref would stay, although git would report it as deleted.
-    """
-    proposed = {
-        claim.name for claim in push.mirror.resolved.proposals.values() if claim.author == own
-    }
-    for name, sha in push.refs.items():
-        if sha is None and name in push.mirror.refs and name not in proposed:
-            words = N_("Only maintainers can delete {name}.", name=name.split("/", 2)[-1])
-            raise ApiError("refused", words)
 
 
 def _check_names(before: Mapping[str, str], refs: Refs) -> None:

@@ -66,8 +66,8 @@ class Commit(msgspec.Struct, frozen=True):
     sha: str
     parents: list[str]
     author: str
-    time_ms: int | None
-    """None if the commit has no date that can be shown."""
+    time_ms: int
+    """0 if the commit has no date that can be shown."""
     subject: str
     body: str
 
@@ -96,7 +96,7 @@ async def read_commits(
             _line(sha),
             text_of(parents).split()[:PARENTS_MAX],
             _line(author),
-            int(time) * 1000 if time.isdigit() and len(time) <= _TIME_DIGITS_MAX else None,
+            int(time) * 1000 if time.isdigit() and len(time) <= _TIME_DIGITS_MAX else 0,
             _line(subject),
             text_of(body[:BODY_BYTES_MAX]).strip(),
         )
