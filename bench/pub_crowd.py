@@ -3,9 +3,9 @@
     python bench/pub_crowd.py [--members 100 1000] [--pubs lichen ssb-server]
 
 Both pubs follow all members, and get the same bare connections of this process. Each member asks
-for every feed by EBT, and brings one new post. A member is served once it has the posts of all, so
-the work grows with the square of the members: 1,000 of them get a million messages. A member whose
-connection ends does not dial again, and counts as dropped.
+for every feed by EBT, and brings one new post. The work therefore grows with the square of the
+members: 1,000 of them get a million messages. A member whose connection ends does not dial again,
+and counts as dropped. Its post may never arrive, so a run also ends when deliveries have stopped.
 """
 
 import argparse
@@ -44,7 +44,8 @@ from lichen.wire.packets import missing_method
 
 CALLS_MAX = 10_000
 """ssb-server may ask a member for each feed in a call of its own."""
-SERVED_S_MAX = 900
+QUIET_S_MAX = 60
+"""A run ends if no post was delivered for this long."""
 AnyPub = LichenRoom | JsPeer
 
 
@@ -55,6 +56,8 @@ class Member(Caller):
         super().__init__()
         self.lacking: set[str] = set()
         """The members whose posts this one has yet to receive."""
+        self.received_at = 0.0
+        """When the last post arrived."""
         self.is_finished = asyncio.Event()
         """Set once the member is served or dropped."""
         self._notes: dict[str, int] = {}
@@ -101,6 +104,7 @@ class Member(Caller):
 
     def _receive_item(self, item: dict[str, object]) -> None:
         if "signature" in item:
+            self.received_at = time.perf_counter()
             self.lacking.discard(str(item["author"]))
             if not self.lacking:
                 self.is_finished.set()
@@ -146,18 +150,20 @@ async def _arrive(pub: AnyPub, members: Sequence[Member]) -> dict[str, float]:
     notes: dict[str, int] = {member.id: encode_note(0, receives=True) for member in members}
     with Usage(pub.pid) as usage:
         began = time.perf_counter()
-        with suppress(TimeoutError):  # the row then counts fewer as served
-            async with asyncio.timeout(SERVED_S_MAX):
-                await asyncio.gather(*(member.visit(pub.address, notes) for member in members))
-        took_s = time.perf_counter() - began
+        visits = asyncio.gather(*(member.visit(pub.address, notes) for member in members))
+        delivered_at = began
+        while not visits.done() and time.perf_counter() < delivered_at + QUIET_S_MAX:
+            await asyncio.wait([visits], timeout=1)
+            delivered_at = max(began, *(member.received_at for member in members))
     connected = [member for member in members if not member.is_dropped]
     for member in connected:
         member.link.abort("done")
+    await visits
     return {
         "cpu_s": usage.cpu_s,
         "memory_mib": usage.memory_mib,
-        "seconds": took_s,
-        "served": sum(not member.lacking for member in members),
+        "seconds": delivered_at - began,
+        "delivered": sum(len(members) - 1 - len(member.lacking) for member in members),
         "dropped": len(members) - len(connected),
     }
 
