@@ -34,12 +34,19 @@ def disk_bytes(directory: Path) -> int:
     return total
 
 
+def empty_write_ahead_logs(directory: Path) -> None:
+    """Empty the write-ahead logs of log and views, which hold earlier versions of their pages."""
+    for path in filter(Path.exists, (directory / name for name in FILES)):
+        with closing(_connect(path)) as db:
+            _empty_write_ahead_log(db)
+
+
 def compact(directory: Path) -> None:
     """Compact log and views; nothing else may write meanwhile. Raises ``StoreWriteFailed``."""
+    empty_write_ahead_logs(directory)  # needs almost no space, and can free much
     needed: dict[Path, int] = {}
     for path in filter(Path.exists, (directory / name for name in FILES)):
         with closing(_connect(path)) as db:
-            _empty_write_ahead_log(db)  # needs almost no space, and can free much
             used = (db.pragma("page_count") - db.pragma("freelist_count")) * db.pragma("page_size")
         needed[path] = 2 * used + SPARE_BYTES  # a temporary copy, and the write-ahead log
     for path in sorted(needed, key=needed.__getitem__):  # each may free space for the next

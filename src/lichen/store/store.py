@@ -34,7 +34,7 @@ from lichen.store.binding import (
     read_binding,
 )
 from lichen.store.blobs import BLOBS_FOLDER, Blobs
-from lichen.store.compaction import compact
+from lichen.store.compaction import compact, empty_write_ahead_logs
 from lichen.store.errors import (
     DAMAGED,
     DataDirCopied,
@@ -358,10 +358,16 @@ class Store:
 
     def compact(self) -> Future[None]:
         """Return the free pages of log and views to the disk. Other writes wait meanwhile."""
+        return self._between_transactions(compact)
 
+    def empty_write_ahead_logs(self) -> Future[None]:
+        """Drop the earlier versions of pages, in which deleted messages are still readable."""
+        return self._between_transactions(empty_write_ahead_logs)
+
+    def _between_transactions(self, change_files: Callable[[Path], None]) -> Future[None]:
         def work() -> None:
             self._folding.rebuild(())  # ends the open transactions of the views
-            compact(self.directory)
+            change_files(self.directory)
 
         return self._submit(work)
 

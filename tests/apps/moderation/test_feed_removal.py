@@ -1,12 +1,16 @@
 """Block and remove, and the limit per feed, on pages and in the terminal."""
 
 import json
+import subprocess
+import sys
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
 import pytest
 from commanding import run_command
 
+from lichen.node.interface import storage
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime import feed_limit
 
@@ -14,6 +18,17 @@ from lichen.node.runtime import feed_limit
 def write_much(who: Any, count: int = 20) -> None:
     for _ in range(count):
         who.write(type="post", text="Zebra " + "x" * 7000)
+
+
+def files_with(word: str, files: Iterable[Path]) -> list[str]:
+    """Search in another process, because closing a file here would end the locks of SQLite."""
+    search = f"""if True:
+        import sys
+        for name in sys.argv[1:]:
+            if {word.encode()!r} in open(name, "rb").read():
+                print(name)
+    """
+    return subprocess.check_output([sys.executable, "-c", search, *files], text=True).splitlines()
 
 
 def test_the_page_names_what_is_affected_and_removes(visit: Any, writer: Any) -> None:
@@ -124,3 +139,36 @@ def test_in_the_terminal(visit: Any, writer: Any, tmp_path: Path) -> None:
     assert (removed["bytesAfter"] < removed["bytesBefore"], removed["unusedBytes"]) == (True, 0)
     assert anna.id[:7] not in run("storage").stdout
     assert run("compact").stdout.startswith("Log and indexes took")
+
+
+def test_a_file_that_another_feed_names_only_in_a_text_stays(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna, bo, blobs = writer(1), writer(2), site.service.store.blobs
+        hers, shared = blobs.add(b"hers", 1000), blobs.add(b"shared", 1000)
+        anna.write(type="post", text=f"![]({hers})", mentions=[{"link": shared}])
+        bo.write(type="post", text=f"Look: ![]({shared})")
+        await site.receive(anna, bo)
+        await site.call("moderation.remove", {"id": anna.id})
+        assert (blobs.size(hers), blobs.size(shared)) == (None, 6)
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("is_small", [True, False])
+def test_removed_text_is_in_no_file(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch, is_small: bool
+) -> None:
+    async def scene(site: Any) -> None:
+        anna, bo = writer(1), writer(2)
+        anna.write(type="post", text="quaggamuffin")
+        write_much(bo, 60)
+        await site.receive(anna, bo)
+        assert "quaggamuffin</" in (await site.get("/search?q=quaggamuffin&hidden")).text
+        await site.call("moderation.remove", {"id": anna.id})
+        # A large folder is not compacted, so only its log is sure to be overwritten.
+        files = site.service.home.directory.glob("*.db*" if is_small else "log.db*")
+        assert files_with("ggamuffin", files) == []
+
+    if not is_small:
+        monkeypatch.setattr(storage, "ALWAYS_COMPACT_BYTES_MAX", 0)
+    visit(scene)

@@ -375,3 +375,16 @@ def test_folder_of_a_later_version_is_not_called_damaged(
         with pytest.raises(NewerFormat, match="format 9"):
             keep()
     assert (peer.directory / name).read_bytes() == before
+
+
+def test_a_backup_has_no_scraps_of_deleted_messages(peer: Peer, tmp_path: Path) -> None:
+    store = peer.open()
+    store.ingest(peer.ada.write({"type": "post", "text": "quaggamuffin"})).result(10)
+    store.ingest(peer.bob.posts(30)).result(10)
+    store.close()
+    # As version 0.5.0 deletes: without overwriting, and here without freeing a page.
+    peer.change("DELETE FROM messages WHERE received_no = 182")
+    peer.change("REPLACE INTO meta VALUES('last_no', 182)")
+    assert b"quaggamuffin" in peer.log.read_bytes()
+    back_up(peer, tmp_path / "backup")
+    assert b"quaggamuffin" not in (tmp_path / "backup" / "log.db").read_bytes()

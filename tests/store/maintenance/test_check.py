@@ -250,3 +250,9 @@ def test_empty_file_is_as_good_as_none(peer: Peer, name: str) -> None:
     (peer.directory / name).write_bytes(b"")
     assert bool(peer.check(Depth.QUICK).damages) is (name == "log.db")
     assert peer.open().local.guard().is_guarded
+
+
+def test_a_deleted_feed_is_not_counted(peer: Peer) -> None:
+    store = peer.open()
+    store.register.delete(peer.ada.id, 1).result(10)
+    assert peer.check(Depth.QUICK).feeds == 3

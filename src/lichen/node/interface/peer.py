@@ -499,7 +499,8 @@ class Peer:
     def storage(self) -> Storage:
         """The sizes of feeds, the limit per feed, and the removal of a feed."""
         service = self._service
-        return Storage(service.context, service.feed_limit, service.groups.memberships)
+        memberships = service.groups.memberships
+        return Storage(service.context, service.feed_limit, memberships, service.blob_quota)
 
     def shared(self, make: "Callable[[Peer], Made]") -> Made:
         """Return ``make(peer)``, called once in a run, for the app's work, methods and pages.

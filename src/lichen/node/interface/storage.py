@@ -6,20 +6,22 @@ from heapq import nlargest
 
 import msgspec
 
+from lichen.feed.marks import feed_mark
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.interface.disk_usage import FeedSize, Space
 from lichen.node.interface.replication import held_blobs, report_removed
-from lichen.node.net.blob_quota import linked_only_by
+from lichen.node.net.blob_quota import BlobQuota
 from lichen.node.private.memberships import Memberships
 from lichen.node.private.saved_groups import SavedGroup
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.feed_limit import FeedLimit, Tie
 from lichen.node.tasks import wait_at_most
 from lichen.people.network import BLOCKS
+from lichen.store.blobs import EMPTY_BLOB
 from lichen.store.compaction import disk_bytes
-from lichen.store.errors import StoreWriteFailed
+from lichen.store.errors import StoreError, StoreWriteFailed
 from lichen.words import N_
 
 __all__ = ["FeedSize", "Removal", "Space", "Storage"]
@@ -28,6 +30,11 @@ FOLD_S_MAX = 10.0
 """How long a preview waits for the views before it is marked as incomplete."""
 COMPACT_SHARE = 0.05
 """A removal compacts if this share of the log is unused: compaction rewrites the whole file."""
+ALWAYS_COMPACT_BYTES_MAX = 100 << 20
+"""Up to this size of log and views, every removal compacts. Only that is sure to leave no scraps of
+the messages: SQLite leaves copies behind when it moves rows, and views have free pages."""
+INDEXING_S_MAX = 60.0
+"""How long a removal waits to learn which messages name which files."""
 
 
 class Removal(msgspec.Struct, frozen=True, rename="camel"):
@@ -43,9 +50,12 @@ class Removal(msgspec.Struct, frozen=True, rename="camel"):
 class Storage:
     """The disk usage of feeds and their removal, as ``peer.storage``."""
 
-    __slots__ = ("_context", "_memberships", "limit")
+    __slots__ = ("_blob_quota", "_context", "_memberships", "limit")
 
-    def __init__(self, context: Context, limit: FeedLimit, memberships: Memberships) -> None:
+    def __init__(
+        self, context: Context, limit: FeedLimit, memberships: Memberships, blob_quota: BlobQuota
+    ) -> None:
+        self._blob_quota = blob_quota
         self._context = context
         self._memberships = memberships
         self.limit = limit
@@ -68,16 +78,17 @@ class Storage:
         """Return what ``remove`` would delete, and which ties would then lack messages."""
         is_complete = await self._is_folded()
         (size,) = self._described(await self.limit.sizes([feed]))
-        files = await self._files_of(feed) if is_complete else {}
+        files = await self._files_of(feed, FOLD_S_MAX) if is_complete else None
         ties = await self.limit.ties_of(feed)
+        if files is None:
+            return Removal(size, 0, 0, ties, is_complete=False)
         return Removal(size, len(files), sum(files.values()), ties, is_complete)
 
     async def remove(self, feed: FeedId) -> Space:
-        """Delete a feed that is blocked or not replicated, and the files that only it links."""
+        """Delete a feed that is blocked or not replicated, and the files that only it names."""
         self.refuse_wanted(feed)
-        # With links missing, a file that others need could be deleted. Leave it to the quota then.
-        files = await self._files_of(feed) if await self._is_folded() else {}
-        for blob in files:
+        # With names missing, a file that others need could be deleted. Leave it to the quota then.
+        for blob in await self._files_of(feed, INDEXING_S_MAX) or ():
             await self._context.shell.blobs.remove(blob)
         return await self.cut(feed, 1)
 
@@ -109,9 +120,11 @@ class Storage:
         self._context.hub.log_grew()  # refresh open pages
         await self.limit.check()
         total, unused = store.log.file_bytes()
-        if max(size, unused) >= COMPACT_SHARE * total:
-            with suppress(ApiError):  # the feed is gone anyway; the result shows unused space
-                await self.compact()
+        is_worthwhile = max(size, unused) >= COMPACT_SHARE * total
+        is_cheap = before <= ALWAYS_COMPACT_BYTES_MAX
+        tidy_up = store.compact if is_worthwhile or is_cheap else store.empty_write_ahead_logs
+        with suppress(StoreError):  # the feed is gone anyway; the result shows unused space
+            await asyncio.wrap_future(tidy_up())
         return Space(before, self.disk_bytes(), self.unused_bytes())
 
     async def compact(self) -> Space:
@@ -153,15 +166,17 @@ class Storage:
             for feed, size in sizes.items()
         ]
 
-    async def _files_of(self, feed: FeedId) -> dict[BlobId, int]:
-        """Return the sizes of the files that only this feed links, and that are not protected."""
-        context = self._context
-        store = self._context.store
-        held = held_blobs(context)
-        sizes = {
+    async def _files_of(self, feed: FeedId, wait_s: float) -> dict[BlobId, int] | None:
+        """Return the sizes of the unprotected files that only this feed names; None if unknown."""
+        authors = await self._blob_quota.names.authors_by_file(wait_s)
+        if authors is None:
+            return None
+        blobs = self._context.shell.blobs
+        held = held_blobs(self._context)
+        only_author = {feed_mark(feed)}
+        return {
             blob: size
-            for blob, (size, _) in (await asyncio.to_thread(store.blobs.arrivals)).items()
-            if blob not in held and context.shell.blobs.mark(blob) is None
+            for blob in authors
+            if authors[blob] == only_author and blob not in held and blobs.mark(blob) is None
+            if blob != EMPTY_BLOB and (size := blobs.size(blob)) is not None
         }
-        blobs = await asyncio.to_thread(linked_only_by, context, feed, sizes)
-        return {blob: sizes[blob] for blob in blobs}

@@ -1,13 +1,15 @@
-"""Finds out which files the messages and drafts of a peer name, for hosts and their members.
+"""Finds out which files the messages and drafts of a peer name, for hosts and for deletions.
 
 A view that lags gives no answer, and an answer says whether keys are missing. So a file never seems
 unnamed only because its message cannot be read at the moment.
 """
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future
 from contextlib import suppress
+from time import monotonic
 
 import msgspec
 import orjson
@@ -16,6 +18,7 @@ from lichen.feed.boxes.groups import GroupId
 from lichen.feed.marks import feed_mark
 from lichen.feed.message import BlobId
 from lichen.feed.refs import blobs_in
+from lichen.node.errors import store_errors
 from lichen.node.private.boxes import decrypt
 from lichen.node.private.memberships import Memberships
 from lichen.node.runtime import limits
@@ -28,6 +31,7 @@ from lichen.store.views.queries import Views
 
 _VIEWS = (FileNamesView(is_private=False), FileNamesView(is_private=True))
 _NAMES = tuple(name for view in _VIEWS for name in (view.name, view.revisions))
+_RETRY_S = 0.2
 
 
 class Naming(msgspec.Struct, frozen=True):
@@ -69,6 +73,37 @@ class BlobNames:
             return await asyncio.to_thread(self._read, last_no)
         except StoreError:
             return None
+
+    async def authors_by_file(self, wait_s: float) -> dict[BlobId, set[int]] | None:
+        """Return the ``feed_mark`` of all who name a file, in a message or an article, by file.
+
+        The first call indexes the whole log. Returns None if that takes longer than ``wait_s``, or
+        if the store cannot write. Raises ApiError.
+        """
+        store = self._context.store
+        if PRIVATE_FILE not in store.extra_views:  # a read-only store
+            return None
+        gives_up_at = monotonic() + wait_s
+        while (naming := await self.read()) is None:
+            if monotonic() >= gives_up_at or store.trouble is not None:
+                return None
+            await asyncio.sleep(_RETRY_S)
+        with store_errors():
+            return await asyncio.to_thread(self._collect_authors, naming)
+
+    def _collect_authors(self, naming: Naming) -> dict[BlobId, set[int]]:
+        authors: dict[BlobId, set[int]] = defaultdict(set)
+        articles: dict[BlobId, set[int]] = defaultdict(set)
+        # Programs that ignore edits still show a withdrawn file, so its name counts too.
+        for name in (*naming.current, *naming.withdrawn):
+            authors[name.blob].add(name.author)
+            if name.is_article:
+                articles[name.blob].add(name.author)
+        for article, article_authors in articles.items():
+            with suppress(BlobMissing):
+                for blob in blobs_in(self._context.store.blobs.read(article)):
+                    authors[blob] |= article_authors
+        return dict(authors)
 
     def _read(self, last_no: int) -> Naming | None:
         joined = self._memberships.joined()

@@ -18,7 +18,7 @@ import msgspec
 import orjson
 
 from lichen.feed.marks import link_mark
-from lichen.feed.message import BlobId, FeedId
+from lichen.feed.message import FeedId
 from lichen.gossip.exchange.quotas import HeldBlob, choose_evicted
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node.interface.replication import held_blobs
@@ -265,16 +265,6 @@ def _linking(context: Context, marks: Sequence[int]) -> dict[int, list[int]]:
     )
     pages = (orjson.dumps(marks[at : at + _PAGE]).decode() for at in range(0, len(marks), _PAGE))
     return _by_mark(row for page in pages for row in context.store.views.read(ask, (page,)))
-
-
-def linked_only_by(context: Context, feed: FeedId, blobs: Iterable[BlobId]) -> list[BlobId]:
-    """Return those of the blobs that a feed links, and no other. Call it in a thread."""
-    marks = {link_mark(blob): blob for blob in blobs}
-    its = _numbers_of(context, feed)
-    public = _linking(context, [*marks])
-    private = _private(context)
-    links = {blob: [*public.get(mark, ()), *private.get(mark, ())] for mark, blob in marks.items()}
-    return [blob for blob, numbers in links.items() if numbers and its.issuperset(numbers)]
 
 
 def _numbers_of(context: Context, feed: FeedId) -> frozenset[int]:

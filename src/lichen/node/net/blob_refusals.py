@@ -24,13 +24,17 @@ class BlobRefusals:
 
     def add(self, blob: BlobId, *, while_blocked: FeedId | None) -> None:
         """Refuse a blob while the owner blocks a feed, or regardless of blocks if that is None."""
-        if self._local.setting(REFUSED + blob) is not True:  # that one must outlast any block
+        if not self.is_permanent(blob):  # that one must outlast any block
             self._local.set_setting(REFUSED + blob, while_blocked or True)
 
     def lift(self, blob: BlobId) -> None:
         """End the refusal of a blob, if there is one."""
         if self._local.setting(REFUSED + blob) is not None:
             self._local.set_setting(REFUSED + blob, None)
+
+    def is_permanent(self, blob: BlobId) -> bool:
+        """Return whether a blob is refused regardless of blocks."""
+        return self._local.setting(REFUSED + blob) is True
 
     def is_refused(self, blob: BlobId) -> bool:
         """Return whether a refusal is in effect. Thread-safe."""

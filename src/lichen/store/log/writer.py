@@ -66,6 +66,7 @@ class LogWriter:
 
     def __init__(self, db: apsw.Connection, log: Log) -> None:
         self._db = db
+        db.pragma("secure_delete", "on")  # deleted messages are overwritten with zeros
         self._log = log
         self._states: dict[FeedId, FeedState] = {}
         self.is_clock_wrong = False

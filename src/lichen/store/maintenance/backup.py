@@ -195,7 +195,8 @@ class Backup:
     def _copy_database(self, name: str) -> Iterator[Progress]:
         (self._to / name).touch(0o600)  # SQLite would follow the umask
         with closing(open_for_inspection(self._directory / name)) as old:
-            copy = _copy_rows if old.pragma("freelist_count") else _copy_pages
+            may_have_scraps = old.pragma("freelist_count") or (name == LOG_FILE and _was_cut(old))
+            copy = _copy_rows if may_have_scraps else _copy_pages
             yield from copy(old, self._to / name)
 
     def _checked(self, name: str) -> BackupFile:
@@ -226,6 +227,11 @@ class Backup:
 def blob_name(path: Path) -> str:
     """Return the name of a blob's file in a backup, such as ``blobs/sha256/ab/cdef…``."""
     return "/".join((BLOBS_FOLDER, *path.parts[-3:]))
+
+
+def _was_cut(log: apsw.Connection) -> bool:
+    """Return whether messages were ever deleted. Pages that are in use can hold parts of them."""
+    return bool(log.execute("SELECT 1 FROM meta WHERE name = 'last_no'").get)
 
 
 def _copy_pages(old: apsw.Connection, to: Path) -> Iterator[Progress]:

@@ -106,6 +106,12 @@ class Check:
             self._feeds[number] = (FeedId(feed), name)
         self.report.feeds = len(self._feeds)
         with suppress(*UNREADABLE):  # already reported by the structure check
+            # A deleted feed keeps its number.
+            self.report.feeds = db.execute(
+                "SELECT count(*) FROM feeds WHERE EXISTS"
+                " (SELECT 1 FROM messages WHERE messages.feed_no = feeds.feed_no)"
+            ).get
+        with suppress(*UNREADABLE):
             self._facts(db, path)
         if self.report.depth is Depth.QUICK:
             self._gaps(db)

@@ -1,4 +1,4 @@
-"""Which messages name which files, for hosts and their members.
+"""Which messages name which files, for hosts, their members, and the removal of a feed.
 
 Both views are late ones, so other peers do not pay for them. Whether an edit or a deletion has
 withdrawn a name is decided when it is read, from the view of revisions in the same file.
