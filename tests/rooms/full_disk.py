@@ -116,7 +116,7 @@ def stop_as_released(room: LichenRoom) -> None:
         db.config(apsw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1)
         db.execute(
             "DROP TABLE unlogged; DROP TRIGGER member_added; DROP TRIGGER ban_added;"
-            " DROP TRIGGER ban_lifted"
+            " DROP TRIGGER ban_lifted; DROP TRIGGER member_removed; DROP TRIGGER role_changed"
         )
 
 
@@ -154,12 +154,46 @@ def live_as_pub() -> None:
         ana.kill()
 
 
+def delete_from_pub(*, is_running: bool) -> None:
+    spammer = LichenPeer(FOLDER / "spammer")
+    try:
+        with new_server("pub") as pub:
+            assert command(pub, "pub", "add", spammer.start().feed).returncode == 0
+            wait_until(lambda: pub.metric("messages") == 2)
+            picture = spammer.add_blob(bytes(1 << 20))
+            spammer.publish_many([{"type": "post", "text": f"![]({picture})"}] * 200)
+            spammer.connect(pub.address)
+            wait_until(lambda: pub.metric("messages") == 202)
+            wait_until(lambda: command(pub, "blob", "has", picture).returncode == 0)
+            assert command(pub, "pub", "ban", spammer.feed).returncode == 0
+            wait_until(lambda: pub.metric("messages") == 203)
+            if not is_running:
+                pub.stop()
+            reserve = pub.home / "reserve"
+            reserve.rename(pub.home / "aside")
+            if is_running:
+                wait_until(lambda: reserve.exists() and reserve.stat().st_size == 4 << 20)
+                reserve.write_bytes(b"")
+            fill_bytes()
+            refused = command(pub, "pub", "delete", spammer.feed, "--yes")
+            assert "disk full" in refused.stderr, refused
+            (pub.home / "aside").rename(reserve)
+            fill_bytes()
+            deleted = command(pub, "pub", "delete", spammer.feed, "--yes")
+            assert (deleted.returncode, "messages 200 " in deleted.stdout) == (0, True), deleted
+            assert command(pub, "blob", "has", picture).returncode == 4
+    finally:
+        spammer.kill()
+
+
 LIVES: dict[str, Callable[[], None]] = {
     "stopped_room": lambda: live_as_room(stop_and_try_changes, fill_bytes),
     "killed_room": lambda: live_as_room(LichenRoom.kill, fill_bytes),
     "released_room": lambda: live_as_room(stop_as_released, fill_bytes),
     "room_without_inodes": lambda: live_as_room(LichenRoom.stop, fill_inodes),
     "pub": live_as_pub,
+    "deleting_pub": lambda: delete_from_pub(is_running=True),
+    "deleting_stopped_pub": lambda: delete_from_pub(is_running=False),
 }
 LIVES[sys.argv[2]]()
 sys.stdout.write("lived\n")

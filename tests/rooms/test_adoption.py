@@ -138,3 +138,9 @@ def test_a_room_keeps_no_list_of_former_members(tmp_path: Path) -> None:
         room.members.add(ANNA)
         room.members.remove(ANNA)
         assert room.unpublished.numbers() == {}
+
+
+def test_the_adoption_is_not_logged_but_later_changes_are(db: ServerDatabase) -> None:
+    assert (state_of_anna(db), db.unlogged.after(0)) == ("member", [])
+    apply(db, UNFOLLOW, sequence=11)
+    assert [change.event for change in db.unlogged.after(0)] == ["removed"]

@@ -2,6 +2,7 @@
 
 import asyncio
 import hashlib
+import html
 import json
 from collections.abc import Iterator
 from pathlib import Path
@@ -111,10 +112,12 @@ def test_a_deleted_feed_and_its_files_stay_away_while_the_ban_lasts(scene: Scene
     assert unconfirmed.returncode == 6
     assert "messages 3 " in unconfirmed.stdout
     assert "files 1 (4 B)\n1 file stays" in unconfirmed.stdout
+    assert f"\n{shared}\n" in unconfirmed.stdout
     assert fetch_as_stranger(pub, picture) == b"spam"
 
     deleted = ask(pub, "pub", "delete", spammer.feed, "--yes")
     assert (deleted["messages"], deleted["files"], deleted["sharedFiles"]) == (3, 1, 1)
+    assert deleted["sharedFileIds"] == [shared]
     with pytest.raises(PeerError):
         fetch_as_stranger(pub, picture)
     assert fetch_as_stranger(pub, shared) == b"logo"
@@ -233,7 +236,7 @@ def test_a_pub_does_not_pass_on_the_want_for_a_deleted_file(tmp_path: Path) -> N
 
 
 def test_a_moderator_deletes_on_the_page_of_bans(scene: Scene) -> None:
-    pub, ana, spammer, picture, _ = scene
+    pub, ana, spammer, picture, shared = scene
     form = {"id": spammer.feed}
     with pub.browser() as browser:
         token = ask(pub, "pub", "admin", "--for", ana.feed)["url"][-64:]
@@ -243,13 +246,42 @@ def test_a_moderator_deletes_on_the_page_of_bans(scene: Scene) -> None:
         assert "not banned" in browser.post("/admin/bans/delete", data=form).text
         assert browser.post("/admin/bans/delete", data={"id": picture}).status_code == 400
         assert "/admin/bans/delete?id=" in browser.post("/admin/bans", data=form).text
-        assert "messages 3 " in browser.get("/admin/bans/delete", params=form).text
+        question = html.unescape(browser.get("/admin/bans/delete", params=form).text)
+        assert ("Messages to delete: 3 " in question, shared in question) == (True, True)
         assert has_file(pub, picture)
         assert "are deleted" in browser.post("/admin/bans/delete", data=form).text
         assert "no messages" in browser.get("/admin/bans/delete", params=form).text
+        bans = browser.get("/admin/bans").text
+        assert "no messages" in bans
+        assert ("/admin/bans/delete" in bans, "aliases" in bans) == (False, False)
     assert (message_count(pub, spammer.feed), has_file(pub, picture)) == (0, False)
 
 
 def test_deleting_in_an_empty_folder_creates_nothing(tmp_path: Path) -> None:
     ended = run_command(tmp_path, "pub", "delete", Caller().id, "--yes")
     assert ("No server" in ended.stderr, list(tmp_path.iterdir())) == (True, [])
+
+
+def test_deleted_text_is_in_no_file_and_no_later_backup(scene: Scene, tmp_path: Path) -> None:
+    pub, ana, spammer, _, _ = scene
+    spammer.publish({"type": "post", "text": "quaggamuffin"})
+    ana.publish_many([{"type": "post", "text": "x" * 5000}] * 40)
+    wait_until(lambda: pub.metric("messages") == 50)
+    ask(pub, "pub", "ban", spammer.feed)
+    ask(pub, "pub", "delete", spammer.feed, "--yes")
+    ask(pub, "backup", str(tmp_path / "backup"))
+    files = [*pub.home.glob("*.db*"), *(tmp_path / "backup").rglob("*.db")]
+    assert sum(file.name == "log.db" for file in files) == 2
+    assert [file for file in files if b"quaggamuffin" in file.read_bytes()] == []
+
+
+def test_a_repeated_deletion_says_that_there_is_nothing(scene: Scene) -> None:
+    pub, _, spammer, _, shared = scene
+    ask(pub, "pub", "ban", spammer.feed)
+    for target in (spammer.feed, shared):
+        assert not ask(pub, "pub", "delete", target, "--yes")["isEmpty"]
+    for target in (spammer.feed, shared, id_of(b"")):
+        repeated = run_command(pub.home, "pub", "delete", target)
+        assert (repeated.returncode, repeated.stdout) == (0, "There is nothing to delete.\n")
+        assert ask(pub, "pub", "delete", target, "--yes")["isEmpty"]
+    assert [entry["event"] for entry in pub.logged()].count("deleted") == 2

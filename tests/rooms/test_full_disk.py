@@ -17,7 +17,11 @@ HELPERS = [str(SCRIPT.parents[1] / folder) for folder in ("js", "support")]
 
 
 @pytest.mark.parametrize(
-    "life", ["stopped_room", "killed_room", "released_room", "room_without_inodes", "pub"]
+    "life",
+    [
+        *("stopped_room", "killed_room", "released_room", "room_without_inodes"),
+        *("pub", "deleting_pub", "deleting_stopped_pub"),
+    ],
 )
 def test_life_on_a_full_disk(tmp_path: Path, life: str) -> None:
     (tmp_path / "disk").mkdir()

@@ -10,6 +10,7 @@ the database, except for the changes that it has yet to publish. A new database 
 feed, which is called its *adoption*.
 """
 
+from contextlib import nullcontext
 from pathlib import Path
 
 import msgspec
@@ -110,7 +111,9 @@ def wait_notice(db: ServerDatabase, directory: Path) -> str:
 
 def apply_feed(db: ServerDatabase, summary: FeedSummary) -> None:
     """Apply the messages after the applied sequence, in one transaction."""
-    with db.transaction():
+    # The follows and blocks of an adopted feed can be years old: nobody is joining now.
+    log_filter = nullcontext() if has_adopted(db) else db.unlogged.leaving_out()
+    with db.transaction(), log_filter:
         kept_ids = _ids_with_newer_change(db, summary)
         for feed, relation in summary.relations.items():
             if feed not in kept_ids:

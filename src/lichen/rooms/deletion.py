@@ -10,28 +10,25 @@ stored feed does. A pub cannot read private messages, so their files can only be
 """
 
 import asyncio
-from collections import defaultdict
-from contextlib import suppress
 from itertools import islice
-from time import monotonic
 from typing import NamedTuple
 
 from lichen.feed.marks import feed_mark
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.pasted import clean_pasted
-from lichen.feed.refs import blobs_in, is_blob_id, is_feed_id
-from lichen.node.errors import ApiError, store_errors
+from lichen.feed.refs import is_blob_id, is_feed_id
+from lichen.node.errors import ApiError
 from lichen.node.logs import log
-from lichen.node.net.blob_names import Naming
 from lichen.node.runtime.service import Service
 from lichen.node.values import finish
 from lichen.people.network import BLOCKS
 from lichen.rooms import limits
+from lichen.rooms.monitor import release_reserve_if_needed
 from lichen.rooms.requests import Deleted
 from lichen.rooms.server import Server
 from lichen.store.blobs import EMPTY_BLOB
-from lichen.store.errors import BlobMissing
-from lichen.words import N_
+from lichen.store.errors import DISK_FULL
+from lichen.words import N_, phrase_of
 
 
 class _Plan(NamedTuple):
@@ -45,11 +42,15 @@ class _Plan(NamedTuple):
 
 
 class Deletion:
-    """The deletions of one pub. Both methods take a pasted id, and raise ApiError."""
+    """The deletions of one pub. ``preview`` and ``delete`` take a pasted id, and raise ApiError."""
 
     def __init__(self, pub: Server, service: Service) -> None:
         self._pub = pub
         self._service = service
+
+    def has_messages(self, feed: FeedId) -> bool:
+        """Return whether the pub stores messages of a feed."""
+        return self._service.store.log.received(feed) > 0
 
     async def preview(self, pasted_id: str) -> Deleted:
         """Return what ``delete`` would delete now."""
@@ -62,6 +63,8 @@ class Deletion:
     async def _delete(self, pasted_id: str) -> Deleted:
         async with self._service.lock("pub-deletion"):
             plan = await self._plan(pasted_id)
+            if plan.summary.is_empty:
+                return plan.summary
             if plan.feed is not None:
                 await self._require_block(plan.feed)
             for blob in (*plan.stored_files, *plan.absent_files):
@@ -79,7 +82,7 @@ class Deletion:
         target = clean_pasted(pasted_id[: limits.LINE_CHARACTERS_MAX])
         if is_feed_id(target):
             return await self._plan_feed(target)
-        if is_blob_id(target) and target != EMPTY_BLOB:
+        if is_blob_id(target):
             return await self._plan_file(target)
         raise ApiError(
             "usage",
@@ -90,8 +93,8 @@ class Deletion:
     async def _plan_file(self, blob: BlobId) -> _Plan:
         size = self._service.blobs.size(blob)
         # One attempt only: the count decides nothing, and a full disk must not prevent this.
-        naming = await self._service.blob_quota.names.read()
-        authors = None if naming is None else await self._authors_by_file(naming)
+        authors = await self._service.blob_quota.names.authors_by_file(wait_s=0)
+        is_deleted = size is None and self._service.blob_refusals.is_permanent(blob)
         summary = Deleted(
             id=blob,
             messages=0,
@@ -99,7 +102,10 @@ class Deletion:
             files=0 if size is None else 1,
             file_bytes=size or 0,
             shared_files=0,
+            shared_file_ids=[],
             naming_feeds=None if authors is None else len(authors.get(blob, ())),
+            # Every peer has the empty file without storing it.
+            is_empty=is_deleted or blob == EMPTY_BLOB,
         )
         # Removing a file that is absent does no harm, and it may arrive meanwhile.
         return _Plan(feed=None, stored_files=[blob], absent_files=[], summary=summary)
@@ -107,23 +113,30 @@ class Deletion:
     async def _plan_feed(self, feed: FeedId) -> _Plan:
         self._require_ban(feed)
         service = self._service
+        # Indexing and deleting write to the disk before they free any of it.
+        await asyncio.to_thread(release_reserve_if_needed, service.home.directory)
         blobs = service.blobs
         message_bytes = (await service.feed_limit.sizes([feed]))[feed]
-        authors = await self._authors_by_file(await self._wait_for_naming())
+        authors = await self._require_authors()
         author = feed_mark(feed)
         named = [blob for blob in authors if author in authors[blob] and blob != EMPTY_BLOB]
         # A marked file was added or pinned by the operator.
         exclusive = [blob for blob in named if len(authors[blob]) == 1 and not blobs.mark(blob)]
         sizes = {blob: size for blob in exclusive if (size := blobs.size(blob)) is not None}
         absent = islice((blob for blob in exclusive if blob not in sizes), limits.ABSENT_FILES_MAX)
+        shared = sorted(
+            blob for blob in named if blob not in sizes and blobs.size(blob) is not None
+        )
         summary = Deleted(
             id=feed,
             messages=service.store.log.received(feed),
             message_bytes=message_bytes,
             files=len(sizes),
             file_bytes=sum(sizes.values()),
-            shared_files=sum(blobs.size(blob) is not None for blob in named) - len(sizes),
+            shared_files=len(shared),
+            shared_file_ids=[*shared[: limits.SHARED_FILES_LISTED_MAX]],
             naming_feeds=None,
+            is_empty=not self.has_messages(feed),
         )
         return _Plan(feed, list(sizes), list(absent), summary)
 
@@ -144,32 +157,17 @@ class Deletion:
             raise ApiError("refused", words, N_("To see why, run: lichen doctor"))
         self._service.peer_for("").storage.refuse_wanted(feed)
 
-    async def _wait_for_naming(self) -> Naming:
-        """Return which messages name which files. The first call indexes the whole log."""
-        gives_up_at = monotonic() + limits.INDEXING_S_MAX
-        while (naming := await self._service.blob_quota.names.read()) is None:
-            if monotonic() >= gives_up_at or self._service.store.trouble is not None:
-                words = N_("The pub does not know yet which messages name which files.")
-                hint = N_("Try again in a few minutes. If this lasts, run: lichen doctor")
-                raise ApiError("refused", words, hint)
-            await asyncio.sleep(limits.TICK_S)
-        return naming
-
-    async def _authors_by_file(self, naming: Naming) -> dict[BlobId, set[int]]:
-        """Return the ``feed_mark`` of everybody who names a file, for each named file."""
-        with store_errors():
-            return await asyncio.to_thread(self._collect_authors, naming)
-
-    def _collect_authors(self, naming: Naming) -> dict[BlobId, set[int]]:
-        authors: dict[BlobId, set[int]] = defaultdict(set)
-        articles: dict[BlobId, set[int]] = defaultdict(set)
-        # Programs that ignore edits still show a withdrawn file, so its name counts too.
-        for name in (*naming.current, *naming.withdrawn):
-            authors[name.blob].add(name.author)
-            if name.is_article:
-                articles[name.blob].add(name.author)
-        for article, article_authors in articles.items():
-            with suppress(BlobMissing):
-                for blob in blobs_in(self._service.store.blobs.read(article)):
-                    authors[blob] |= article_authors
-        return dict(authors)
+    async def _require_authors(self) -> dict[BlobId, set[int]]:
+        """Return the ``feed_mark`` of all who name a file, by file. Raises ApiError if unknown."""
+        authors = await self._service.blob_quota.names.authors_by_file(limits.INDEXING_S_MAX)
+        if authors is not None:
+            return authors
+        if trouble := self._service.store.trouble:
+            words = N_("Cannot write to disk: {reason}.", reason=phrase_of(trouble.reason))
+            hint = N_(
+                "Deleting a feed needs some free space. Deleting one file by its id does not."
+            )
+            raise ApiError("failed", words, hint if trouble.reason == DISK_FULL else "")
+        words = N_("The pub does not know yet which messages name which files.")
+        hint = N_("Try again in a few minutes. If this lasts, run: lichen doctor")
+        raise ApiError("refused", words, hint)

@@ -10,8 +10,9 @@ DISK_FREE_BYTES_MIN = 256 << 10  # a disk with less counts as full; a change nee
 TRIAL_WRITE_S = 60.0  # between two trial writes, while they succeed
 TRIAL_WRITE_BYTES = 4096  # one block
 PUB_RESERVE_BYTES = 4 << 20  # freed for a pub's start, which writes to five databases
-LOGGED_AT_ONCE = 100  # joins and bans in one tick: a new pub adopts thousands
+LOGGED_AT_ONCE = 100  # changes of members and bans in one tick
 INDEXING_S_MAX = 60.0  # a deletion waits this long to learn which messages name which files
+SHARED_FILES_LISTED_MAX = 100  # of those that stay when a feed is deleted
 ABSENT_FILES_MAX = 10_000  # refused for one feed without being stored: spam can name millions
 
 NOTICES_S = 0.1  # arrivals and departures are batched this long, and sent in one write

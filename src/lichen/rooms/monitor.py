@@ -1,11 +1,12 @@
 """Checks the disk of a running server, and writes what its operator wants to know to the log.
 
 A server may have nothing to write for days, so it checks by itself whether its disk is full. The
-log gets each join and ban, each check of the health that begins to fail, and the recovery. It names
+log gets each change of members and bans, each check that begins to fail, and the recovery. It names
 people by their feed id alone: never by an invite, a note or an IP address.
 
 A pub cannot open its store without writing. So it holds a *reserve*, a file that is deleted before
-each start and written again afterwards. A disk without space for the reserve counts as full.
+each start, and for a deletion on a full disk, and written again afterwards. A disk without space
+for the reserve counts as full.
 """
 
 import asyncio
@@ -14,7 +15,7 @@ import os
 import tempfile
 from contextlib import suppress
 from pathlib import Path
-from time import monotonic
+from time import gmtime, monotonic, strftime
 
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
@@ -100,7 +101,9 @@ class Monitor:
         db = self._server.db
         changes = db.unlogged.after(self._logged_number)
         for change in changes:
-            log.record(change.event, id=change.feed)
+            # A change from while the server was stopped is older than its entry in the log.
+            changed = strftime("%Y-%m-%dT%H:%M:%SZ", gmtime(change.changed_s))
+            log.record(change.event, id=change.feed, changed=changed)
             self._logged_number = change.number
         if changes:
             await db.write(db.unlogged.drop_until, self._logged_number)
@@ -110,6 +113,14 @@ def release_reserve(directory: Path) -> None:
     """Give the space of a pub's reserve back to the disk."""
     with suppress(OSError):  # opening the store explains a folder that cannot be written
         remove_file(directory / RESERVE_FILE)
+
+
+def release_reserve_if_needed(directory: Path) -> None:
+    """Release a pub's reserve if the disk has less free space than the reserve holds."""
+    try:
+        _require_space(directory, limits.PUB_RESERVE_BYTES)
+    except OSError:
+        release_reserve(directory)
 
 
 def _fill_reserve(directory: Path) -> None:

@@ -20,6 +20,7 @@ from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
 from lichen.rooms.database import open_database
 from lichen.rooms.deletion import Deletion
+from lichen.rooms.monitor import release_reserve_if_needed
 from lichen.rooms.pub import Pub
 from lichen.rooms.pub_health import health_of_pub
 from lichen.rooms.requests import Delete, Deleted, PreviewDelete
@@ -49,6 +50,8 @@ def add_methods(service: Service, pub: Pub) -> None:
 async def open_pub_client(home: Home, settings: Settings) -> AsyncIterator[Client]:
     """Connect to the running pub, or open its folder without a network. Raises ApiError."""
     async with AsyncExitStack() as stack:
+        if home.server_kind == "pub" and not await is_running(home):
+            release_reserve_if_needed(home.directory)  # opening the store writes
         db = stack.enter_context(closing(open_database(home, "pub")))
         if running := await stack.enter_async_context(running_peer(home)):
             yield running

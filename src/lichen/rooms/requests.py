@@ -14,8 +14,12 @@ class Deleted(Record, frozen=True):
     file_bytes: int
     shared_files: int
     """Files of the feed that stay: another stored feed names them, or the operator keeps them."""
+    shared_file_ids: list[str]
+    """The first hundred of those files."""
     naming_feeds: int | None
     """How many stored feeds name the one file. Null for a feed, and while it is not known."""
+    is_empty: bool
+    """Whether there is nothing to do, as after an earlier deletion."""
 
 
 class PreviewDelete(OwnRequest[Deleted]):

@@ -19,6 +19,9 @@ from lichen.words import N_
 class Deleting(Protocol):
     """What the website needs of ``deletion.py``, which imports a whole peer."""
 
+    def has_messages(self, feed: FeedId) -> bool:
+        """Return whether the pub stores messages of a feed."""
+
     async def preview(self, pasted_id: str) -> Deleted:
         """Return what ``delete`` would delete now. Raises ApiError."""
 

@@ -18,7 +18,7 @@ from lichen.rooms.requests import Delete, Deleted, PreviewDelete
     "delete",
     examples=(
         "delete @KEY.ed25519  # after the ban",
-        "delete '&47DE…=.sha256' --yes",
+        "delete '&HASH.sha256' --yes",
     ),
     exits=(*DATA_EXITS, Exit.NO_IDENTITY, Exit.NOT_INSTALLED),
     sets=[setting for setting in settings.COMMON if setting.name == "home"],
@@ -37,6 +37,8 @@ async def delete_command(session: Session, target: str, is_sure: bool, is_dry_ru
         preview = await _ask_pub(session, PreviewDelete(target))
         out.value(preview, "\n".join(_preview_lines(preview)))
         out.flush()
+        if preview.is_empty:
+            return
     if is_dry_run:
         return
     if not (is_sure or out.confirm(_("Delete?"))):
@@ -65,6 +67,9 @@ async def _ask_pub(session: Session, request: PreviewDelete | Delete) -> Deleted
 
 
 def _preview_lines(preview: Deleted) -> Iterator[str]:
+    if preview.is_empty:
+        yield _("There is nothing to delete.")
+        return
     words = _("To be deleted: messages {messages} ({size}), files {files} ({file_size})")
     yield words.format(
         messages=WORDS.number(preview.messages),
@@ -74,10 +79,13 @@ def _preview_lines(preview: Deleted) -> Iterator[str]:
     )
     if count := preview.shared_files:
         yield ngettext(
-            "{n} file stays, because somebody else uses it too.",
-            "{n} files stay, because somebody else uses them too.",
+            "{n} file stays, because another feed names it or it was added or pinned here:",
+            "{n} files stay, because another feed names them or they were added or pinned here:",
             count,
         ).format(n=WORDS.number(count))
+        yield from preview.shared_file_ids
+        if count > len(preview.shared_file_ids):
+            yield "…"
     if feed_count := preview.naming_feeds:
         yield ngettext(
             "{n} stored feed names this file.", "{n} stored feeds name this file.", feed_count

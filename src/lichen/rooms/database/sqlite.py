@@ -57,9 +57,13 @@ CREATE TABLE IF NOT EXISTS names (label TEXT PRIMARY KEY, owner TEXT,
 CREATE TABLE IF NOT EXISTS unpublished (number INTEGER PRIMARY KEY AUTOINCREMENT,
     id TEXT NOT NULL UNIQUE);
 CREATE TABLE IF NOT EXISTS unlogged (number INTEGER PRIMARY KEY AUTOINCREMENT,
-    event TEXT NOT NULL, id TEXT NOT NULL);
+    event TEXT NOT NULL, id TEXT NOT NULL, changed_s INTEGER NOT NULL DEFAULT (unixepoch()));
 CREATE TRIGGER IF NOT EXISTS member_added AFTER INSERT ON members
     BEGIN INSERT INTO unlogged (event, id) VALUES ('joined', new.id); END;
+CREATE TRIGGER IF NOT EXISTS member_removed AFTER DELETE ON members
+    BEGIN INSERT INTO unlogged (event, id) VALUES ('removed', old.id); END;
+CREATE TRIGGER IF NOT EXISTS role_changed AFTER UPDATE OF role ON members WHEN new.role <> old.role
+    BEGIN INSERT INTO unlogged (event, id) VALUES ('role-' || new.role, new.id); END;
 CREATE TRIGGER IF NOT EXISTS ban_added BEFORE INSERT ON bans
     WHEN NOT EXISTS (SELECT 1 FROM bans WHERE id = new.id)
     BEGIN INSERT INTO unlogged (event, id) VALUES ('banned', new.id); END;
