@@ -10,7 +10,7 @@ import msgspec
 import pytest
 
 import lichen
-from lichen.api.shared_paths import is_private_place
+from lichen.api.shared_paths import is_private_place, writable_folders
 from lichen.apps.activity.api import Hook
 from lichen.apps.git.api import CreateRelease
 from lichen.features.https.api import SiteAddress
@@ -122,3 +122,14 @@ def test_in_a_container_only_volumes_last(tmp_path: Path, monkeypatch: pytest.Mo
     assert not is_private_place(Path("/mnt/my disk/lichen"), Path("/data"))
     assert not is_private_place(Path("/var/tmp"), Path("/srv/data-without-a-volume"))
     assert mounts.lasting_mount_points() == [Path("/data"), Path("/mnt/my disk")]
+
+
+def test_folders_that_are_meant_for_lichen_are_suggested_first(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    points = [tmp_path / name for name in ("mnt", "lichen-backups", "disk")]
+    for folder in (*points, tmp_path / "disk" / "lichen"):
+        folder.mkdir()
+    monkeypatch.setattr(mounts, "lasting_mount_points", lambda: points)
+    monkeypatch.setattr("lichen.api.shared_paths.UNIT_BACKUP_FOLDER", points[1])
+    assert writable_folders(tmp_path / "data")[:3] == [points[2] / "lichen", points[1], points[0]]

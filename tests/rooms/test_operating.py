@@ -1,14 +1,26 @@
 """The general commands in the folder of a room or a pub, and what these servers log."""
 
+import asyncio
 import json
+import os
+import select
+import signal
+import subprocess
+import sys
+from contextlib import closing
 from pathlib import Path
 
+import apsw
 import pytest
 from callers import Caller
 from commanding import run_command
 from lichen_room import LichenRoom
 from peers import wait_until
 
+from lichen.cli.output import Output
+from lichen.cli.session import Session
+from lichen.node.errors import ApiError
+from lichen.program.commands.peer import stop
 from lichen.store.lock import DirectoryLock, is_locked
 
 pytestmark = pytest.mark.unix("Windows runs no server")
@@ -43,12 +55,14 @@ def test_a_room_names_its_commands_and_gets_no_log(tmp_path: Path) -> None:
             "log",
             "post hello",
             "fsck",
+            "compact",
             "service install --dry-run",
         ):
             ended = run_command(room.home, *line.split())
             printed = ended.stdout + ended.stderr
             assert (ended.returncode, "lichen room status" in printed) == (6, True), line
-            assert "run this to publish" not in printed
+            for misleading in ("run this to publish", "fail  open", "Compacting"):
+                assert misleading not in printed, line
 
     with LichenRoom(tmp_path) as room:
         check_refusals()
@@ -68,6 +82,10 @@ def test_a_pub_gives_only_advice_that_works_on_a_pub(tmp_path: Path) -> None:
         wait_until(lambda: pub.metric("messages") == 1)
         assert "lichen pub delete" in run_command(pub.home, "storage").stderr
         assert "pub admin" in run_command(pub.home, "open").stderr
+        assert (
+            "lichen pub invite" in run_command(pub.home, "invite", "create", "--name", "A").stderr
+        )
+        assert "lan:" not in run_command(pub.home, "doctor").stdout
         pub.stop()
     for command in ("status", "peers", "doctor"):
         ended = run_command(pub.home, command)
@@ -115,17 +133,23 @@ def test_joins_and_bans_are_logged_once_whoever_makes_them(tmp_path: Path, kind:
             wait_until(lambda: not book.unlogged.after(0))
         server.stop()
     change("ban", offline)
+    with closing(apsw.Connection(str(server.home / f"{kind}.db"))) as db:
+        db.execute("UPDATE unlogged SET changed_s = 86400")
     with server:
         wait_until(lambda: ("banned", offline) in events())
     assert events() == [
         ("joined", invited),
         ("joined", added),
+        ("role-moderator", added),
+        ("removed", added),
         ("banned", added),
         ("joined", on_page),
+        ("removed", on_page),
         ("banned", on_page),
         ("unbanned", added),
         ("banned", offline),
     ]
+    assert server.logged()[-1]["changed"] == "1970-01-02T00:00:00Z"
     for secret in (code, token, "127.0.0.1", "choir"):
         assert secret not in server.printed
 
@@ -134,3 +158,35 @@ def test_a_log_that_a_release_left_in_the_folder_of_a_room_still_opens(tmp_path:
     assert run_command(tmp_path, "post", "Written with the key of the room").returncode == 0
     (tmp_path / "room.db").touch()
     assert "Written with the key" in run_command(tmp_path, "log").stdout
+
+
+@pytest.mark.parametrize("line", ["status", "stop", "pub delete x"])
+def test_a_command_says_that_it_waits_for_a_frozen_server(tmp_path: Path, line: str) -> None:
+    with LichenRoom(tmp_path, "pub") as pub:
+        os.kill(pub.pid, signal.SIGSTOP)
+        words = [sys.executable, "-m", "lichen", *line.split(), "--home", str(pub.home)]
+        with subprocess.Popen(words, stderr=subprocess.PIPE, text=True) as command:
+            assert command.stderr is not None
+            has_spoken = bool(select.select([command.stderr], [], [], 30)[0])
+            os.kill(pub.pid, signal.SIGCONT)
+            assert has_spoken
+            assert "does not answer" in command.stderr.read()
+
+
+def test_stop_gives_up_on_a_frozen_server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(stop, "STOP_S_MAX", 0.5)
+    with LichenRoom(tmp_path) as room:
+        os.kill(room.pid, signal.SIGSTOP)
+        with pytest.raises(ApiError, match="has not stopped"):
+            asyncio.run(stop.stop_peer(Session(Output(is_json=False), {"home": room.home})))
+
+
+def test_stop_says_that_a_refusing_pub_is_older(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def refuse_as_released(*_arguments: object) -> None:
+        raise ApiError("refused", "This peer is part of another program.")
+
+    monkeypatch.setattr("lichen.api.requests.health.Stop.call", refuse_as_released)
+    with LichenRoom(tmp_path, "pub") as pub, pytest.raises(ApiError, match="older version"):
+        asyncio.run(stop.stop_peer(Session(Output(is_json=False), {"home": pub.home})))

@@ -334,7 +334,7 @@ def _lan(service: Service) -> Iterator[Finding]:
     for words in status.problems:
         remedy = N_("Fix that, or turn local discovery off: lichen lan off")
         yield Finding("lan", "warn", words, remedy)
-    if not status.problems:
+    if not status.problems and service.home.server_kind != "pub":
         yield Finding("lan", "ok", _LAN_WORDS[status.choice])
 
 

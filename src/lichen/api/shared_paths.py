@@ -9,6 +9,9 @@ from lichen.node.interface.shared_paths import ListWritableFolders, LocatePath, 
 from lichen.node.runtime.service import Service
 from lichen.system import mounts
 
+UNIT_BACKUP_FOLDER = Path("/var/lib/lichen-backups")
+"""The systemd units in ``deploy/`` provide this folder."""
+
 
 async def locate_path(_service: Service, request: LocatePath) -> Place:
     """Return where a path leads for this process."""
@@ -23,11 +26,11 @@ async def list_writable_folders(service: Service, _request: ListWritableFolders)
 
 def writable_folders(data_folder: Path) -> list[Path]:
     """Return lasting folders outside the data folder that this process can write to. Blocks."""
-    candidates = []
-    for point in mounts.lasting_mount_points():
-        # On a backup disk, the manual gives only the folder "lichen" to the service's user.
-        candidates += [point / "lichen", point]
-    candidates.append(Path(os.path.expanduser("~")))  # noqa: PTH111 (never raises)
+    points = mounts.lasting_mount_points()
+    # On a backup disk, the manual gives only the folder "lichen" to the service's user.
+    meant_for_lichen = [*(point / "lichen" for point in points), UNIT_BACKUP_FOLDER]
+    user_folder = Path(os.path.expanduser("~"))  # noqa: PTH111 (never raises)
+    candidates = [*meant_for_lichen, *points, user_folder]
     real_data_folder = data_folder.resolve()
     return [
         folder

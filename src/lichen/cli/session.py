@@ -6,8 +6,8 @@ offline. The same methods are available in both cases.
 
 import os
 import sys
-from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
 from typing import TYPE_CHECKING, cast
 
 import msgspec
@@ -24,6 +24,9 @@ if TYPE_CHECKING:
     from lichen.api.client import Client
     from lichen.node.interface.requests import Request, Result
     from lichen.node.runtime.home import Home, Settings
+
+UNANSWERED_S = 8.0
+"""After this long without a first answer, a command says what it waits for."""
 
 
 class Session:
@@ -163,7 +166,8 @@ class Session:
         if getattr(client, "is_new_identity", False):
             warn_of_new_identity(self.out, self.home)
         if self._outdated is None and isinstance(client, SocketClient):
-            self._outdated = await find_outdated(client, self.home)
+            with explaining_silence(self.out):
+                self._outdated = await find_outdated(client, self.home)
             if self._outdated is not None:
                 self.out.alert(" ".join(self._outdated.translate(WORDS)))
         try:
@@ -191,6 +195,22 @@ async def connect(home: "Home", settings: "Settings") -> AsyncIterator["Client"]
 
     async with open_client(home, settings, all_apps()) as client:
         yield client
+
+
+@contextmanager
+def explaining_silence(out: Output) -> Iterator[None]:
+    """Say so if a block, which makes the first call to a running peer, takes long.
+
+    The system accepts connections for a process that is suspended, so connecting proves nothing.
+    """
+    import asyncio  # noqa: PLC0415 (not for --help)
+
+    words = _("Waiting for the running Lichen, which does not answer. It may be busy or suspended.")
+    timer = asyncio.get_running_loop().call_later(UNANSWERED_S, out.alert, words)
+    try:
+        yield
+    finally:
+        timer.cancel()
 
 
 log_to_stderr = log.to_stderr

@@ -200,6 +200,9 @@ def _direct_address(service: Service, request: InviteFriend, circle: LinkedCircl
     if request.local:
         hint = N_("Connect to a Wi-Fi, without a proxy, or join a room.")
         raise ApiError("unreachable", N_("Your Lichen cannot be reached on a local network."), hint)
+    if service.home.server_kind == "pub":
+        words = N_("This is the folder of a pub, which does not have this command.")
+        raise ApiError("unreachable", words, N_("Next: {command}", command="lichen pub invite"))
     streets = service.circle_feeds.needs.streets
     if circle and any(each.circle == circle.id and each.sites for each in streets):
         hint = N_("Send the link of the circle's poster instead, or ask its host for a link.")

@@ -84,5 +84,8 @@ async def compact_command(session: Session) -> None:
     A running peer keeps running, but stores nothing meanwhile. It is safe to interrupt. Twice the
     size of the remaining messages must be free.
     """
+    from lichen.node.runtime.home import refuse_room  # noqa: PLC0415 (slow, and not for --help)
+
+    refuse_room(session.home)
     session.out.progress(_("Compacting…"))
     report_space(session.out, await session.ask(api.Compact()))

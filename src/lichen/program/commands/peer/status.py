@@ -168,6 +168,7 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
     Exit code 1 if anything failed; warnings do not count.
     """
     from lichen.api.requests.status import RunDoctor  # noqa: PLC0415 (not for whoami)
+    from lichen.node.runtime.home import NotForServer  # noqa: PLC0415
 
     def show(
         check: str, verdict: str, words: str, remedy: str = "", feeds: tuple[str, ...] = ()
@@ -182,6 +183,8 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
     try:
         session.configured(session.home, lambda warning: show("config", "warn", warning))
         findings = await session.ask(RunDoctor())
+    except NotForServer:
+        raise  # nothing is wrong with the folder
     except ApiError as error:
         message, hint = error.translate(WORDS)
         show("open", "fail", message, hint)

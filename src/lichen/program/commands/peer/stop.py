@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 from lichen.api.requests.health import Stop
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session
+from lichen.cli.session import Session, explaining_silence
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 
@@ -66,7 +66,8 @@ async def stop_peer(session: Session) -> bool:
             async with running_peer(session.home) as peer:
                 if peer is None:
                     return False
-                pid = await _ask(peer)
+                with explaining_silence(session.out):
+                    pid = await _ask(peer, is_pub=session.home.server_kind == "pub")
             while _is_alive(pid) or is_locked(session.home.directory):  # noqa: ASYNC110
                 await asyncio.sleep(POLL_S)
     except TimeoutError:
@@ -76,18 +77,23 @@ async def stop_peer(session: Session) -> bool:
     return True
 
 
-async def _ask(peer: "Client") -> int:
+async def _ask(peer: "Client", *, is_pub: bool) -> int:
     """Ask a peer to stop, and return the id of its process."""
     try:
         return (await Stop().call(peer)).pid
     except ApiError as error:
         # An older peer finds no such method, or fails to import the updated modules.
-        if error.slug not in {Exit.USAGE.slug, Exit.FAILED.slug}:
+        is_old_peer = error.slug in {Exit.USAGE.slug, Exit.FAILED.slug}
+        # Up to version 0.5.0, a pub refuses as if it were part of another program.
+        is_old_pub = is_pub and error.slug == Exit.REFUSED.slug
+        if not (is_old_peer or is_old_pub):
             raise
         raise ApiError(
             Exit.REFUSED.slug,
             _("The running peer is of an older version, which lacks this command."),
-            _("Press Ctrl-C in its terminal, or restart the computer."),
+            _("Press Ctrl-C in its terminal, or stop its service.")
+            if is_pub
+            else _("Press Ctrl-C in its terminal, or restart the computer."),
         ) from error
 
 
