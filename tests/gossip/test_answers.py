@@ -78,6 +78,7 @@ def test_manifest_and_whoami(make_probe: Any) -> None:
             "addresses": "async",
             "forkProof": "async",
             "introduce": "duplex",
+            "offeredBlobs": "async",
             "uptime": "async",
         },
         "manifest": "sync",

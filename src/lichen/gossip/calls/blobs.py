@@ -71,6 +71,8 @@ _CREATE_WANTS = ("blobs", "createWants")
 _CHANGES = ("blobs", "changes")
 _HAS = ("blobs", "has")
 _GET_SLICE = ("blobs", "getSlice")
+OFFERED_BLOBS = ("lichen", "offeredBlobs")
+"""Like blobs.has, but every caller gets the answer for a stranger, and nothing is fetched."""
 
 
 class BlobCalls(CallPart):
@@ -110,6 +112,7 @@ class BlobCalls(CallPart):
             serve_blob = Method(CallKind.SOURCE, self._serve_blob)
             self.methods = {
                 _HAS: answer_ids,
+                OFFERED_BLOBS: answer_ids,
                 ("blobs", "size"): answer_ids,
                 BLOBS_GET: serve_blob,
                 _GET_SLICE: serve_blob,
@@ -195,6 +198,10 @@ class BlobCalls(CallPart):
             for blob, size in zip(ids, sizes, strict=True):
                 if size is None:
                     self._receive_want(session, peer, blob, 1)
+        elif event.name == OFFERED_BLOBS:
+            is_offered = self._blobs.disclosure.is_offered
+            pairs = zip(ids, sizes, strict=True)
+            answers = [size is not None and is_offered(blob) for blob, size in pairs]
         body = orjson.dumps(answers if is_list else answers[0])
         session.answer(self._state.out, event.call, body)
 

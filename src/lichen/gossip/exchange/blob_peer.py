@@ -154,8 +154,14 @@ class Disclosure:
         """Return whether a peer that asks for a blob may have it."""
         if peer in self.hosting.running:
             return blob in self._public or blob in self._readers or not self.is_draft(blob)
-        if self.offers_all or self.may_mention(blob, peer):
+        if self.may_mention(blob, peer):
             return True
         if self.is_relayed(blob, peer) and not self.is_draft(blob):
+            return True
+        return self.is_offered(blob)
+
+    def is_offered(self, blob: BlobId) -> bool:
+        """Return whether anybody who asks for a blob may have it."""
+        if self.offers_all or blob in self._public:
             return True
         return any(blob in offered for offered in self._offered.values())

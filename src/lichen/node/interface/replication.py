@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from math import inf
 
 from lichen.feed.message import BlobId, FeedId
@@ -240,6 +240,11 @@ class Replication:
         shell = self._context.shell
         shells = (shell, shell.host) if shell.host else (shell,)
         return any(each.core.blocks_publicly(source, target) for each in shells)
+
+    async def offered_by(self, neighbour: FeedId, blobs: Sequence[str]) -> set[str]:
+        """Ask a connected peer which of these blobs it gives to strangers. Only Lichen says so."""
+        shell = self._context.shell
+        return await shell.copies.ask_offered(shell.relays, neighbour, blobs)
 
     def hosted_contacts(self, feed: FeedId) -> list[FeedId]:
         """Return the people hosted here who exchange messages with somebody hosted elsewhere."""

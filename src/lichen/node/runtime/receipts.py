@@ -7,6 +7,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
+from lichen.gossip.calls.blobs import OFFERED_BLOBS
 from lichen.gossip.calls.history import HISTORY
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.gossip.node import Node
@@ -169,6 +170,20 @@ class Copies:
             except (RefusalError, OSError):
                 return False
         return self.held_by(peer) >= sequence
+
+    async def ask_offered(self, relays: Relays, peer: FeedId, blobs: Sequence[str]) -> set[str]:
+        """Return the blobs that a peer claims to give to strangers; none if it does not say."""
+        offered: set[str] = set()
+        for start in range(0, len(blobs), BLOBS_ASKED_MAX):
+            batch = blobs[start : start + BLOBS_ASKED_MAX]
+            try:
+                answers = await relays.ask(peer, OFFERED_BLOBS, [*batch])
+            except (RefusalError, OSError):
+                break
+            if isinstance(answers, list):
+                pairs = zip(batch, answers, strict=False)
+                offered.update(blob for blob, answer in pairs if answer is True)
+        return offered
 
     async def confirm_message(
         self, relays: Relays, peer: FeedId, author: FeedId, sequence: int
