@@ -55,6 +55,7 @@ def test_a_newcomer_without_the_new_key_is_warned(start_peer: Any, tmp_path: Pat
         invite(steward, peer, circle_id)
         wait_until(lambda peer=peer: is_member(peer), 120)
     url = steward.call("git.create", {"name": "notes", "circle": "Mill"})["url"]
+    steward.call("git.who", {"repo": url, "add": [removed.feed]})
     old = stewards.init().commit("Before the removal")
     stewards.git("push", url, "main")
     meet(steward, removed)
@@ -62,6 +63,7 @@ def test_a_newcomer_without_the_new_key_is_warned(start_peer: Any, tmp_path: Pat
     steward.call("circles.removeForGood", {"circle": circle_id, "people": [removed.feed]})
     reader = {"id": removed.feed, "role": "removed"}
     wait_until(lambda: reader in steward.call("git.who", {"repo": url})["readers"], 120)
+    steward.call("git.who", {"repo": url, "remove": [removed.feed], "fromNow": True})
     new = stewards.commit("After the removal")
     stewards.git("push", url, "main")
     meet(steward, member)
@@ -80,6 +82,9 @@ def test_a_newcomer_without_the_new_key_is_warned(start_peer: Any, tmp_path: Pat
     names = "who", "log", "issue list", "pr list", "sync"
     for command in "git pull", *(f"lichen git {name}" for name in names):
         assert NO_KEY in newcomers.run(*command.split()).stderr.decode(), command
+    advice = newcomers.run("lichen", "git", "who").stderr
+    assert b"joining its circle" in advice
+    assert b"--remove" not in advice  # the steward has done that, under the new key
     synced = newcomers.run("lichen", "git", "sync")
     assert (synced.returncode, b"is incomplete" in synced.stdout) == (3, True)
 

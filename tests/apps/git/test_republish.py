@@ -15,6 +15,7 @@ from lichen.apps.git.content import Update, mark_of, parse_update
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.remote.packs import ids_in
 from lichen.apps.git.repos import checks, queries
+from lichen.apps.git.repos.copies import ask_holders
 from lichen.apps.git.repos.plain_clone import is_self_contained
 from lichen.apps.git.repos.queries import open_repo
 from lichen.apps.git.repos.status import is_complete, warnings_of
@@ -508,7 +509,7 @@ def test_whose_word_counts(visit: Any, project: Any, writer: Any) -> None:
         for malformed in b"{", b"[1]", b"[" * 100_000, b'[{"key": "\xff"}]':
             await repo.republish(repo.ana, malformed)
             assert await repo.state() == (repo.first, False)
-        with pytest.raises(ApiError, match="Only maintainers"):
+        with pytest.raises(ApiError, match="Only the owner can republish"):
             await site.call("git.republish", {"repo": repo.made.repo.id})
 
         # Nobody can stand in for a present maintainer, or for a push after the departure.
@@ -534,5 +535,63 @@ def test_stand_ins_are_waited_for_like_a_pack(visit: Any, project: Any, writer: 
         assert (fetch.missing, fetch.wanted) == (1, [link])
         await repo.made.peer.blobs.add(data)
         assert await repo.state() == (repo.second, True)
+
+    visit(scene)
+
+
+def test_messages_without_their_packs_give_what_stand_ins_give(
+    visit: Any, project: Any, writer: Any
+) -> None:
+    """Ben's push approved Cleo's commit. His own commit and his tag stayed proposals."""
+
+    async def scene(site: Any) -> None:
+        made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
+        await made.change(add=[ben.id, cleo.id], threshold=2, is_from_now=True)
+        agreed = await push_on(made, cleo, "agreed", proposal=True)
+        unaccepted = made.work.commit("Unaccepted", {"b": "2"})
+        refs = {MAIN: unaccepted, "refs/tags/v1": unaccepted}
+        absent = [{"link": blob_id_from_bytes(bytes(32))}]
+        key = await made.push_as(ben, refs, packs=absent, proposal=True)
+        await made.change(remove=[ben.id], is_from_now=True)
+        assert "lichen git republish" in " ".join(warnings_of(made.peer, await made.mirror()))
+
+        (data,) = encode_stand_ins([Update(key, ben.id, 1, refs={MAIN: agreed})])
+        links = [{"link": await made.peer.blobs.add(data)}]
+        team = [*(await made.mirror()).trust.lists][-1]
+        members = {"refs": {}, "standIns": links, "team": team, "proposal": True}
+        await made.peer.publish([{"type": "git-update", "repo": made.repo.id, **members}])
+        mirror = await made.mirror()
+        assert (mirror.refs, warnings_of(made.peer, mirror)) == ({MAIN: agreed}, [])
+        assert is_complete(made.peer, mirror)
+
+    visit(scene)
+
+
+def test_only_people_who_are_not_republished_are_named(
+    visit: Any, project: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        made, ben, dan, mirror = await project(site, {"a": "1"}), writer(1), writer(2), writer(3)
+        await made.change(add=[ben.id, dan.id])
+        await push_on(made, ben, "second")
+        await push_on(made, dan, "third")
+        await made.change(remove=[ben.id], is_from_now=True)
+        await republish(made)
+        await made.change(remove=[dan.id], is_from_now=True)
+        assert (await site.call("git.who", {"repo": "notes"}))["feeds"] == [site.own, dan.id]
+        withheld = {ben.id}
+
+        async def serves_message(_peer: Peer, _neighbour: str, author: str, _sequence: int) -> bool:
+            return author not in withheld
+
+        monkeypatch.setattr(Peer, "neighbours", lambda _peer: [mirror.id])
+        monkeypatch.setattr(Peer, "replicates", lambda _peer, _feed: True)
+        monkeypatch.setattr(Peer, "has_copy", AsyncMock(return_value=True))
+        monkeypatch.setattr(Peer, "serves_message", serves_message)
+        assert (await ask_holders(made.peer, await made.mirror())).holders == [mirror.id]
+        withheld.add(dan.id)
+        assert (await ask_holders(made.peer, await made.mirror())).dependent == {
+            mirror.id: [dan.id]
+        }
 
     visit(scene)

@@ -123,7 +123,7 @@ class People(msgspec.Struct, frozen=True):
     notes: list[Json] = []
     """What that change undoes and keeps."""
     feeds: list[FeedId] = []
-    """Whose messages a clone needs: the present and former owners and maintainers."""
+    """Whose messages a clone needs: all owners, and maintainers who are not republished."""
 
 
 class ReleaseFile(msgspec.Struct, frozen=True):

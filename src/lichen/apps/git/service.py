@@ -189,6 +189,7 @@ async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | a
     mirror = await open_mirror(peer, repo)
     wait = peer.blobs.begin_wait(patience_s, request.wait)
     blobs = copies.needed_blobs(peer, mirror)
+    earlier_holders = copies.holders_of(peer, repo)
     answers = await copies.ask_holders(peer, mirror)
     holders = set(answers.holders)
     while len(holders) < request.replicas and wait.left_s(blobs):
@@ -197,9 +198,14 @@ async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | a
         holders.update(answers.holders)
     fetch = mirror.fetch
     notes = [*warnings_of(peer, mirror), *copies.dependence_warnings(peer, mirror)]
-    if len(holders) < request.replicas:
-        notes += copies.partial_warnings(peer, mirror, answers)
-    if repo.is_private and len(holders) < request.replicas and PRIVATE_PACKS not in notes:
+    has_too_few = len(holders) < request.replicas
+    partial = {
+        neighbour: authors
+        for neighbour, authors in answers.partial.items()
+        if has_too_few or neighbour in earlier_holders
+    }
+    notes += copies.partial_warnings(peer, mirror, partial)
+    if repo.is_private and has_too_few and not answers.dependent and PRIVATE_PACKS not in notes:
         notes.append(PRIVATE_PACKS)
     warnings = encode_phrases(notes)
     yield api.Synced(

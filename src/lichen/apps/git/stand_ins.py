@@ -9,9 +9,11 @@ A clone needs the messages and packs of former maintainers, which a block can ke
   count have stand-ins without refs, because their links order the others.
 
 Only a reader who lacks messages of a former maintainer uses stand-ins, and only in place of missing
-messages. The ordinary rules apply to them. So a republication is nobody's push or approval, moves
-no ref for the team, and follows later changes of the team. A reader without the messages has to
-take its author's word. It therefore counts only from somebody who could have moved the refs alone.
+messages. A reader who has a message but not its objects takes that ref's value from the stand-in.
+
+The ordinary rules apply to stand-ins. So a republication is nobody's push or approval, moves no ref
+for the team, and follows later changes of the team. A reader without the messages has to take its
+author's word. It therefore counts only from somebody who could have moved the refs alone.
 """
 
 from collections.abc import Iterable, Mapping, Sequence

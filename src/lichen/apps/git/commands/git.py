@@ -375,10 +375,10 @@ async def sync_command(
         words = _("The repository is incomplete. Other peers with a copy: {count}.")
     words = words.format(here=state.packs - state.missing, total=state.packs, count=len(holders))
     session.out.value(state, "\n  ".join([words, *map(names.name, holders)]))
-    is_private = (await api.Get(state.id).call(session)).is_private if replicas else False
-    if timeout is not None and (state.missing or len(holders) < replicas):
+    lacks_copies_without_reason = len(holders) < replicas and not state.warnings
+    if timeout is not None and (state.missing or lacks_copies_without_reason):
         session.out.info(_("Without --timeout, it waits for as long as packs are transferred."))
-    if len(holders) < replicas and not is_private:  # for a private one, the warnings say why
+    if lacks_copies_without_reason:
         session.out.info(
             _("Too few copies. Connect to more friends, or to a pub that follows you.")
         )

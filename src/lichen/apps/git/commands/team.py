@@ -83,9 +83,13 @@ async def who_command(
         who = await request.call(client)
         names = Names(client)
         await _learn(names, who)
+        repository = await api.Get(request.repo).call(client)
     _print_people(session, who, names)
-    words = _("A newcomer fetches the repository's messages with: {command}")
-    session.out.info(words.format(command=fetch_command(who.feeds)))
+    if repository.group:
+        session.out.info(_("A newcomer gets the repository by joining its circle."))
+    else:
+        words = _("A newcomer fetches the repository's messages with: {command}")
+        session.out.info(words.format(command=fetch_command(who.feeds)))
     if dry_run:
         session.out.info(_("Nothing was published."))
     elif who.moved and not from_now and not cancel_from and (remove or threshold):

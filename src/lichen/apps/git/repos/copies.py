@@ -4,6 +4,9 @@ A peer has a *copy* if it can serve everything that a clone needs: the messages 
 present maintainers, and the lists of all owners. It also needs those of the *outsiders*, who are
 former maintainers and others on whose pushes the repository builds, unless a republication has
 replaced them (``stand_ins.py``). All of that is the peer's own claim.
+
+A peer gives more files to people whom it follows than to strangers. So a mirror of a public
+repository is judged by what it gives to strangers, and not by what it gives to the one who asks.
 """
 
 import asyncio
@@ -18,8 +21,9 @@ from lichen.apps.git.repos import bare, queries
 from lichen.apps.git.repos.mirror import Mirror, builder_of, lock_of
 from lichen.apps.git.repos.plain_clone import (
     is_covered,
-    is_self_contained,
+    is_whole_without,
     needed_updates,
+    not_republished,
     outsiders_of,
 )
 from lichen.apps.git.team.readers import roles_of
@@ -114,6 +118,12 @@ async def ask_holders(peer: Peer, mirror: Mirror) -> Answers:
         without_replaceable = await _without_blobs(peer, neighbour, parts.replaceable)
         if not has_own_part:
             return
+        if not mirror.repo.is_private:
+            without_essential_files, without_replaceable_files = await _kept_from_strangers(
+                peer, neighbour, {peer.id: own_part, **parts.essential}, parts.replaceable
+            )
+            without_essential += without_essential_files
+            without_replaceable += without_replaceable_files
         # A question about a message tells who pushes to a private repository. Only its readers may
         # learn that, and a mirror that was given its files.
         sent = [own_part, *parts.essential.values()]
@@ -130,10 +140,11 @@ async def ask_holders(peer: Peer, mirror: Mirror) -> Answers:
             answers.partial[neighbour] = [*dict.fromkeys(without_essential)]
             return
         without_replaceable += await without_messages(parts.replaceable)
-        if without_replaceable and not await is_self_contained(peer, mirror):
-            answers.dependent[neighbour] = [*dict.fromkeys(without_replaceable)]
-        else:
+        if not without_replaceable or await is_whole_without(peer, mirror, without_replaceable):
             answers.holders.append(neighbour)
+            return
+        absent = [*dict.fromkeys(without_replaceable)]
+        answers.dependent[neighbour] = not_republished(mirror, absent) or absent
 
     neighbours = [feed for feed in dict.fromkeys(peer.neighbours()) if peer.replicates(feed)]
     await asyncio.gather(*map(ask, neighbours))
@@ -146,6 +157,25 @@ async def _without_blobs(peer: Peer, neighbour: FeedId, parts: dict[FeedId, _Par
     return [
         feed for feed, part in parts.items() if not await peer.has_copy(neighbour, part.blobs, 0)
     ]
+
+
+async def _kept_from_strangers(
+    peer: Peer, neighbour: FeedId, *tables: dict[FeedId, _Part]
+) -> list[list[FeedId]]:
+    """Return, for each table, the people whose blobs a mirror does not give to strangers.
+
+    A friend's peer that passes none of the blobs on to strangers is no mirror, and counts as a copy
+    for its own friends. But a block stops a mirror from passing them on, perhaps all of them.
+    """
+    blobs = _blobs_in(part for table in tables for feed, part in table.items() if feed != neighbour)
+    offered = await peer.replication.offered_by(neighbour, blobs)
+
+    def is_withheld(feed: FeedId, part: _Part) -> bool:
+        if feed == neighbour or offered.issuperset(part.blobs):
+            return False
+        return bool(offered) or peer.replication.blocks_publicly(feed, neighbour)
+
+    return [[feed for feed, part in table.items() if is_withheld(feed, part)] for table in tables]
 
 
 async def _without_messages(
@@ -195,8 +225,8 @@ def dependence_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
         return
     outsiders = (feed for people in dependent.values() for feed in people)
     yield N_(
-        "{peers} cannot serve the whole repository, because it builds on the work of people who "
-        "are no longer maintainers: {who}. A block may be keeping their messages or files away.",
+        "This repository builds on the work of people who are no longer maintainers: {who}. "
+        "{peers} cannot serve that work, perhaps because of a block.",
         peers=queries.name_people(peer, *dependent),
         who=queries.name_people(peer, *outsiders),
     )
@@ -214,19 +244,21 @@ def republish_advice(peer: Peer, mirror: Mirror) -> Phrase:
     return N_("A maintainer can publish what is missing again: {command}", command=command)
 
 
-def partial_warnings(peer: Peer, mirror: Mirror, answers: Answers) -> Iterator[Phrase]:
-    """Yield what each of ``Answers.partial`` lacks, and the remedy."""
+def partial_warnings(
+    peer: Peer, mirror: Mirror, partial: dict[FeedId, list[FeedId]]
+) -> Iterator[Phrase]:
+    """Yield what some of ``Answers.partial`` lack, and the remedy."""
     trusts = [history.trust for history in mirror.lineage]
     former_owners = {feed for trust in trusts for feed in trust.owners if feed not in trust.counted}
-    for neighbour, authors in [*answers.partial.items()][: queries.SHOWN_MAX]:
+    for neighbour, authors in [*partial.items()][: queries.SHOWN_MAX]:
         yield N_(
-            "{peer} lacks messages or files of {who}. Unless one of them blocks the other, run "
-            "this there: {command}",
+            "{peer} does not pass on all messages and files of {who}. Unless one of them blocks "
+            "the other, run this there: {command}",
             peer=queries.name_people(peer, neighbour),
             who=queries.name_people(peer, *authors),
             command=f"lichen mirror add {' '.join(authors)}",
         )
-    authors = [feed for people in answers.partial.values() for feed in people]
+    authors = [feed for people in partial.values() for feed in people]
     if gone := [feed for feed in authors if feed in former_owners]:
         yield N_(
             "{who} has owned the repository, and nobody can publish an owner's messages again. To "

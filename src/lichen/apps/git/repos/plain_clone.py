@@ -4,7 +4,7 @@ Messages do not say which objects a push has left out. So the only sure way to l
 repository still depends on people who have left is to build it without their messages and packs.
 """
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Collection, Iterable
 from contextlib import asynccontextmanager
 from pathlib import Path
 
@@ -16,6 +16,9 @@ from lichen.apps.git.repos.refs import History, RefResolver, history_of
 from lichen.apps.git.stand_ins import with_stand_ins
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Peer
+
+VERDICTS_MAX = 32
+"""For how many sets of absent people the answer is remembered, in each repository."""
 
 
 def needed_updates(history: History) -> list[Update]:
@@ -37,14 +40,34 @@ def is_covered(history: History) -> bool:
     return all(map(history.is_republished, outsiders_of(history)))
 
 
-def _maintainers_updates(history: History) -> list[Update]:
-    return [update for update in needed_updates(history) if update.author in history.trust.counted]
+def not_republished(mirror: Mirror, people: Iterable[FeedId]) -> list[FeedId]:
+    """Return those of some people who are outsiders, and whom no republication replaces."""
+    needed = {
+        feed
+        for history in mirror.lineage
+        for feed in outsiders_of(history)
+        if not history.is_republished(feed)
+    }
+    return [feed for feed in people if feed in needed]
+
+
+def all_outsiders(mirror: Mirror) -> list[FeedId]:
+    """Return the outsiders of a repository and of its upstreams."""
+    return [*dict.fromkeys(feed for history in mirror.lineage for feed in outsiders_of(history))]
+
+
+def _updates_without(history: History, absent: Collection[FeedId]) -> list[Update]:
+    """Return the needed updates, except those of ``absent`` people who are not maintainers."""
+    dropped = {*absent}.difference(history.trust.counted)
+    return [update for update in needed_updates(history) if update.author not in dropped]
 
 
 @asynccontextmanager
-async def maintainers_objects(peer: Peer, mirror: Mirror) -> AsyncIterator[Path]:
-    """Yield a temporary repository with only the present maintainers' packs. Raises ApiError."""
-    updates = [update for history in mirror.lineage for update in _maintainers_updates(history)]
+async def objects_without(
+    peer: Peer, mirror: Mirror, absent: Collection[FeedId]
+) -> AsyncIterator[Path]:
+    """Yield a temporary repository without the packs of some outsiders. Raises ApiError."""
+    updates = [update for history in mirror.lineage for update in _updates_without(history, absent)]
     pack_sets = [
         pack_set
         for pack_set in rules.pack_sets_of(updates, ())
@@ -63,43 +86,54 @@ async def maintainers_objects(peer: Peer, mirror: Mirror) -> AsyncIterator[Path]
 
 
 class _Verdicts:
-    """The last answer of ``is_self_contained`` for each repository, with what it depends on."""
+    """The answers of ``is_whole_without`` for each repository, with the state that they are for."""
 
     def __init__(self, _peer: Peer) -> None:
-        self.known: dict[MsgId, tuple[object, bool]] = {}
+        self.known: dict[MsgId, tuple[object, dict[frozenset[FeedId], bool]]] = {}
 
 
 async def is_self_contained(peer: Peer, mirror: Mirror) -> bool:
-    """Return whether the present maintainers' messages and files give the same refs as all do.
+    """Return whether the present maintainers' messages and files give the same refs as all do."""
+    return await is_whole_without(peer, mirror, all_outsiders(mirror))
+
+
+async def is_whole_without(peer: Peer, mirror: Mirror, people: Iterable[FeedId]) -> bool:
+    """Return whether a clone gets the same refs without the messages and files of some outsiders.
 
     After a republication it costs as much as a clone, once for each state. Raises ApiError.
     """
-    if not all(map(is_covered, mirror.lineage)):
-        return False
-    if not any(map(outsiders_of, mirror.lineage)):
+    absent = frozenset(people).intersection(all_outsiders(mirror))
+    if not absent:
         return True
-    verdicts = peer.shared(_Verdicts).known
+    if not_republished(mirror, absent):
+        return False
+    known = peer.shared(_Verdicts).known
     updates = [update.key for history in mirror.lineage for update in history.updates]
     state = (updates, mirror.trust, mirror.refs, mirror.fetch.missing)
     async with peer.lock(f"git.plain-clone {mirror.repo.id}"):
-        judged_state, verdict = verdicts.get(mirror.repo.id, (None, False))
-        if judged_state != state:
-            verdict = await _gives_same_refs(peer, mirror)
-            verdicts[mirror.repo.id] = state, verdict
-    return verdict
+        judged_state, verdicts = known.get(mirror.repo.id, (None, {}))
+        if judged_state != state or len(verdicts) > VERDICTS_MAX:
+            verdicts = {}
+            known[mirror.repo.id] = state, verdicts
+        if absent not in verdicts:
+            verdicts[absent] = await _gives_same_refs(peer, mirror, absent)
+    return verdicts[absent]
 
 
-async def _gives_same_refs(peer: Peer, mirror: Mirror) -> bool:
+async def _gives_same_refs(peer: Peer, mirror: Mirror, absent: Collection[FeedId]) -> bool:
     lineage = []
     for history in mirror.lineage:
-        updates = _maintainers_updates(history)
-        if history.republication is not None:
-            # A republication by somebody who has left since is out of reach too.
-            if history.republication.author not in history.trust.counted:
+        updates = _updates_without(history, absent)
+        republication = history.republication
+        if republication is not None and not {*absent}.isdisjoint(outsiders_of(history)):
+            # Its author may have left since, and be out of reach too.
+            if republication.author in absent and republication.author not in history.trust.counted:
                 return False
-            updates = with_stand_ins(updates, history.republication, {})
+            former = history.trust.former
+            received = {feed: former[feed].last for feed in former if feed not in absent}
+            updates = with_stand_ins(updates, republication, received)
         lineage.append(history_of(history.trust, updates, silenced=history.ignored))
-    async with maintainers_objects(peer, mirror) as path:
+    async with objects_without(peer, mirror, absent) as path:
         resolved = await RefResolver(path, bare.Record()).decide(lineage)
     refs = {name: claim.sha for name, claim in resolved.chosen.items()}
     return (refs, resolved.head) == (mirror.refs, mirror.head) and not resolved.behind

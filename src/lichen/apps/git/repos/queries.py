@@ -454,7 +454,7 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
         hint = N_(
             "Ask whoever gave you the URL to run lichen git who. It prints the command that "
             "fetches the messages. If the repository belongs to a circle, join that instead. If "
-            "you have a mirror's address, connect to it, and run lichen mirror add --list with its "
-            "id, and then lichen sync --replicas 0."
+            "you have a mirror's address, connect to it, and run lichen mirror add --list with the "
+            "id of whoever chose its feeds, and then lichen sync --replicas 0."
         )
     return ApiError("not-found", words, hint)

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 import msgspec
@@ -105,6 +105,12 @@ def history_of(
     return History(trust, ordered, clocks, claims, late, ignored, unreadable, republication)
 
 
+def _stand_ins_of(history: History) -> dict[MsgId, Update]:
+    """Return the stand-ins that count, also those whose messages are here."""
+    stand_ins = history.republication.stand_ins if history.republication else ()
+    return {stand_in.key: stand_in for stand_in in stand_ins if history.counts_update(stand_in)}
+
+
 class ResolvedRefs(msgspec.Struct):
     """The resolved refs of a repository. All objects that they reach are stored."""
 
@@ -155,7 +161,10 @@ class RefResolver:
             for author, named in by_author.items()
             if author not in own.trust.counted
         }
-        await self._check_complete(counting, others)
+        stand_ins = [
+            stand_in for history in lineage for stand_in in _stand_ins_of(history).values()
+        ]
+        await self._check_complete([*counting, *rules.claims_of(stand_ins)], others)
         deleted: set[str] = set()
         for history in lineage:
             deleted |= await self._apply(history, resolved)
@@ -209,13 +218,25 @@ class RefResolver:
         kind = self._record.whole.get(claim.sha)
         return kind == "commit" if claim.name.startswith(HEADS) else kind is not None
 
+    def _counting_claims(self, history: History) -> Iterator[Claim]:
+        """Yield the claims that count. Where objects are missing, a stand-in gives the value.
+
+        A republication leaves out what no ref reaches, so those objects may never arrive.
+        """
+        stand_ins = _stand_ins_of(history)
+        for claim in filter(history.counts, history.claims):
+            stand_in = stand_ins.get(claim.update)
+            if stand_in is None or stand_in.author != claim.author or self._is_usable(claim):
+                yield claim
+            elif claim.name in stand_in.refs:
+                yield msgspec.structs.replace(claim, sha=stand_in.refs[claim.name])
+
     async def _apply(self, history: History, resolved: ResolvedRefs) -> set[str]:
         """Apply the pushes of one repository, and return the refs that they delete."""
         deleted = set()
         by_name = defaultdict(list)
-        for claim in history.claims:
-            if history.counts(claim):
-                by_name[claim.name].append(claim)
+        for claim in self._counting_claims(history):
+            by_name[claim.name].append(claim)
         resolved.conflicts = [each for each in resolved.conflicts if each.other.name not in by_name]
         for name, claims in by_name.items():
             found = await self._decide_ref(history, claims)

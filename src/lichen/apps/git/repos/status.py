@@ -48,7 +48,22 @@ def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
                 count=count,
             )
         )
+    if _lacks_former_maintainers_work(peer, mirror):
+        warnings.append(
+            N_(
+                "If a former maintainer's messages or files do not arrive, a maintainer can run: "
+                "{command}",
+                command="lichen git republish",
+            )
+        )
     return [*warnings, *unmerged_warnings(peer, mirror)]
+
+
+def _lacks_former_maintainers_work(peer: Peer, mirror: Mirror) -> bool:
+    """Return whether something is missing that a republication can replace."""
+    trust = mirror.trust
+    without_messages = _lacking_feeds(peer, mirror).keys() - trust.owners.keys()
+    return not trust.former.keys().isdisjoint({*without_messages, *mirror.fetch.authors})
 
 
 def unmerged_warnings(peer: Peer, mirror: Mirror) -> list[Phrase]:
@@ -88,19 +103,24 @@ def _lacking_feeds(peer: Peer, mirror: Mirror) -> dict[FeedId, int]:
     return {feed: last for feed, last in lengths.items() if is_lacking(feed, last)}
 
 
+def lacks_new_key(peer: Peer, mirror: Mirror) -> bool:
+    """Return whether a circle's later pushes and lists of maintainers may be unreadable here."""
+    group = peer.groups.get(mirror.repo.group) if mirror.repo.group else None
+    return group is not None and peer.groups.keys.lacks_key_of(group.id, mirror.trust.counted)
+
+
 def _of_cut_off(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
     """Yield why the maintainers' newer pushes cannot be fetched or read here."""
     maintainers = mirror.trust.counted
     group = peer.groups.get(mirror.repo.group) if mirror.repo.group else None
     if group and (group.is_left or peer.id in group.keyless):
         yield N_("You are no longer in this repository's circle, so you may see nothing new.")
-    elif group and peer.groups.keys.lacks_key_of(group.id, maintainers):
+    elif lacks_new_key(peer, mirror):
         yield N_(
             "Branches may be out of date, because the circle has changed to a key that you do not "
-            "have. The steward sends it to the members. Connect to the steward, and ask to be "
-            "admitted if you are not a member yet."
+            "have. The steward sends it to you once you are admitted."
         )
-    if forked := [feed for feed in maintainers if peer.log.is_forked(feed)]:
+    elif forked := [feed for feed in maintainers if peer.log.is_forked(feed)]:
         yield N_(
             "Branches may be out of date, because the messages of {who} have split in two, and no "
             "newer ones are accepted. The owner should remove this maintainer from now on.",
@@ -174,14 +194,17 @@ def _of_packs(peer: Peer, mirror: Mirror) -> list[Phrase]:
         warnings += [N_("Connect to a reader who has them."), PRIVATE_PACKS]
     elif fetch.missing and (asked := peer.neighbours()):
         who = name_people(peer, *asked)
-        warnings += [
-            N_("Asked for them: {who}. To wait for them, run lichen git sync.", who=who),
-            N_(
-                "If that does not help, connect to their author, or run this on a mirror that you "
-                "both use: {command}",
-                command=f"lichen mirror add {fetch.authors[0]}",
-            ),
-        ]
+        warnings.append(
+            N_("Asked for them: {who}. To wait for them, run lichen git sync.", who=who)
+        )
+        if authors := [feed for feed in fetch.authors if feed not in mirror.trust.former]:
+            warnings.append(
+                N_(
+                    "If that does not help, connect to their author, or run this on a mirror that "
+                    "you both use: {command}",
+                    command=f"lichen mirror add {authors[0]}",
+                )
+            )
     elif fetch.missing:
         warnings.append(
             N_("Nobody is connected. Start Lichen and connect to somebody who has them.")
@@ -223,13 +246,6 @@ def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
             )
         )
     trust = mirror.trust
-    if any(feed in trust.former and feed not in trust.owners for feed in lacking):
-        warnings.append(
-            N_(
-                "If a former maintainer's messages do not arrive, a maintainer can run: {command}",
-                command="lichen git republish",
-            )
-        )
     if trust.owners and trust.owner in lacking and not peer.log.received(trust.owner):
         warnings.append(
             N_(

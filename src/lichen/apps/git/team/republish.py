@@ -16,10 +16,10 @@ from lichen.apps.git.repos import checks, queries
 from lichen.apps.git.repos.copies import republish_advice
 from lichen.apps.git.repos.mirror import Mirror, preview_mirror
 from lichen.apps.git.repos.plain_clone import (
+    all_outsiders,
     is_covered,
     is_self_contained,
-    maintainers_objects,
-    outsiders_of,
+    objects_without,
 )
 from lichen.apps.git.repos.replication import keep
 from lichen.apps.git.repos.status import is_complete
@@ -42,8 +42,7 @@ async def republish(peer: Peer, repo: Repo) -> Republished:
             await keep(peer, repo)
             mirror = await _common_mirror(peer, repo)
             _check_may_republish(peer, mirror)
-            outsiders = [feed for history in mirror.lineage for feed in outsiders_of(history)]
-            people = [*dict.fromkeys(outsiders)]
+            people = all_outsiders(mirror)
             if await is_self_contained(peer, mirror):
                 return Republished(people, [], 0, is_self_contained=True)
             updates, object_count = await _publish_missing(peer, mirror)
@@ -61,7 +60,9 @@ async def _common_mirror(peer: Peer, repo: Repo) -> Mirror:
 
 def _check_may_republish(peer: Peer, mirror: Mirror) -> None:
     if not mirror.trust.sets_head(peer.id):
-        words = N_("Only maintainers can republish; with a threshold, the owner.")
+        words = N_("Only maintainers can republish.")
+        if mirror.trust.threshold > 1:
+            words = N_("Only the owner can republish, because this repository has a threshold.")
         raise ApiError("refused", words)
     *upstreams, history = mirror.lineage
     if not all(map(is_covered, upstreams)):
@@ -83,7 +84,7 @@ async def _publish_missing(peer: Peer, mirror: Mirror) -> tuple[list[MsgId], int
     """Publish a republication if it adds anything; return its updates and its number of objects."""
     tips = lines_of(*mirror.refs.values())
     reached = await _object_ids(mirror.path, "rev-list", "--objects", "--stdin", data=tips)
-    async with maintainers_objects(peer, mirror) as path:
+    async with objects_without(peer, mirror, all_outsiders(mirror)) as path:
         listing = ("cat-file", "--batch-all-objects", "--batch-check=%(objectname)")
         available = await _object_ids(path, *listing)
     files = encode_stand_ins(await stand_ins_for(mirror, reached))

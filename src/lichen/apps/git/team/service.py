@@ -9,7 +9,7 @@ from lichen.apps.git import api
 from lichen.apps.git.repos import copies, replication
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.queries import check_ids, name_people
-from lichen.apps.git.repos.status import encode_phrases, warnings_of
+from lichen.apps.git.repos.status import encode_phrases, lacks_new_key, warnings_of
 from lichen.apps.git.team import actions
 from lichen.apps.git.team.actions import Outcome
 from lichen.apps.git.team.readers import readers_of
@@ -68,6 +68,7 @@ async def _republish(peer: Peer, request: api.Republish) -> api.Republished:
 def _people(peer: Peer, outcome: Outcome) -> api.People:
     mirror = outcome.mirror
     trust = mirror.trust
+    is_republished = mirror.lineage[-1].is_republished
     proposals = list(mirror.resolved.proposals.items())[-PROPOSALS_LISTED_MAX:]
     return api.People(
         trust.owner,
@@ -86,7 +87,7 @@ def _people(peer: Peer, outcome: Outcome) -> api.People:
         readers=readers_of(peer, mirror.repo),
         moved=outcome.moved,
         notes=encode_phrases(outcome.notes),
-        feeds=[*trust.feeds],
+        feeds=[feed for feed in trust.feeds if feed in trust.owners or not is_republished(feed)],
     )
 
 
@@ -96,6 +97,8 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
     repo = mirror.repo
     gone = {each.id for each in readers_of(peer, repo) if each.role == "removed"}
     gone.update(network_of(peer, peer.id).successors)
+    if lacks_new_key(peer, mirror):
+        gone.clear()  # the owner may have changed the team since, under the new key
     if trust.owner in gone:
         yield N_(
             "The owner, {who}, has moved to a new identity or left the circle without a hand-over. "
