@@ -96,8 +96,11 @@ def test_a_missing_base_and_a_missing_request(
     pulls = f"{peer.origin}/git/{segment_of(repo['id'])}/pulls"
 
     page.goto(pulls)
+    audit_page(page)
+    page.get_by_role("link", name="2 closed ones are missing here").click()
     expect(page.locator("#missing li")).to_have_count(2)
     audit_page(page)
+    page.goto(pulls)
     page.get_by_role("link", name="Mend the roof").click()
     expect(page.locator("#no-base")).to_contain_text("master")
     audit_page(page)
@@ -112,7 +115,7 @@ def test_a_missing_base_and_a_missing_request(
     expect(page.locator("#discussion .chip").first).to_have_text("Closed")
     audit_page(page)
 
-    page.goto(pulls)
+    page.goto(f"{pulls}?state=closed")
     page.get_by_role("button", name="Fetch the author's messages").click()
     expect(page.get_by_role("status").filter(has_text="saved")).to_be_visible()
     assert peer.call("mirror.add", {"ids": [stranger]}) == {"changed": False}

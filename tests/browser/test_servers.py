@@ -66,7 +66,7 @@ def test_admin_bans_and_deletes_on_a_pub(browser: Browser, tmp_path: Path) -> No
         page.get_by_label("Feed id").fill(spammer.feed)
         page.keyboard.press("Enter")
         page.get_by_role("link", name="Delete messages and files").press("Enter")
-        expect(page.get_by_role("main")).to_contain_text("messages 1 ")
+        expect(page.get_by_role("main")).to_contain_text("Messages to delete: 1 ")
         page.wait_for_load_state()
         audit_page(page)
         page.get_by_role("button", name="Delete").press("Enter")
