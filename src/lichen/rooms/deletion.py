@@ -19,6 +19,7 @@ from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_blob_id, is_feed_id
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
+from lichen.node.net.blob_names import INDEXING_S_MAX
 from lichen.node.runtime.service import Service
 from lichen.node.values import finish
 from lichen.people.network import BLOCKS
@@ -159,7 +160,7 @@ class Deletion:
 
     async def _require_authors(self) -> dict[BlobId, set[int]]:
         """Return the ``feed_mark`` of all who name a file, by file. Raises ApiError if unknown."""
-        authors = await self._service.blob_quota.names.authors_by_file(limits.INDEXING_S_MAX)
+        authors = await self._service.blob_quota.names.authors_by_file(INDEXING_S_MAX)
         if authors is not None:
             return authors
         if trouble := self._service.store.trouble:

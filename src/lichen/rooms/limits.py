@@ -11,7 +11,6 @@ TRIAL_WRITE_S = 60.0  # between two trial writes, while they succeed
 TRIAL_WRITE_BYTES = 4096  # one block
 PUB_RESERVE_BYTES = 4 << 20  # freed for a pub's start, which writes to five databases
 LOGGED_AT_ONCE = 100  # changes of members and bans in one tick
-INDEXING_S_MAX = 60.0  # a deletion waits this long to learn which messages name which files
 SHARED_FILES_LISTED_MAX = 100  # of those that stay when a feed is deleted
 ABSENT_FILES_MAX = 10_000  # refused for one feed without being stored: spam can name millions
 

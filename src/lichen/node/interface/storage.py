@@ -12,6 +12,7 @@ from lichen.gossip import events
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.interface.disk_usage import FeedSize, Space
 from lichen.node.interface.replication import held_blobs, report_removed
+from lichen.node.net.blob_names import INDEXING_S_MAX
 from lichen.node.net.blob_quota import BlobQuota
 from lichen.node.private.memberships import Memberships
 from lichen.node.private.saved_groups import SavedGroup
@@ -33,8 +34,6 @@ COMPACT_SHARE = 0.05
 ALWAYS_COMPACT_BYTES_MAX = 100 << 20
 """Up to this size of log and views, every removal compacts. Only that is sure to leave no scraps of
 the messages: SQLite leaves copies behind when it moves rows, and views have free pages."""
-INDEXING_S_MAX = 60.0
-"""How long a removal waits to learn which messages name which files."""
 
 
 class Removal(msgspec.Struct, frozen=True, rename="camel"):

@@ -29,6 +29,8 @@ from lichen.store.views.file_names import FileName, FileNamesView
 from lichen.store.views.private import BOXED_MARK, ENVELOPE_MARK, PRIVATE_FILE
 from lichen.store.views.queries import Views
 
+INDEXING_S_MAX = 60.0
+"""How long a deletion waits to learn which messages name which files."""
 _VIEWS = (FileNamesView(is_private=False), FileNamesView(is_private=True))
 _NAMES = tuple(name for view in _VIEWS for name in (view.name, view.revisions))
 _RETRY_S = 0.2
