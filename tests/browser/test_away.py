@@ -18,6 +18,14 @@ NOTE_COUNT = """async () => {
   const notes = (await result(indexedDB.open("outbox"))).transaction("notes").objectStore("notes");
   return (await result(notes.getAllKeys())).filter((key) => key.startsWith("unsent")).length;
 }"""
+STALL_DATABASE = """async () => {
+  const result = (asked) => new Promise((done) => (asked.onsuccess = () => done(asked.result)));
+  const database = await result(indexedDB.open("outbox"));
+  const notes = database.transaction("notes", "readwrite").objectStore("notes");
+  const keepBusy = () => (notes.get("key").onsuccess = keepBusy);
+  await result(notes.get("key")).then(keepBusy);
+}"""
+"""Makes all pages wait for the outbox's database, as a slow disk does, until this one closes."""
 DOUBT = "may have arrived"
 PUBLISH = "[data-gathering] .do"
 
@@ -105,10 +113,16 @@ def close_with_forms(page: Page, origin: str) -> None:
     tab.close()
     expect(rows.filter(has_text="Lunch")).to_contain_text(DOUBT)
     expect(rows.filter(has_text="Breakfast")).to_contain_text("Not sent.")
+
+    # Both pages are left before they can change the database.
+    staller = page.context.new_page()
+    staller.goto(f"{origin}/gatherings")
+    staller.evaluate(STALL_DATABASE)
     rows.filter(has_text="Lunch").get_by_role("button", name="Discard").click()
     begin(page, "Breakfast")
     page.locator(PUBLISH).click()
     page.wait_for_url("**/*saved=*")
+    staller.close()
     wait_until(lambda: page.evaluate(NOTE_COUNT) == 0)
 
 

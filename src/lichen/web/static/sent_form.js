@@ -3,7 +3,7 @@
 // A lost answer ends on the browser's error page, where no script runs. So a form is noted when it
 // goes out, and the next page judges by the way in which it was reached.
 
-import { beginNote, endNote, endRepeated, idOf } from "./unsent_notes.js";
+import { beginNote, checksumOf, endNote, endRepeated, idOf } from "./unsent_notes.js";
 
 const KEY = "sent form";
 // The answer to these may be a file, or a page without this module.
@@ -53,10 +53,11 @@ export function textsOf(form, button) {
 export function noteSent(form, owner, texts) {
   const last = read();
   if (last?.action === actionOf(form) && !last.isUnanswered) endNote(last.key); // a second tap
-  endRepeated(texts);
   const key = beginNote({ wasPosted: true }, texts);
+  const checksum = checksumOf(texts);
+  endRepeated({ key, checksum });
   form.addEventListener("formdata", ({ formData }) => formData.set("form-note", idOf(key)), { once: true });
-  write({ key, owner, page: location.pathname, action: actionOf(form), once: form.elements.once?.value });
+  write({ key, checksum, owner, page: location.pathname, action: actionOf(form), once: form.elements.once?.value });
 }
 
 // Ends a note that the user has dealt with, and the warnings about its form.
@@ -92,6 +93,8 @@ function isAnswerTo(note) {
 }
 
 function judge(note) {
+  // The form's own page began this, but may have been replaced before the database answered.
+  if (note) endRepeated(note);
   if (!note || !isAnswerTo(note)) return noteUnanswered();
   endNote(note.key);
   write(null);

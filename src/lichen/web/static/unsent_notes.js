@@ -9,6 +9,7 @@ import { decrypt, encrypt, read, resultOf, transact } from "./outbox_database.js
 
 const ENDED = "ended"; // in localStorage, until the database has deleted the note
 const UNPOSTED = "-unposted"; // ends the key of what cannot have arrived
+const FNV_PRIME = 16_777_619;
 
 const pageOwner = document.querySelector("meta[name=outbox]")?.dataset.owner;
 const prefixOf = (owner) => `unsent ${owner} `;
@@ -74,9 +75,15 @@ async function visitLost(visit) {
   }
 }
 
-// Ends the notes of earlier attempts to send the same.
-export function endRepeated({ title, label }) {
-  visitLost((note) => note.title === title && note.label === label && endNote(note.key)).catch(ignore);
+// Returns a number that stands for a note's texts, which may be private and are stored only encrypted.
+export function checksumOf({ title, label }) {
+  const add = (checksum, character) => Math.imul(checksum ^ character.codePointAt(0), FNV_PRIME);
+  return [...`${title}\n${label}`].reduce(add, 0);
+}
+
+// Ends the notes that are older than the one with `key`, and whose texts have the same checksum.
+export function endRepeated({ key, checksum }) {
+  visitLost((note) => note.key < key && checksumOf(note) === checksum && endNote(note.key)).catch(ignore);
 }
 
 // The peer knows a form by this part of its note's key.
