@@ -9,6 +9,7 @@ from running_peers import open_peer, umask, until
 
 from lichen.api.client import OfflineClient
 from lichen.features.invites import join
+from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.posters import applications
 from lichen.features.invites.posters.helper import Helper
 from lichen.feed import helper_proofs, posters
@@ -264,6 +265,17 @@ async def test_somebody_leaves_returns_and_leaves(
             await until(lambda: bea.keyring.id not in street.seen_by(ana).members)
 
 
+def hold_views_from_admission(steward: Service, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep an admission by friend link out of the steward's views until something waits for it."""
+    admit = CircleLinks._admit
+
+    async def hold_and_admit(*arguments: Any) -> None:
+        steward.store.hold_folding()
+        await admit(*arguments)
+
+    monkeypatch.setattr(CircleLinks, "_admit", hold_and_admit)
+
+
 async def test_a_member_from_outside_the_room_becomes_a_helper(
     at: Any, street: Street, peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -272,6 +284,7 @@ async def test_a_member_from_outside_the_room_becomes_a_helper(
     async with peer("ben") as ben, peer("bea") as bea:
         async with peer("ana") as ana:
             await street.found(ana)
+            hold_views_from_admission(ana, monkeypatch)
             terms = {"circle": street.id, "shareHistory": True, "local": True}
             link = (await call(ana, "invite.friend", terms))["link"]
             await call(ben, "lichen.join", link, {"joinsCircle": True})

@@ -247,6 +247,8 @@ class Helper(Part):
         Its own check may be seconds away, and a new member would be told to wait until then.
         """
         feeds = self._service.circle_feeds
+        # The caller can have read an admission before this peer's own views have it.
+        await self._peer.circles.folded()
         present = await asyncio.to_thread(self._peer.circles.get, circle.id)
         circle = present or circle
         if caller not in feeds.needs.fellows and caller in circle.remaining():
