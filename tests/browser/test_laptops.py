@@ -26,6 +26,10 @@ pytestmark = pytest.mark.needs("root", "whole-chromium")
 
 MEETING_MS = 60_000
 """For computers to find each other, which takes a few beeps."""
+NEWS_AFTER = """(name) => addEventListener(name, () => setTimeout(() => {
+  document.querySelector("[data-waiting]").dispatchEvent(new CustomEvent("answer"));
+}))"""
+"""Gives a waiting page a reason to reload just after an event, while the next page loads."""
 
 
 class Laptop:
@@ -162,6 +166,13 @@ def test_a_nameless_newcomer_on_a_phone_screen_asks_and_stops(
         ben.page.get_by_label("Your name").fill("Ben")
         ben.press("Ask to join")
         audit_page(ben.page)
+        waiting_url = ben.page.url
+        ben.page.evaluate(NEWS_AFTER, "click")
+        ben.page.get_by_role("link", name="Activity").click()
+        expect(ben.page).to_have_url(f"{ben.peer.origin}/activity")
+
+        ben.page.goto(waiting_url)
+        ben.page.evaluate(NEWS_AFTER, "submit")
         ben.press("Stop waiting")
         expect(ben.page).to_have_url(f"{ben.peer.origin}/circles")
         wait_until(lambda: not ana.peer.call("poster.requests", "mill"))

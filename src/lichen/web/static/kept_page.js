@@ -3,6 +3,7 @@
 
 import { renewKept } from "./kept_renewal.js";
 import { readIndex } from "./kept_store.js";
+import { unlessLeaving } from "./navigation.js";
 import { wouldLose } from "./outdated.js";
 import { answered } from "./outbox_sender.js";
 import { stored } from "./outbox_store.js";
@@ -58,6 +59,7 @@ function replacePictures() {
 
 async function reload() {
   await Promise.all([stored(), answered()]);
+  await new Promise((resolve) => unlessLeaving(resolve));
   if (isAway) return;
   notice.querySelector("[data-reload]").hidden = false;
   // Loading a chat marks it as read, so somebody has to be looking.

@@ -2,6 +2,7 @@
 //
 // iOS never shows the browser's own question, so links and forms ask as well.
 
+import { isFormAway, isLinkAway } from "./navigation.js";
 import { textsOf } from "./sent_form.js";
 import { beginNote, endNote } from "./unsent_notes.js";
 
@@ -54,14 +55,11 @@ function askAtUnload(event) {
 }
 
 function askAtLink(event) {
-  const link = event.target.closest?.("a[href]:not([target], [download])");
-  if (!link?.protocol.startsWith("http") || event.ctrlKey || event.metaKey || event.shiftKey) return;
-  const staysOnPage = link.href.startsWith(`${location.href.split("#")[0]}#`);
-  if (!staysOnPage) ask(event);
+  if (isLinkAway(event)) ask(event);
 }
 
 function askAtForm(event) {
-  if (event.target.getAttribute("method") !== "dialog") ask(event);
+  if (isFormAway(event)) ask(event);
 }
 
 function ask(event) {

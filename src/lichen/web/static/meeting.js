@@ -1,5 +1,7 @@
 // Invites: copy or print a link, open ssb: links here, follow a wait or a slow form. All optional.
 
+import { unlessLeaving } from "./navigation.js";
+
 for (const button of document.querySelectorAll("[data-copy]")) {
   button.hidden = !navigator.clipboard;
   button.addEventListener("click", async () => {
@@ -28,7 +30,7 @@ for (const button of document.querySelectorAll("[data-print]")) {
 for (const notice of document.querySelectorAll("[data-waiting]")) {
   document.querySelector("[data-check]")?.remove();
   notice.addEventListener("answer", ({ detail }) => {
-    if ((detail?.text ?? "") !== notice.dataset.waiting) location.reload();
+    if ((detail?.text ?? "") !== notice.dataset.waiting) unlessLeaving(() => location.reload());
   });
 }
 

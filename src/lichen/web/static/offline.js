@@ -1,6 +1,7 @@
 // The offline page. It stands at the address of the page that was wanted, and reloads once the peer
 // answers. Its states are those of reach.js.
 
+import { unlessLeaving } from "./navigation.js";
 import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
 import "./sent_form.js"; // this may be the page that follows a form
 
@@ -32,7 +33,8 @@ async function check() {
   if (response && !isFromProxy(response)) {
     show("trying");
     // A proxy may fail for this page alone, so the pauses grow.
-    timer = setTimeout(reload, Math.min(reloadCount * RETRY_MS, RETRY_MS_MAX), reloadCount + 1);
+    const pauseMs = Math.min(reloadCount * RETRY_MS, RETRY_MS_MAX);
+    timer = setTimeout(unlessLeaving, pauseMs, () => reload(reloadCount + 1));
   } else {
     show(failureState());
     if (!document.hidden) timer = setTimeout(check, RETRY_MS);

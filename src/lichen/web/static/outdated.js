@@ -1,6 +1,7 @@
 // After an update of the peer, its markup may not suit the scripts and styles of an open page.
 // The page then loads again if nothing would be lost, and otherwise asks the user to do so.
 
+import { unlessLeaving } from "./navigation.js";
 import { keepSteady } from "./steady.js";
 
 const all = (selector) => [...document.querySelectorAll(selector)];
@@ -24,4 +25,4 @@ function renew() {
   keepSteady(() => document.querySelector("main").prepend(document.getElementById("outdated").content));
 }
 
-document.addEventListener("outdated", renew, { once: true });
+document.addEventListener("outdated", () => unlessLeaving(renew), { once: true });

@@ -16,6 +16,7 @@
 
 import { submit } from "./compat.js";
 import { markWaiting } from "./leaving.js";
+import { unlessLeaving } from "./navigation.js";
 import { KEPT_PREFIX, hasCopy } from "./offline_copy.js";
 import { lock, owner as pageOwner } from "./outbox_store.js";
 import { canKeep, discardStopped, hasWaiting, keepTap } from "./outbox_taps.js";
@@ -27,7 +28,6 @@ import { endArrived } from "./unsent_notes.js";
 export { PATIENCE_MS, POLL_PATH, noteProgress } from "./requests.js";
 export const RETRY_MS = 2000;
 const LATE_MS = 4000;
-const ANSWER_MS = 10_000; // for the page that follows a form
 const BACK_MS = 6000; // how long the page says that the peer is back
 const TEXT_FIELDS = "textarea, input:not([type=checkbox], [type=radio], [type=file], [type=search], [readonly])";
 
@@ -50,8 +50,6 @@ let isJustBack = false;
 let isPassing = false;
 let answerCount = 0;
 let retry = null;
-let lastForm = null; // its submit event
-addEventListener("submit", (event) => (lastForm = event));
 
 // Like `request`, but also returns null if only a proxy answers, or the peer does not run.
 export async function ask(path, options) {
@@ -79,10 +77,9 @@ function leave() {
   addEventListener("visibilitychange", forgetDrafts);
   document.body.hidden = true;
   document.title = "Lichen";
-  // A form that signs out must get its response, which empties the browser's cache.
-  const isAnswerDue = lastForm && !lastForm.defaultPrevented && performance.now() - lastForm.timeStamp < ANSWER_MS;
   const cleared = Promise.allSettled([lock(), window.caches?.delete(KEPT_PREFIX + owner)]);
-  cleared.then(() => setTimeout(() => location.replace("/"), isAnswerDue ? ANSWER_MS : 0));
+  // A form that signs out must get its response, which empties the browser's cache.
+  cleared.then(() => unlessLeaving(() => location.replace("/")));
   return new Promise(() => {});
 }
 

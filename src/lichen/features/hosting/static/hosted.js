@@ -1,6 +1,8 @@
 // Fills in the phone's time zone, copies links and codes, and keeps a waiting page up to date.
 // Without this module, the host's zone applies, and a link does the reloading.
 
+import { unlessLeaving } from "./navigation.js";
+
 const RETRY_MS = 3000;
 const ASK_MS = 1500;
 
@@ -28,13 +30,15 @@ async function copy(field) {
   }
 }
 
+const reload = () => location.replace(location.href.split("#")[0]);
+
 // The host holds a request to /wait/version until there is news. A path in data-ask answers at once.
 async function follow({ seen, ask }) {
   const url = ask ?? `/wait/version?${new URLSearchParams({ seen })}`;
   const response = await fetch(url).catch(() => null);
   const version = response?.ok ? await response.text().catch(() => seen) : seen;
   const pause = ask ? ASK_MS : 0;
-  if (version !== seen || response?.status === 401) location.replace(location.href.split("#")[0]);
+  if (version !== seen || response?.status === 401) unlessLeaving(reload);
   else setTimeout(follow, response?.ok ? pause : RETRY_MS, { seen, ask });
 }
 
