@@ -11,8 +11,10 @@ let departures = []; // the recent events of links and forms, including those th
 // Whether a click is on a link that loads another page in this tab.
 export function isLinkAway(click) {
   const link = click.target.closest?.("a[href]:not([target], [download])");
-  if (!link?.protocol.startsWith("http") || click.ctrlKey || click.metaKey || click.shiftKey) return false;
-  return !link.href.startsWith(`${location.href.split("#")[0]}#`);
+  if (!link || click.ctrlKey || click.metaKey || click.shiftKey) return false;
+  // A link in an SVG does not resolve its address, and `new URL` would throw on a malformed one.
+  const resolved = Object.assign(document.createElement("a"), { href: link.getAttribute("href") });
+  return resolved.protocol.startsWith("http") && !resolved.href.startsWith(`${location.href.split("#")[0]}#`);
 }
 
 // Whether a submitted form loads another page.
