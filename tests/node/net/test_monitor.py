@@ -83,6 +83,7 @@ def test_nothing_is_reported_for_an_ordinary_moment(machine: Machine) -> None:
         ({"loop_s": 2.0, "boot_s": 2.0, "wall_s": 3600.0}, (1.6e9 - 1000 + 3598) * 1000),
         ({"loop_s": 9.0, "boot_s": 19.0, "wall_s": 19.0, "busy_s": 9.0}, (1.6e9 - 990) * 1000),
         ({"loop_s": 600.0, "boot_s": 600.0, "wall_s": 600.0, "busy_s": 2.0}, None),
+        ({"loop_s": 8.0, "boot_s": 8.0, "wall_s": 8.0, "busy_s": 2.0}, None),
     ],
     ids=[
         "process was stopped",
@@ -90,6 +91,7 @@ def test_nothing_is_reported_for_an_ordinary_moment(machine: Machine) -> None:
         "virtual machine was stopped",
         "busy machine slept briefly",
         "busy machine slept on Windows",
+        "busy process was stopped briefly",
     ],
 )
 def test_a_suspension_is_reported(

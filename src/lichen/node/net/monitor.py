@@ -116,7 +116,9 @@ class NetworkMonitor:
         has_slept = passed_s - (now.loop - before.loop) >= limits.SUSPENDED_S_MIN
         # The loop's clock runs on while the process is stopped, and on Windows also during sleep.
         is_late = passed_s >= limits.MONITOR_S + limits.SUSPENDED_S_MIN
-        was_busy = now.processor - before.processor >= passed_s * limits.BUSY_SHARE_MIN
+        # Work that fits into the time before the check was due does not explain why it is late.
+        busy_s_min = max(limits.MONITOR_S, passed_s * limits.BUSY_SHARE_MIN)
+        was_busy = now.processor - before.processor > busy_s_min
         if has_slept or (is_late and not was_busy):
             log.info("stood-still", seconds=round(passed_s))
             self._report(events.Resumed())
