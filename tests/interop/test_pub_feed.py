@@ -53,12 +53,14 @@ def test_a_restored_pub_undoes_no_ban_and_no_follow(
         wait_until(lambda: contents(pub))
         change(pub, "add", member.feed)
         change(pub, "add", SPAMMER)
-        change(pub, "ban", FORGIVEN)
+        pub.stop()
+        count = len(contents(pub))
+        run(pub, "pub", "ban", FORGIVEN)
+        stale_database = (pub.home / "pub.db").read_bytes()  # this ban is unpublished in it
+        pub.start()
+        wait_until(lambda: len(contents(pub)) > count)
         if copied == "before":
             run(pub, "backup", backup, "--with-secret")
-        pub.stop()
-        stale_database = (pub.home / "pub.db").read_bytes()
-        pub.start()
         change(pub, "ban", SPAMMER)
         change(pub, "add", NEWCOMER)
         change(pub, "unban", FORGIVEN)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from lichen.feed.identity import generate_identity
-from lichen.gossip.exchange.replication import BLOCK, FOLLOW
+from lichen.gossip.exchange.replication import BLOCK, FOLLOW, UNFOLLOW
 from lichen.rooms import adoption
 from lichen.rooms.adoption import FeedSummary, Relation
 from lichen.rooms.database import ServerDatabase
@@ -18,7 +18,6 @@ from lichen.store.maintenance.servers import prepare_restored_server
 from lichen.store.server_files import PUB_FILE
 
 PUB, ANNA = (generate_identity(bytes([number]) * 32).id for number in (1, 2))
-UNFOLLOW = -2
 STATES = {FOLLOW: "member", BLOCK: "banned", UNFOLLOW: "stranger"}
 
 
@@ -87,6 +86,24 @@ def test_a_change_during_publishing_stays_unpublished(db: ServerDatabase) -> Non
     db.unpublished.forget(published)
     apply(db, UNFOLLOW, sequence=11)
     assert state_of_anna(db) == "banned"
+
+
+@pytest.mark.parametrize("is_at_once", [True, False], ids=["at once", "one by one"])
+@pytest.mark.parametrize(("change", "value"), [("ban", BLOCK), ("remove", UNFOLLOW)])
+@pytest.mark.parametrize("signed_after_s", [-60, 60])
+def test_a_change_in_a_copy_yields_once_a_later_message_has_published_it(
+    db: ServerDatabase, change: str, value: int, signed_after_s: int, is_at_once: bool
+) -> None:
+    getattr(db.members, change)(ANNA)
+    signed_s = time.time() + signed_after_s
+    same = {(ANNA, value): signed_s * 1000}
+    follow = {(ANNA, FOLLOW): signed_s * 1000}
+    if is_at_once:
+        follow |= same
+    else:
+        adoption.apply_feed(db, FeedSummary(11, {ANNA: Relation(value, 11, signed_s)}, {}, same))
+    adoption.apply_feed(db, FeedSummary(12, {ANNA: Relation(FOLLOW, 12, signed_s)}, {}, follow))
+    assert state_of_anna(db) == ("member" if signed_after_s > 0 else STATES[value])
 
 
 def test_a_later_ban_ends_the_role_sessions_and_invites(db: ServerDatabase) -> None:

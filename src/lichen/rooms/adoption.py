@@ -17,7 +17,7 @@ import msgspec
 
 from lichen.feed.content import Contact, contact_of
 from lichen.feed.message import FeedId
-from lichen.gossip.exchange.replication import BLOCK, FOLLOW
+from lichen.gossip.exchange.replication import BLOCK, FOLLOW, UNFOLLOW
 from lichen.node.private.contacts import RUN_BYTES, secret_contacts
 from lichen.node.runtime.keyring import Keyring
 from lichen.rooms import limits
@@ -53,6 +53,8 @@ class FeedSummary(msgspec.Struct):
     relations: dict[FeedId, Relation] = {}
     profile: dict[str, str] = {}
     """The newest ``name`` and ``description``, as far as this part has them."""
+    last_signed_ms: dict[tuple[FeedId, int], float] = {}
+    """When each feed was last followed, last blocked and last unfollowed."""
 
 
 def summarize_feed(keyring: Keyring, log: Log, after: int) -> FeedSummary:
@@ -70,6 +72,7 @@ def summarize_feed(keyring: Keyring, log: Log, after: int) -> FeedSummary:
             if contact is not None and contact.target != own:
                 relation = Relation(contact.value, row.sequence, row.timestamp / 1000)
                 summary.relations[contact.target] = relation
+                summary.last_signed_ms[contact.target, contact.value] = row.timestamp
             elif row.type == "about" and content.get("about") == own:
                 for field in ("name", "description"):
                     if isinstance(value := content.get(field), str):
@@ -114,6 +117,7 @@ def apply_feed(db: ServerDatabase, summary: FeedSummary) -> None:
     # The follows and blocks of an adopted feed can be years old: nobody is joining now.
     log_filter = nullcontext() if has_adopted(db) else db.unlogged.leaving_out()
     with db.transaction(), log_filter:
+        _forget_published_changes(db, summary)
         kept_ids = _ids_with_newer_change(db, summary)
         for feed, relation in summary.relations.items():
             if feed not in kept_ids:
@@ -122,6 +126,24 @@ def apply_feed(db: ServerDatabase, summary: FeedSummary) -> None:
                 )
         _apply_profile(db, summary.profile)
         db.settings.put(APPLIED, str(summary.sequence))
+
+
+def _forget_published_changes(db: ServerDatabase, summary: FeedSummary) -> None:
+    """Forget each change that a message signed after it has published.
+
+    A copy of the database can be from between a change and its message. The change must not
+    overrule what the pub signed after that message.
+    """
+    for feed, changed_ms in db.unpublished.times_ms().items():
+        signed_ms = summary.last_signed_ms.get((feed, _relation_in_database(db, feed)))
+        if signed_ms is not None and signed_ms >= changed_ms:
+            db.unpublished.forget_id(feed)
+
+
+def _relation_in_database(db: ServerDatabase, feed: FeedId) -> int:
+    if db.members.is_banned(feed):
+        return BLOCK
+    return UNFOLLOW if db.members.role(feed) is None else FOLLOW
 
 
 def _ids_with_newer_change(db: ServerDatabase, summary: FeedSummary) -> set[FeedId]:

@@ -12,6 +12,7 @@ from lichen.features.invites.friend_links import REFUSALS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, Message
 from lichen.gossip.events import FROM_INVITE, AddressForgotten, DisclosureChanged, PeerDismissed
+from lichen.gossip.exchange.replication import BLOCK, FOLLOW, UNFOLLOW
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites.guests import Guests
 from lichen.node.net.links import Link
@@ -29,9 +30,6 @@ HOPS_DEFAULT = 1
 """By default, a pub stores only the feeds of its members."""
 _HAS_RUN = "pub-records-applied"
 """A setting of the peer: a pub that records what it has applied has run on this folder."""
-_FOLLOWED = 1
-_BLOCKED = -1
-_NEITHER = -2
 
 
 class Pub(Server):
@@ -113,7 +111,7 @@ class Pub(Server):
             return True
         # A follow that is not applied yet is a member whom the database lacks.
         graph = self._shell.core.graph
-        is_followed = graph.value(self.site.id, key) == _FOLLOWED
+        is_followed = graph.value(self.site.id, key) == FOLLOW
         is_applied = graph.sequence(self.site.id, key) <= (adoption.applied_sequence(self.db) or 0)
         return is_followed and not (is_applied or members.is_banned(key))
 
@@ -129,7 +127,7 @@ class Pub(Server):
             if adoption.applied_sequence(self.db) is None:
                 await self._apply_feed()
             await self.db.write(self.db.invites.claim, key, feed)
-            published = await self._publish({feed: _FOLLOWED})
+            published = await self._publish({feed: FOLLOW})
         if not published:
             return b"true"
         (made,) = published
@@ -178,9 +176,9 @@ class Pub(Server):
         """Publish the follows, blocks and unfollows that the feed lacks. Raises ApiError."""
         # Read before the members, so that a change made in between stays unpublished.
         last_change = max(self.db.unpublished.numbers().values(), default=0)
-        wanted = {member.id: _FOLLOWED for member in self.db.members.all()}
-        wanted |= {ban.id: _BLOCKED for ban in self.db.members.bans()}
-        await self._publish(dict.fromkeys(self._ended(wanted), _NEITHER) | wanted)
+        wanted = {member.id: FOLLOW for member in self.db.members.all()}
+        wanted |= {ban.id: BLOCK for ban in self.db.members.bans()}
+        await self._publish(dict.fromkeys(self._ended(wanted), UNFOLLOW) | wanted)
         if last_change:
             await self._apply_feed()  # first, or an older message could overrule a change
             await self.db.write(self.db.unpublished.forget, last_change)
@@ -189,7 +187,7 @@ class Pub(Server):
         """Stop dialling the pubs that were joined by an invite, and then removed or banned."""
         for saved in self._service.store.local.addresses():
             relation = self._shell.core.graph.value(self.site.id, saved.peer)
-            if saved.source == FROM_INVITE and relation in (_NEITHER, _BLOCKED):
+            if saved.source == FROM_INVITE and relation in (UNFOLLOW, BLOCK):
                 self._shell.deliver(AddressForgotten(saved.address))
                 self._service.candidates.forget(saved.peer)  # the feed still has its address
                 self._shell.deliver(PeerDismissed(saved.peer))
@@ -205,7 +203,7 @@ class Pub(Server):
             return [
                 feed
                 for feed, value in graph.edges(own).items()
-                if value != _NEITHER and feed != own and feed not in wanted
+                if value != UNFOLLOW and feed != own and feed not in wanted
                 if (stored := self._service.store.log.at(own, graph.sequence(own, feed)))
                 and decode_row(stored).type == "contact"
             ]
@@ -216,8 +214,8 @@ class Pub(Server):
             {
                 "type": "contact",
                 "contact": feed,
-                "following": value == _FOLLOWED,
-                "blocking": value == _BLOCKED,
+                "following": value == FOLLOW,
+                "blocking": value == BLOCK,
                 "pub": True,
             }
             for feed, value in wanted.items()

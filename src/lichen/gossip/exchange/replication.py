@@ -36,6 +36,8 @@ FOLLOW = 1
 """The value of an edge that is a follow."""
 BLOCK = -1
 """The value of an edge that is a block."""
+UNFOLLOW = -2
+"""The value of an edge that was a follow or a block, and is neither now."""
 
 _SAME_AS = 0.1
 
