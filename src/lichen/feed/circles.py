@@ -352,12 +352,15 @@ class Circle(CircleState, frozen=True, kw_only=True):
 
     def leaves(self) -> dict[FeedId, Statement]:
         """Return the notice of each member who has left, and was neither replaced nor is back."""
-        return {
-            feed: each.statement
-            for feed, each in self.requests.items()
-            if self._has_given_notice(feed) and feed not in self.replaced
-            if feed in self.members_known_to(each.statement)  # not a withdrawn request
-        }
+        return {feed: notice for feed in self.requests if (notice := self.notice_of(feed))}
+
+    def notice_of(self, feed: FeedId) -> Statement | None:
+        """Return a member's notice of leaving; None also if they were replaced or are back."""
+        if not self._has_given_notice(feed) or feed in self.replaced:
+            return None
+        notice = self.requests[feed].statement
+        # The same message withdraws a request to join.
+        return notice if feed in self.members_known_to(notice) else None
 
     def members_known_to(self, statement: Statement) -> tuple[FeedId, ...]:
         """Return the members after the entry that a message names as the last one."""

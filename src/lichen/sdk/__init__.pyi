@@ -130,6 +130,8 @@ from lichen.feed.circles import Circle as Circle
 from lichen.feed.circles import CircleState as CircleState
 from lichen.feed.circles import JoinRequest as JoinRequest
 from lichen.feed.circles import MinutesEntry as MinutesEntry
+from lichen.feed.communities import Community as Community
+from lichen.feed.communities import Member as Member
 
 # Texts with names and files
 from lichen.node.attachments.files import file_mentions as file_mentions

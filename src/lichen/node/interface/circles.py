@@ -17,6 +17,7 @@ from lichen.feed.boxes.groups import GroupId
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, MEMBERS_MAX, REQUEST, Circle
+from lichen.feed.communities import Community
 from lichen.feed.hosts import encode_introduction, host_at, latest
 from lichen.feed.member_profiles import MemberProfile, encode_profile
 from lichen.feed.message import FeedId, MsgId
@@ -25,6 +26,7 @@ from lichen.feed.short_links import parse_code
 from lichen.feed.statements import Statement, addressed
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError
+from lichen.node.interface.communities import read_community
 from lichen.node.interface.statements import StatementIndex, Statements
 from lichen.node.invites.pending_circles import (
     FRIEND_LINKS,
@@ -250,11 +252,56 @@ class Circles:
         )
         return [each for each in listed if each.remaining()]
 
+    def community(self, circle: Circle) -> Community:
+        """Return a circle with its continuations, and its people with their keys.
+
+        Use it to show, list and warn. No count, balance or key may depend on it.
+        """
+        owner = self._context.keyring.id
+        return read_community(self, circle, owner, self._removed_for_good(circle))
+
+    def current(self) -> list[Circle]:
+        """Return those of ``joined`` that stand for their community, oldest first.
+
+        That is the latest one that the owner has joined, even while they wait to be admitted. An
+        undone continuation is listed only if the owner has joined nothing else of its community.
+        """
+        own = self._context.keyring.id
+        current = []
+        for circle in self.joined():
+            line = self.community(circle).line if circle.continues or circle.ever_deputies else ()
+            latest = next((other for other in line if other.has_joined(own)), circle)
+            if latest.id == circle.id:
+                current.append(circle)
+        return current
+
+    def homes(self) -> list[Circle]:
+        """Return the circle in which the owner writes, for each community in which they are here.
+
+        A member's continuation is a community of its own, and is listed beside the original.
+        """
+        own = self._context.keyring.id
+        homes = []
+        for circle in self.joined():
+            member = self.community(circle).member(own)
+            if member.key == own and member.circle is not None and member.circle.id == circle.id:
+                homes.append(circle)
+        return homes
+
+    def continuation(self, circle: Circle) -> Circle | None:
+        """Return the deputy's continuation that has taken the place of a circle for the owner."""
+        later = self.successors(circle) if circle.ever_deputies else []
+        in_force = (successor for successor in later if self.reverted_to(successor) is None)
+        return circle.continuation(in_force, self._context.keyring.id)
+
     def is_continued(self, circle: Circle) -> bool:
         """Return whether a deputy's continuation has taken the place of a circle."""
-        later = self.successors(circle) if circle.ever_deputies else []
-        live = (each for each in later if self.reverted_to(each) is None)
-        return circle.continuation(live, self._context.keyring.id) is not None
+        return self.continuation(circle) is not None
+
+    def _removed_for_good(self, circle: Circle) -> frozenset[FeedId]:
+        if circle.group is None:
+            return frozenset()
+        return self._groups.memberships.access.restrictions(circle.group).rules.removed
 
     def reverted_to(self, circle: Circle) -> Circle | None:
         """Return the circle that holds again if this one is an undone continuation.
@@ -263,7 +310,7 @@ class Circles:
         """
         if circle.group is None or circle.continues is None:
             return None
-        removed = self._groups.memberships.access.restrictions(circle.group).rules.removed
+        removed = self._removed_for_good(circle)
         found = None
         new = circle
         while removed and (old := self.get(new.continues or "")):

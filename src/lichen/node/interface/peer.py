@@ -407,31 +407,10 @@ class Peer:
     def replacements(self, circle: Circle | None) -> dict[FeedId, FeedId]:
         """Return the newest key for each key that a circle's stewards have replaced.
 
-        It includes the circles that this one continues, and its continuations that the owner has
-        joined. Use it only to show people within the circle: it is no more than a steward's word.
+        This is ``Community.replaced``. Use it only to show people within the circle: it is no more
+        than a steward's word.
         """
-        found: dict[FeedId, FeedId] = {}
-        ever_members: set[FeedId] = set()
-        for each in self._lineage(circle) if circle else ():
-            ever_members |= each.ever_members
-            # A key that was replaced in one circle may be a member of its continuation.
-            kept = {old: new for old, new in found.items() if old not in each.members}
-            kept |= {old: old for old in each.replaced if old in ever_members}
-            found = {old: each.newest_key(new) for old, new in kept.items()}
-        return found
-
-    def _lineage(self, circle: Circle) -> list[Circle]:
-        """Return a circle between those that it continues and the continuations that are joined."""
-        line = [circle]
-        while old := line[0].continues and self.circles.get(line[0].continues):
-            if line[0].founder not in old.ever_members:
-                break
-            line.insert(0, old)
-        while joined := [e for e in self.circles.successors(line[-1]) if e.has_joined(self.id)]:
-            if joined[0].group != circle.group:
-                break
-            line.append(joined[0])
-        return line
+        return {**self.circles.community(circle).replaced} if circle else {}
 
     async def faces(
         self,

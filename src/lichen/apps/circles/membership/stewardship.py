@@ -35,8 +35,7 @@ def has_steward_left(peer: Peer, circle: Circle) -> bool:
 
 def continuation(peer: Peer, circle: Circle) -> Circle | None:
     """Return the deputy's continuation that takes the place of a circle for the owner."""
-    found = peer.circles.successors(circle) if circle.ever_deputies else []
-    return circle.continuation((each for each in found if not is_undone(peer, each)), peer.id)
+    return peer.circles.continuation(circle)
 
 
 def is_undone(peer: Peer, circle: Circle | None) -> bool:
@@ -69,21 +68,12 @@ def must_rejoin(peer: Peer, circle: Circle) -> bool:
 
 def later_circles(peer: Peer, circle: Circle) -> list[Circle]:
     """Return the continuation of a circle, and its continuations in turn."""
-    found = [circle]
-    while new := continuation(peer, found[-1]):
-        found.append(new)
-    return found[1:]
+    return [*peer.circles.community(circle).after(circle)]
 
 
 def earlier_circles(peer: Peer, circle: Circle) -> list[Circle]:
     """Return the circles whose place a circle has taken, the latest first."""
-    found = [circle]
-    for old in circle.predecessors(peer.circles.get, peer.id):
-        new = continuation(peer, old)
-        if new is None or new.id != found[-1].id:
-            break
-        found.append(old)
-    return found[1:]
+    return [*peer.circles.community(circle).before(circle)]
 
 
 def not_moved(peer: Peer, circle: Circle) -> list[FeedId]:
@@ -124,10 +114,7 @@ def last_listing(street: Sequence[Circle], feed: FeedId) -> Circle | None:
 
 def is_in_street(peer: Peer, circle: Circle, feed: FeedId) -> bool:
     """Return whether somebody is a member of a circle, considering its continuations."""
-    listing = last_listing(street_of(peer, peer.circles.reverted_to(circle) or circle), feed)
-    if listing is None or feed not in listing.remaining():
-        return False
-    return circle.group is None or feed not in peer.groups.keys.status(circle.group).removed
+    return peer.circles.community(circle).is_here(feed)
 
 
 def lacks_seat(peer: Peer, circle: Circle) -> bool:

@@ -1,0 +1,149 @@
+"""A circle across its continuations, and a person across their keys.
+
+When a steward is lost, the deputy founds a *continuation*, which is another circle with another id.
+When a phone is lost, the steward admits a new key *in the place of* the old one. People still see
+one street and one neighbour. ``Community`` is that street, and ``Member`` that neighbour.
+
+Both rest on a steward's word, and differ between readers while messages travel. That limits what
+they may decide:
+
+- A steward's word, and so this module, allows showing, listing and warning, refusing a second
+  answer of the owner, and offering to repeat something.
+- Taking over a balance also needs the signature of the new key.
+- A vote, a close and a group key go by the minutes at the entry that they name.
+- Editing, deleting, confirming, private chats, deals and pushes need the old key itself.
+
+So no count, balance or key may depend on a ``Community``. What it says holds only within it, since
+anybody can found a circle and name anybody there.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Literal
+
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.circles import Circle
+from lichen.feed.message import FeedId, MsgId
+
+Standing = Literal["here", "left", "removed", "stranger"]
+
+
+class Member(Hidden, frozen=True):
+    """A person in one community. Outside of it, their keys have nothing to do with each other."""
+
+    key: FeedId
+    """The person's newest key."""
+    earlier: tuple[FeedId, ...]
+    """The keys whose place ``key`` has taken, the latest first."""
+    standing: Standing
+    """Whoever has yet to follow a deputy is ``here``. A ``stranger`` has never been a member."""
+    circle: Circle | None
+    """The latest circle that lists ``key``, in which the person writes; None unless ``here``."""
+
+
+class Community(Hidden, frozen=True, kw_only=True):
+    """What members see as one circle. It is for showing and warning, and never for counting."""
+
+    line: tuple[Circle, ...]
+    """A circle and its continuations by deputies, the latest first. Each has this community."""
+    undone: tuple[Circle, ...]
+    """The continuations that ended when their deputy was removed for good."""
+    origins: tuple[Circle, ...]
+    """The circles that an ordinary member has continued with this one, the latest first.
+
+    Each may go on as a community of its own, which learns nothing from this one.
+    """
+    replaced: Mapping[FeedId, FeedId]
+    """The newest key for each key that a steward of ``line`` or ``origins`` has replaced."""
+    removed_for_good: frozenset[FeedId]
+    """Who can no longer read the community's group."""
+    own_earlier: frozenset[FeedId]
+    """The keys whose place the owner has, here or in any continuation that the owner has joined.
+
+    A member's continuation may say who the owner was, so that an old debt is not overlooked.
+    """
+
+    @property
+    def latest(self) -> Circle:
+        """Return the circle whose steward is in office."""
+        return self.line[0]
+
+    @property
+    def history(self) -> tuple[Circle, ...]:
+        """Return ``line`` and then ``origins``: each circle before the one that it continues."""
+        return (*self.line, *self.origins)
+
+    @property
+    def ids(self) -> frozenset[MsgId]:
+        """Return the circles whose things are listed here. All of them have the same readers."""
+        listed = [*self.line, *self.undone]
+        for origin in self.origins:
+            # Public circles all have the same readers, but share no group that joins them.
+            if origin.group is None or origin.group != self.latest.group:
+                break
+            listed.append(origin)
+        return frozenset(circle.id for circle in listed)
+
+    def before(self, circle: Circle) -> tuple[Circle, ...]:
+        """Return the circles of ``line`` whose place a circle has taken, the latest first."""
+        index = self._index_of(circle)
+        return () if index is None else self.line[index + 1 :]
+
+    def after(self, circle: Circle) -> tuple[Circle, ...]:
+        """Return the circles of ``line`` that have taken a circle's place, the next one first."""
+        index = self._index_of(circle)
+        return () if index is None else self.line[:index][::-1]
+
+    def _index_of(self, circle: Circle) -> int | None:
+        ids = [listed.id for listed in self.line]
+        return ids.index(circle.id) if circle.id in ids else None
+
+    def member(self, feed: FeedId) -> Member:
+        """Return the person who has or had a key."""
+        key = self.replaced.get(feed, feed)
+        earlier = [old for old, new in self.replaced.items() if new == key]
+        standing, circle = self._standing_of(key)
+        return Member(key, tuple(reversed(earlier)), standing, circle)
+
+    def is_here(self, feed: FeedId) -> bool:
+        """Return whether a key is the newest one of somebody who is here."""
+        return feed not in self.replaced and self._standing_of(feed)[0] == "here"
+
+    def here(self) -> list[FeedId]:
+        """Return the newest key of everybody who is here, in the order of the latest minutes."""
+        present: list[FeedId] = []
+        decided = {*self.replaced, *self.removed_for_good}
+        for circle in self.line:
+            present += [feed for feed in circle.remaining() if feed not in decided]
+            decided.update(circle.ever_members, circle.refused)
+        return present
+
+    def _standing_of(self, key: FeedId) -> tuple[Standing, Circle | None]:
+        """Return what the latest circle that has decided about a key says, and where it writes."""
+        if not any(key in circle.ever_members for circle in self.line):
+            return "stranger", None
+        # Whoever has yet to follow a deputy is found in an earlier circle.
+        circle = next(c for c in self.line if key in c.ever_members or key in c.refused)
+        if key in self.removed_for_good or key in circle.removals.excluded:
+            return "removed", None
+        if key in circle.members and not circle.has_left(key):
+            return "here", circle
+        # The steward records a notice of leaving with the same entry as a removal.
+        has_left = key in circle.members or any(c.notice_of(key) for c in self.line)
+        return "left" if has_left else "removed", None
+
+
+def replaced_in(history: Sequence[Circle]) -> dict[FeedId, FeedId]:
+    """Return the newest key for each key that some circles have replaced, the oldest key first.
+
+    ``history`` has the latest circle first, and each circle continues the next.
+    """
+    newest_keys: dict[FeedId, FeedId] = {}
+    ever_members: set[FeedId] = set()
+    for circle in reversed(history):
+        ever_members |= circle.ever_members
+        # A continuation can admit a key that was replaced before, which makes it a person again.
+        inherited = {old: new for old, new in newest_keys.items() if old not in circle.members}
+        # A steward can name any key, but has a say only about those who were in the community.
+        inherited |= {old: old for old in circle.replaced if old in ever_members}
+        newest_keys = {old: circle.newest_key(new) for old, new in inherited.items()}
+    return newest_keys
