@@ -22,6 +22,7 @@ from typing import Literal
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.circles import Circle
+from lichen.feed.member_profiles import MemberProfile
 from lichen.feed.message import FeedId, MsgId
 
 Standing = Literal["here", "left", "removed", "stranger"]
@@ -101,12 +102,12 @@ class Community(Hidden, frozen=True, kw_only=True):
         """Return the person who has or had a key."""
         key = self.replaced.get(feed, feed)
         earlier = [old for old, new in self.replaced.items() if new == key]
-        standing, circle = self._standing_of(key)
+        standing, circle = self._standing_of(key, self.line)
         return Member(key, tuple(reversed(earlier)), standing, circle)
 
     def is_here(self, feed: FeedId) -> bool:
         """Return whether a key is the newest one of somebody who is here."""
-        return feed not in self.replaced and self._standing_of(feed)[0] == "here"
+        return feed not in self.replaced and self._standing_of(feed, self.line)[0] == "here"
 
     def here(self) -> list[FeedId]:
         """Return the newest key of everybody who is here, in the order of the latest minutes."""
@@ -117,18 +118,40 @@ class Community(Hidden, frozen=True, kw_only=True):
             decided.update(circle.ever_members, circle.refused)
         return present
 
-    def _standing_of(self, key: FeedId) -> tuple[Standing, Circle | None]:
-        """Return what the latest circle that has decided about a key says, and where it writes."""
-        if not any(key in circle.ever_members for circle in self.line):
+    def profiles(self) -> dict[FeedId, MemberProfile]:
+        """Return the profiles that pages show: all except those of people who were removed.
+
+        Whoever was removed can no longer clear their profile, unless they have asked to join again.
+        """
+        history = self.history
+        applicants = {*self.latest.applicants()} - self.removed_for_good
+        # Only a key that a steward has refused, or the group has shut out, can count as removed.
+        refused = self.removed_for_good.union(*(circle.refused for circle in history))
+        removed = {
+            key for key in refused - applicants if self._standing_of(key, history)[0] == "removed"
+        }
+        return {
+            feed: profile
+            for feed, profile in self.latest.profiles.items()
+            if self.replaced.get(feed, feed) not in removed
+        }
+
+    def _standing_of(
+        self, key: FeedId, circles: Sequence[Circle]
+    ) -> tuple[Standing, Circle | None]:
+        """Return a key's standing, and where it writes. ``circles`` has the latest first."""
+        if not any(key in circle.ever_members for circle in circles):
             return "stranger", None
         # Whoever has yet to follow a deputy is found in an earlier circle.
-        circle = next(c for c in self.line if key in c.ever_members or key in c.refused)
-        if key in self.removed_for_good or key in circle.removals.excluded:
+        deciding = next(
+            circle for circle in circles if key in circle.ever_members or key in circle.refused
+        )
+        if key in self.removed_for_good or key in deciding.removals.excluded:
             return "removed", None
-        if key in circle.members and not circle.has_left(key):
-            return "here", circle
+        if key in deciding.members and not deciding.has_left(key):
+            return "here", deciding
         # The steward records a notice of leaving with the same entry as a removal.
-        has_left = key in circle.members or any(c.notice_of(key) for c in self.line)
+        has_left = key in deciding.members or any(circle.notice_of(key) for circle in circles)
         return "left" if has_left else "removed", None
 
 

@@ -7,6 +7,7 @@ import asyncio
 import time
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import islice
 from operator import attrgetter
 from typing import Final, TypeVar
 
@@ -17,7 +18,7 @@ from lichen.feed.boxes.groups import GroupId
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, MEMBERS_MAX, REQUEST, Circle
-from lichen.feed.communities import Community
+from lichen.feed.communities import Community, replaced_in
 from lichen.feed.hosts import encode_introduction, host_at, latest
 from lichen.feed.member_profiles import MemberProfile, encode_profile
 from lichen.feed.message import FeedId, MsgId
@@ -26,7 +27,7 @@ from lichen.feed.short_links import parse_code
 from lichen.feed.statements import Statement, addressed
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError
-from lichen.node.interface.communities import read_community
+from lichen.node.interface.communities import circles_before, read_community
 from lichen.node.interface.statements import StatementIndex, Statements
 from lichen.node.invites.pending_circles import (
     FRIEND_LINKS,
@@ -162,10 +163,14 @@ class Circles:
 
     def get(self, circle: str) -> Circle | None:
         """Return a circle; None if its first message is missing or unreadable."""
-        found = self._statements.read(circle, circles.read_circle)
+        found = self._read(circle)
         return (
             self._with_inherited(found) if found and (found.continues or found.replaced) else found
         )
+
+    def _read(self, circle: str) -> Circle | None:
+        """Return a circle as its own messages describe it, without anything inherited."""
+        return self._statements.read(circle, circles.read_circle)
 
     def _with_inherited(self, circle: Circle) -> Circle:
         """Return a circle with the profiles of earlier circles in its group, and of replaced keys.
@@ -175,15 +180,12 @@ class Circles:
         profiles = circle.profiles
         replaced = circle.replaced
         hidden = circle.hidden
-        new = circle
-        for _ in range(PREDECESSORS_MAX if circle.group else 0):
-            old = new.continues and self._statements.read(new.continues, circles.read_circle)
-            if not old or old.group != circle.group:
+        for old in islice(circles_before(circle, self._read), PREDECESSORS_MAX):
+            if circle.group is None or old.group != circle.group:
                 break
             profiles = {**old.profiles, **profiles}
             replaced = {**old.replaced, **replaced}
             hidden = {key: old.hidden.get(key, steward) for key, steward in hidden.items()}
-            new = old
         profiles = _passed_on(profiles, replaced.items())
         read, whole = self._continuations.get(circle.id, (circle, circle))
         if read is not circle or (whole.profiles, whole.hidden) != (profiles, hidden):
@@ -355,7 +357,7 @@ class Circles:
         """Return the untrusted names that people gave in a private circle. Never publish one.
 
         The circles of one group have the same readers, and so the same names. A new key has the
-        name of the one that it replaces, until it gives one.
+        name of the one that it replaces in this circle's community, until it gives one.
         """
         if circle.group is None:
             return {}
@@ -366,7 +368,7 @@ class Circles:
         said = latest(each.introductions for each in known)
         found |= {feed: each.name for feed, each in said.items() if each.name}
         moves = [(old, keyring.id) for old in keyring.earlier]
-        moves += [move for each in known for move in each.replaced.items()]
+        moves += reversed([*self.community(circle).replaced.items()])  # the latest name wins
         lines = {
             feed: clean_line(name, circles.ASKED_NAME_CHARACTERS_MAX)
             for feed, name in _passed_on(found, moves).items()
@@ -404,7 +406,10 @@ class Circles:
         return members_by_computer
 
     def _with_predecessors(self, circles: Iterable[Circle]) -> list[Circle]:
-        """Return circles, each after those that it continues, which a newcomer has never joined."""
+        """Return circles, each after those that it continues, which a newcomer has never joined.
+
+        It goes by the minutes and not by ``community``, since it decides which hosts are let in.
+        """
         own = self._context.keyring.id
         chains = ([*reversed(each.predecessors(self.get, own)), each] for each in circles)
         return [*{each.id: each for chain in chains for each in chain}.values()]
@@ -502,16 +507,10 @@ class Circles:
         These are the present and former members of a circle and of those that it continues, except
         the steward and those whose place is taken already.
         """
-        found = dict.fromkeys((*circle.members, *sorted(circle.ever_members)))
-        taken = {circle.steward, *circle.replaced}
-        seen = {circle.id}
-        older = circle
-        while (before := self.get(older.continues or "")) and before.id not in seen:
-            found |= dict.fromkeys((*before.members, *sorted(before.ever_members)))
-            taken.update(feed for feed in before.replaced if feed not in circle.members)
-            seen.add(before.id)
-            older = before
-        return [feed for feed in found if feed not in taken]
+        history = [circle, *circles_before(circle, self.get)]
+        people = (feed for old in history for feed in (*old.members, *sorted(old.ever_members)))
+        taken = {circle.steward, *replaced_in(history)}
+        return [feed for feed in dict.fromkeys(people) if feed not in taken]
 
     def check_replaceable(self, circle: Circle, feed: FeedId) -> None:
         """Raise ApiError unless the owner can admit somebody in the place of a person."""

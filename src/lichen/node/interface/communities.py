@@ -4,7 +4,7 @@ This is the one place that follows continuations in order to show something. ``f
 has the terms, and says what the result must not decide.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Protocol
 
 from lichen.feed.circles import Circle
@@ -36,13 +36,13 @@ def read_community(
 ) -> Community:
     """Return the community of a circle. That of an undone one is the circle that holds again."""
     line = _line_of(circles, circles.reverted_to(circle) or circle)
-    origins = _origins_of(circles, line[-1])
+    origins = [*circles_before(line[-1], circles.get)]
     undone = _undone_of(circles, line) if removed_for_good else []
     replaced = replaced_in([*line, *origins])
 
     own_earlier = {old for old, new in replaced.items() if new == owner}
     for other in _joined_offshoots(circles, line, undone, owner):
-        replaced_there = replaced_in([other, *_origins_of(circles, other)])
+        replaced_there = replaced_in([other, *circles_before(other, circles.get)])
         own_earlier.update(old for old, new in replaced_there.items() if new == owner)
     return Community(
         line=tuple(line),
@@ -59,7 +59,7 @@ def _line_of(circles: StoredCircles, circle: Circle) -> list[Circle]:
     line = [circle]
     while later := circles.continuation(line[0]):
         line.insert(0, later)
-    while earlier := _continued_by(circles, line[-1]):
+    for earlier in circles_before(circle, circles.get):
         in_force = circles.continuation(earlier)
         if in_force is None or in_force.id != line[-1].id:
             break
@@ -67,18 +67,14 @@ def _line_of(circles: StoredCircles, circle: Circle) -> list[Circle]:
     return line
 
 
-def _origins_of(circles: StoredCircles, circle: Circle) -> list[Circle]:
-    """Return the circles that any members have continued up to a circle, the latest first."""
-    history = [circle]
-    while earlier := _continued_by(circles, history[-1]):
-        history.append(earlier)
-    return history[1:]
-
-
-def _continued_by(circles: StoredCircles, circle: Circle) -> Circle | None:
-    """Return the circle that a circle claims to continue, if its founder has been in it."""
-    earlier = circles.get(circle.continues) if circle.continues else None
-    return earlier if earlier and circle.founder in earlier.ever_members else None
+def circles_before(circle: Circle, get: Callable[[str], Circle | None]) -> Iterator[Circle]:
+    """Yield the circles that any members have continued up to a circle, the latest first."""
+    while circle.continues and (earlier := get(circle.continues)):
+        # Anybody can claim to continue any circle.
+        if circle.founder not in earlier.ever_members:
+            return
+        yield earlier
+        circle = earlier
 
 
 def _undone_of(circles: StoredCircles, line: Sequence[Circle]) -> list[Circle]:

@@ -6,7 +6,7 @@ a public profile that is missing.
 
 A page about a circle shows only the profiles of that circle. Any other page shows a profile only if
 the owner shares a single private circle with its author, so that two profiles never mix. Of several
-names, it shows that of the owner's oldest circle.
+names, it shows that of the owner's oldest circle. Whoever was removed keeps only their name.
 """
 
 from collections import Counter
@@ -16,8 +16,8 @@ from typing import Protocol, TypeVar
 from msgspec.structs import replace
 
 from lichen.feed.circles import Circle
-from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
-from lichen.feed.message import BlobId, FeedId
+from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX, MemberProfile
+from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.node.interface.circles import Circles
 from lichen.node.private.groups import Groups
 from lichen.people.faces import Face
@@ -82,14 +82,19 @@ def with_profiles(
         elif is_private is None:
             is_private = not peer.has_public_network()
         given = _names_in(peer, circles) if is_private else {}
+        profiles_in = {each.id: peer.circles.community(each).profiles() for each in circles}
     except StoreError:  # public pages must work while private.db is rebuilt
         return found
     fellows = {feed for each in circles for feed in each.ever_members}
     found = {
         feed: _named(face, _first(given, face.replaced_by or feed)) for feed, face in found.items()
     }
-    shared = _only_circles(circles)
-    profiles = {feed: e.profiles[feed] for feed, e in shared.items() if feed in e.profiles}
+    shared = _only_circles(circles, profiles_in)
+    profiles = {
+        feed: profile
+        for feed, only_circle in shared.items()
+        if (profile := profiles_in[only_circle.id].get(feed))
+    }
     places = {feed: clean_line(each.place, PLACE_CHARACTERS_MAX) for feed, each in profiles.items()}
     if not is_private:  # a house number beside a public name would say who has that name
         places = {
@@ -216,16 +221,28 @@ def _first(given: Mapping[FeedId, Sequence[str]], feed: FeedId) -> str:
 
 
 def current_circles(peer: Viewer) -> list[Circle]:
-    """Return the owner's private circles, except undone ones and those that another continues."""
-    joined = [each for each in peer.circles.of(peer.id) if each.group and each.has_joined(peer.id)]
-    live = [each for each in joined if not peer.circles.reverted_to(each)]
-    continued = {each.continues for each in live}
+    """Return the owner's private circles, one for each set of profiles.
+
+    A member's continuation stands for the circle that it continues, whose profiles it inherits.
+    """
+    circles = peer.circles
+    live = [each for each in circles.current() if each.group and not circles.reverted_to(each)]
+    continued = {
+        origin.id for each in live if each.continues for origin in circles.community(each).origins
+    }
     return [each for each in live if each.id not in continued]
 
 
-def _only_circles(circles: Sequence[Circle]) -> dict[FeedId, Circle]:
+def _only_circles(
+    circles: Sequence[Circle], profiles_in: Mapping[MsgId, Mapping[FeedId, MemberProfile]]
+) -> dict[FeedId, Circle]:
     """Return the circle of each person who has been in only one of some private circles."""
-    pairs = [(feed, e) for e in circles if e.group for feed in e.ever_members.union(e.profiles)]
+    pairs = [
+        (feed, circle)
+        for circle in circles
+        if circle.group
+        for feed in circle.ever_members.union(profiles_in[circle.id])
+    ]
     counts = Counter(feed for feed, _ in pairs)
     return {feed: circle for feed, circle in pairs if counts[feed] == 1}
 
