@@ -68,8 +68,8 @@ def parse_json(data: bytes) -> JsonValue:
         text = data.decode("utf-8")
     except UnicodeDecodeError:
         raise JsonError("the text is not UTF-8") from None
-    if text.count("[") + text.count("{") > NESTING_MAX:
-        _check_nesting(text)
+    if text.count("[") + text.count("{") > NESTING_MAX and nesting_of(text) > NESTING_MAX:
+        raise JsonError(f"the text nests deeper than {NESTING_MAX} levels")
     try:
         value: JsonValue = _DECODER.decode(text)
     except JsonError:
@@ -77,6 +77,12 @@ def parse_json(data: bytes) -> JsonValue:
     except (ValueError, RecursionError) as error:
         raise JsonError(f"the text is not JSON: {error}") from None
     return value
+
+
+def nesting_of(text: str) -> int:
+    """Return how many levels deep the arrays and objects of a JSON text go, without parsing it."""
+    steps = map(_DEPTH_STEPS.get, _BRACKETS_OR_STRING.findall(text), repeat(0))
+    return max(accumulate(steps), default=0)
 
 
 def encode_compact(value: JsonValue) -> str:
@@ -137,12 +143,6 @@ def _refuse_constant(name: str) -> float:
 
 
 _DECODER = json.JSONDecoder(parse_int=_parse_integer, parse_constant=_refuse_constant)
-
-
-def _check_nesting(text: str) -> None:
-    steps = map(_DEPTH_STEPS.get, _BRACKETS_OR_STRING.findall(text), repeat(0))
-    if max(accumulate(steps), default=0) > NESTING_MAX:
-        raise JsonError(f"the text nests deeper than {NESTING_MAX} levels")
 
 
 def _shortest_digits(number: float) -> tuple[str, str, int]:

@@ -17,7 +17,7 @@ from lichen.feed.circles import CLOSE, MAJORITY, RULES, feeds_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement
-from lichen.text.lines import clean_line
+from lichen.text.pinned import parse_datetime, pinned_line
 from lichen.words import moment_at
 
 POLL = "poll"
@@ -606,12 +606,9 @@ def _parse_ends(value: JsonValue, starts: Sequence[int]) -> tuple[int | None, ..
 
 
 def _parse_unit(value: JsonValue) -> str:
-    """Return a unit, or "?" if nothing of it is printable.
-
-    What is printable depends on the version of Python, and must not change how a pledge is counted.
-    """
+    """Return a unit, or "?" if nothing of it is printable: the pledge still counts amounts."""
     is_given = isinstance(value, str) and value != ""
-    return (clean_line(str(value), UNIT_CHARACTERS_MAX) or "?") if is_given else ""
+    return (pinned_line(str(value), UNIT_CHARACTERS_MAX) or "?") if is_given else ""
 
 
 def _parse_vote(poll: Poll, details: Mapping[str, JsonValue], report: JsonValue) -> Vote | None:
@@ -652,9 +649,8 @@ def _is_number(value: object, limit: int) -> TypeGuard[int]:
 
 
 def _parse_time(value: JsonValue) -> int | None:
-    try:
-        moment = dt.datetime.fromisoformat(value if isinstance(value, str) else "")
-    except ValueError:
+    moment = parse_datetime(value) if isinstance(value, str) else None
+    if moment is None:
         return None
     aware = moment if moment.tzinfo else moment.replace(tzinfo=dt.UTC)
     return round(aware.timestamp() * 1000) if moment.year in YEARS else None
@@ -669,4 +665,5 @@ def _key(value: JsonValue) -> MsgId | None:
 
 
 def _line(value: JsonValue) -> str:
-    return clean_line(value, LINE_CHARACTERS_MAX) if isinstance(value, str) else ""
+    """Return a member as one line. Even a title decides: a replacement has to repeat it."""
+    return pinned_line(value, LINE_CHARACTERS_MAX) if isinstance(value, str) else ""

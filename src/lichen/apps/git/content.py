@@ -14,6 +14,7 @@ from lichen.apps.git.limits import CHECKERS_MAX, MAINTAINERS_MAX, REF_BYTES_MAX,
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
+from lichen.text.pinned import mask_new_characters
 
 Content = dict[str, JsonValue]
 Refs = dict[str, str | None]
@@ -154,7 +155,7 @@ def is_ref_name(name: object) -> TypeGuard[str]:
         and name.count("/") > 1
         and not name.startswith((PROPOSALS, REQUESTS))
         and name != f"{HEADS}HEAD"
-        and name.translate(_JOINERS).isprintable()
+        and mask_new_characters(name).translate(_JOINERS).isprintable()
         and len(name.encode()) <= REF_BYTES_MAX
         and _NOT_IN_REF.search(name) is None
     )

@@ -16,6 +16,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.sdk import ApiError
 from lichen.text.lines import clean_line
+from lichen.text.pinned import mask_new_characters, pinned_line
 from lichen.words import N_
 
 ISSUE = "issue"
@@ -127,7 +128,8 @@ def parse_change(item: Content) -> IssueChange:
 
 def label_of(text: str) -> str:
     """Normalise a label for comparison and display."""
-    return clean_line(text.lower().replace(",", " "), LABEL_CHARACTERS_MAX)
+    lowered = mask_new_characters(text).lower()
+    return pinned_line(lowered.replace(",", " "), LABEL_CHARACTERS_MAX)
 
 
 def checked_title(title: str) -> str:

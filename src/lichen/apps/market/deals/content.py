@@ -14,6 +14,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.text.lines import clean_line
+from lichen.text.pinned import parse_date, pinned_line
 
 ACTS = (
     "accept", "agree", "handover", "receipt", "extend", "return", "returned", "cancel", "seen",
@@ -94,8 +95,8 @@ def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> DealTerms |
         giver,
         taker,
         line_in(content, "title"),
-        line_in(content, "mode"),
-        line_in(content, "salt"),
+        _pinned_line_in(content, "mode"),
+        _pinned_line_in(content, "salt"),
         read_amount(content.get("quantity")),
         read_amount(content.get("price")),
         parse_due(content.get("due")),
@@ -105,7 +106,7 @@ def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> DealTerms |
         author in {giver, taker}
         and len(set(terms.people)) == 2 + len(witnesses)
         and terms.mode in MODES
-        and terms.title
+        and _pinned_line_in(content, "title")
         and all(getattr(terms, name) for name in ("quantity", "price", "due") if name in content)
     )
     return terms if is_valid else None
@@ -113,14 +114,16 @@ def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> DealTerms |
 
 def parse_due(text: object) -> date | None:
     """Parse a date such as ``2031-05-17``, or return None."""
-    try:
-        day = date.fromisoformat(text) if isinstance(text, str) else None
-    except ValueError:
-        return None
+    day = parse_date(text) if isinstance(text, str) else None
     return day if day and day.year in DUE_YEARS else None
 
 
 def line_in(content: Mapping[str, JsonValue], name: str) -> str:
-    """Return a member as one line of plain text; empty if it is not a string."""
+    """Return a member as one line for display; empty if it is not a string."""
     text = content.get(name)
     return clean_line(text, TEXT_CHARACTERS_MAX) if isinstance(text, str) else ""
+
+
+def _pinned_line_in(content: Mapping[str, JsonValue], name: str) -> str:
+    text = content.get(name)
+    return pinned_line(text, TEXT_CHARACTERS_MAX) if isinstance(text, str) else ""

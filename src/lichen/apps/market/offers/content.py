@@ -18,6 +18,7 @@ from lichen.feed.refs import is_blob_id, parse_link
 from lichen.feed.statements import PUBLIC, addressed
 from lichen.sdk import link_of
 from lichen.text.lines import clean_line
+from lichen.text.pinned import pinned_line
 from lichen.words.words import DAY_S
 
 OFFER = "market/offer"
@@ -124,6 +125,11 @@ def title_of(content: Mapping[str, JsonValue]) -> str:
     return _line(content.get("title"))
 
 
+def is_title(text: str) -> bool:
+    """Return whether a text can be the title of an offer: every peer can print some of it."""
+    return bool(pinned_line(text, LINE_CHARACTERS_MAX))
+
+
 def parse_picture(link: str | None) -> tuple[BlobId, str] | None:
     """Return the blob of a link and its key, which may be empty; None if the link is invalid."""
     if is_blob_id(link):
@@ -141,17 +147,19 @@ def is_picture_link(link: str | None, *, is_private: bool) -> bool:
 def parse_offer(content: Mapping[str, JsonValue], *, is_private: bool = False) -> OfferTerms | None:
     """Return the terms of an offer, or None if it is invalid."""
     side, way, kind, text = (content.get(name) for name in ("side", "way", "kind", "text"))
-    title = title_of(content)
+    title = content.get("title")
+    has_title = isinstance(title, str) and is_title(title)
     link = content.get("image")
     image = link if isinstance(link, str) else link_of(link)
     price = read_amount(content.get("price"))
-    if side not in SIDES or way not in WAYS or not title or not parse_time(content.get("expires")):
+    expires_ms = parse_time(content.get("expires"))
+    if side not in SIDES or way not in WAYS or not has_title or not expires_ms:
         return None
     if price is None and content.get("price") is not None:
         return None
     return OfferTerms(
         side=str(side),
-        title=title,
+        title=title_of(content),
         way=str(way),
         kind=str(kind) if kind in KINDS else "",
         text=text[:TEXT_CHARACTERS_MAX].strip() if isinstance(text, str) else "",
