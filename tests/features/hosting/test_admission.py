@@ -8,6 +8,7 @@ from unittest.mock import AsyncMock
 import pytest
 from hosts import Phone, Street
 
+from lichen.apps.circles.api import RemoveForGood
 from lichen.features.hosting import admission, api, limits, records
 from lichen.features.hosting.site import entrance
 from lichen.features.hosting.site.attempts import Attempts
@@ -126,6 +127,16 @@ async def test_a_declined_person_does_not_learn_the_next_poster(street: Street) 
     link = (await street.call("poster.make", street.circle))["host_link"]
     assert "declined" in await bea.reads("/wait")
     assert link.rpartition("/")[2] not in bea.page.text
+
+
+async def test_a_removed_member_who_asks_again_is_told_of_the_removal(street: Street) -> None:
+    bea = await street.join("Bea")
+    await street.ask(RemoveForGood(street.circle, [bea.member.record.feed]))
+    link = (await street.call("poster.make", street.circle))["host_link"]
+    await bea.sends(link, name="Bea")
+    page = await bea.reads("/wait")
+    assert "has removed you" in page
+    assert "declined" not in page
 
 
 async def test_one_request_waits_at_a_time_and_fetches_no_feed(

@@ -12,6 +12,7 @@ from public_sites import own_address
 
 from lichen.apps.circles import api as circles
 from lichen.features.hosting import api
+from lichen.features.invites.api import AdmitRequests
 from lichen.feed.sites import site_address
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
@@ -130,3 +131,28 @@ async def test_a_member_follows_a_deputy_by_the_new_poster(
         )
         assert (await eve.call("lichen.join", taken.link))["kind"] == "site"
         await until(lambda: has_all_of(eve, dan))
+
+
+async def test_a_removed_computer_is_told_so_when_it_asks_again(laptops: Laptops) -> None:
+    ana = laptops.ana
+    dan = await laptops.join("Dan")
+    await laptops.stop(dan)
+    await ana.ask(circles.RemoveForGood(ana.circle, [feed_of(dan)]))
+    dan = await laptops.start("Dan")
+    with pytest.raises(ApiError, match="has removed you"):
+        await dan.call("poster.ask", ana.link, {"name": "Dan"})
+
+
+async def test_a_removed_computer_whose_request_waits_is_told_so(laptops: Laptops) -> None:
+    ana = laptops.ana
+    dan = await laptops.start("Dan")
+    await dan.call("poster.ask", ana.link, {"name": "Dan"})
+    await laptops.stop(dan)
+    await ana.ask(AdmitRequests(ana.circle, [feed_of(dan)], share_history=True))
+    await ana.ask(circles.RemoveForGood(ana.circle, [feed_of(dan)], anyway=True))
+    dan = await laptops.start("Dan")
+    await state_of(dan, "declined")
+    assert (await dan.call("poster.waiting"))[0]["is_removed"]
+    async with dan.browser() as browser:
+        waiting = await browser.get(f"/network/connect?circle={segment_of(ana.circle)}")
+    assert "has removed you" in text_of(waiting)

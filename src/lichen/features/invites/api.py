@@ -321,6 +321,8 @@ class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     place: str = ""
     is_nearby: bool = False
     """It was made with an open invitation, and not with a poster."""
+    is_removed: bool = False
+    """In a list: it is ``declined``, and a helper says that a steward has removed the owner."""
 
 
 class MakePoster(OwnRequest[PosterRow]):

@@ -4,6 +4,7 @@ import time
 from collections.abc import Iterable
 
 from msgspec import UNSET
+from msgspec.structs import replace
 
 from lichen.api.call import own_methods
 from lichen.features.invites import api, join, rendezvous
@@ -200,7 +201,11 @@ async def list_applications(
 ) -> list[api.ApplicationRow]:
     """Return the requests that the owner has made with posters."""
     waiting = (each for each in applications(service.context) if not each.has_joined)
-    return [*map(join.application_row, waiting)]
+    is_removed = Applications.of(service).is_removed
+    return [
+        replace(join.application_row(asked), is_removed=is_removed(asked.circle))
+        for asked in waiting
+    ]
 
 
 async def cancel_application(

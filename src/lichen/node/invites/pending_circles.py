@@ -24,6 +24,7 @@ STATES = {
     "circle": N_("Waiting for the circle's messages."),
     "joined": N_("You are a member."),
     "declined": N_("Your request was declined."),
+    "removed": N_("The steward has removed you from this circle."),
     "expired": N_("This poster has expired."),
     "revoked": N_("This poster is no longer valid."),
     "full": N_("This poster takes no more requests."),

@@ -222,7 +222,8 @@ async def waiting_command(session: Session) -> None:
     from lichen.node.invites.pending_circles import state_text  # noqa: PLC0415 (not for --help)
 
     def cells(row: api.ApplicationRow, _names: Names) -> tuple[str, ...]:
-        return row.code, row.title, WORDS.translate(state_text(row.state, is_nearby=row.is_nearby))
+        state = "removed" if row.is_removed else row.state
+        return row.code, row.title, WORDS.translate(state_text(state, is_nearby=row.is_nearby))
 
     await print_rows(
         session,

@@ -8,6 +8,7 @@ import msgspec
 
 from lichen.features.hosting import limits
 from lichen.features.hosting.site.visit import SitePage, SiteVisit
+from lichen.features.invites.posters.helper import Helper
 from lichen.features.recovery.progress import newest_own, read_returned
 from lichen.features.recovery.unheard import read_unheard
 from lichen.feed.hosts import latest
@@ -71,6 +72,9 @@ async def show_wait(visit: SiteVisit) -> Answer:
     data: dict[str, object] = {}
     if stage == "asking" and (ask := record.ask) is not None:
         state = {"new": "door", "waiting": "steward"}.get(ask.state, ask.state)
+        was_removed = Helper.of(visit.host.service).was_removed
+        if state == "declined" and await asyncio.to_thread(was_removed, ask.circle, record.feed):
+            state = "removed"
         data = {"sentence": STATES[state], "poster": await _poster_path(visit, ask.circle)}
         if visit.member.lacks_seat:
             host = visit.host.name

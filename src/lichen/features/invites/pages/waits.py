@@ -18,7 +18,7 @@ from lichen.feed.invites import LinkedCircle
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
 from lichen.node.interface.paths import segment_of
-from lichen.node.invites.pending_circles import PendingCircle
+from lichen.node.invites.pending_circles import STATES, PendingCircle
 from lichen.sdk.forms import message_in
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -116,6 +116,8 @@ def _confirmation(visit: OwnVisit, circle: MsgId) -> list[Wait]:
 
 
 def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
+    if Applications.of(visit.service).is_removed(pending):
+        return Wait(pending, STATES["removed"], "", has_failed=True)
     if pending.refusal:
         ask_again = _OPEN_AGAIN if pending.is_nearby else ASK_AGAIN
         advice = "" if pending.refusal == "declined" else ask_again

@@ -40,7 +40,9 @@ from lichen.node.first_message import require_warning
 from lichen.node.invites import websites
 from lichen.node.invites.pending_circles import (
     APPLICATIONS,
+    STATES,
     Application,
+    PendingCircle,
     Refusal,
     applications,
     state_text,
@@ -123,6 +125,11 @@ class Applications(Part):
         self._tasks: dict[MsgId, list[asyncio.Task[None]]] = {}
         self.faults: dict[str, ApiError] = {}
         """Why the last step failed, by the id of the circle."""
+        self._removed_from: set[MsgId] = set()
+        """The circles whose helper has declined a request because the owner was removed.
+
+        It is not saved: a declined request is repeated after a restart.
+        """
 
     async def start(self) -> None:
         """Resume the applications of an earlier run."""
@@ -173,10 +180,11 @@ class Applications(Part):
         try:
             await self._save(key, new)
             replies = await self._ask_helpers(new, "")
+            self._note_removal(key, replies)
             new = after_replies(new, replies, time.time() * 1000)
             if (new.circle.awaits == "circle" or not replies) and await self._has_joined(key):
                 new = replace(new, circle=replace(new.circle, refusal=None), has_joined=True)
-            _raise_refusal(new)
+            self._raise_refusal(new.circle)
         except ApiError:
             await self._save(key, old)
             await self._leave_room(new)
@@ -259,9 +267,27 @@ class Applications(Part):
             await self._save(key, None)
             return
         replies = await self._ask_helpers(asked, _wants(asked, may_wait=may_wait))
+        self._note_removal(key, replies)
         if (current := self.get(key)) and not current.has_joined:
             await self._save(key, after_replies(current, replies, time.time() * 1000))
         await self._meet_helpers(asked, replies)
+
+    def _note_removal(self, key: MsgId, replies: Replies) -> None:
+        declines = [reply for reply in replies.values() if reply.state == "declined"]
+        if any(reply.is_removed for reply in declines):
+            self._removed_from.add(key)
+        elif declines:
+            self._removed_from.discard(key)
+
+    def is_removed(self, circle: PendingCircle) -> bool:
+        """Return whether a request was declined, and a steward has removed the owner before."""
+        return circle.refusal == "declined" and circle.id in self._removed_from
+
+    def _raise_refusal(self, circle: PendingCircle) -> None:
+        if self.is_removed(circle):
+            raise ApiError("refused", STATES["removed"])
+        if circle.refusal:
+            raise refusal_error(circle.refusal, is_nearby=circle.is_nearby)
 
     async def _meet_helpers(self, application: Application, replies: Replies) -> None:
         for helper, reply in replies.items():
@@ -444,11 +470,6 @@ class Applications(Part):
             self._service.circle_feeds.wake()
             context.hub.notify("invite")
             await asyncio.shield(asyncio.wrap_future(saved))
-
-
-def _raise_refusal(application: Application) -> None:
-    if refusal := application.circle.refusal:
-        raise refusal_error(refusal, is_nearby=application.circle.is_nearby)
 
 
 def refusal_error(refusal: Refusal, *, is_nearby: bool) -> ApiError:

@@ -46,13 +46,15 @@ State = Literal["waiting", "admitted"] | Refusal
 
 
 class HelperReply(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The answer to ``invite.use`` for a poster. Only a member learns more than ``state``."""
+    """The answer to ``invite.use`` for a poster. Only a member learns who the stewards are."""
 
     state: State
     steward: FeedId | None = None
     former: tuple[FeedId, ...] = ()
     """The earlier stewards, whose feeds have the earlier minutes."""
     invite: str = ""
+    is_removed: bool = False
+    """The state is ``declined``, and a steward has removed the caller, who may not know that."""
 
 
 class Helper(Part):
@@ -234,6 +236,9 @@ class Helper(Part):
     ) -> HelperReply:
         if state == "waiting" and wants == "news" and len(self._held) < HELD_MAX:
             state = await self._hold(circle.id, request)
+        if state == "declined":
+            is_removed = await asyncio.to_thread(self.was_removed, circle.id, request.feed)
+            return HelperReply(state, is_removed=is_removed)
         if state != "admitted":
             return HelperReply(state)
         circle = await self._catch_up(circle, request.feed)
@@ -372,10 +377,17 @@ class Helper(Part):
         sent = self._peer.circles.forwarded(circle)
         return request.signature in posters.declined_signatures(circle, sent)
 
+    def was_removed(self, circle_id: MsgId, feed: FeedId) -> bool:
+        """Return whether a steward has removed a key, or put another one in its place. Blocks."""
+        circle = self._peer.circles.get(circle_id)
+        if circle is None:
+            return False
+        member = self._peer.circles.community(circle).member(feed)
+        return member.key != feed or member.standing == "removed"
+
     def has_moved(self, circle: Circle) -> bool:
         """Return whether a deputy has continued a circle, whose poster then takes no requests."""
-        later = self._peer.circles.successors(circle) if circle.ever_deputies else []
-        return circle.continuation(later, self._peer.id) is not None
+        return self._peer.circles.is_continued(circle)
 
     def _open(self, circle: Circle) -> dict[FeedId, posters.Forwarded]:
         forwarded = self._peer.circles.forwarded(circle)
