@@ -318,8 +318,10 @@ class Chat(msgspec.Struct, frozen=True):
         version, (window, size, lines), unknown = await asyncio.to_thread(read_all)
         lines, last_joins = _with_joins(self.visit, lines, window.joins)
         hosts = await asyncio.to_thread(peer.hosts)
-        replaced = await asyncio.to_thread(peer.replacements, self.circle) if self.circle else {}
-        earlier = (old for old, new in replaced.items() if new == peer.id)
+        circle = self.circle
+        community = await asyncio.to_thread(peer.circles.community, circle) if circle else None
+        replaced = {**community.replaced} if community else {}
+        earlier = community.member(peer.id).earlier if community else ()
         answered = await self._find_given(form.edits or form.draft.answers)
         is_seen = "part" not in query or "seen" in query
         if is_seen and window.newest_no > window.read_to_no:

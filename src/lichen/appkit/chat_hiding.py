@@ -6,6 +6,7 @@ creator's first circle count, or those of its continuation.
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from lichen.appkit.own_circles import followed_community
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.interface.circles import CIRCLES
@@ -40,12 +41,19 @@ def current(circle: Circle, circles: Sequence[Circle], member: FeedId) -> Circle
         circle = new
 
 
+def moderating_circle(peer: Peer, group: str) -> Circle | None:
+    """Return the circle whose steward can hide messages; None if the creator has founded none."""
+    info = peer.groups.get(group)
+    first = first_by(circles_in_force(peer, group), info.creator) if info else None
+    return followed_community(peer, first).latest if first else None
+
+
 def hidden_in(peer: Peer, group: str | None) -> Mapping[MsgId, FeedId]:
     """Return the ids that a group's minutes hide, each with the steward who did it."""
-    circles = circles_in_force(peer, group) if group else []
-    info = peer.groups.get(group) if group and any(each.hidden for each in circles) else None
-    first = first_by(circles, info.creator) if info else None
-    return current(first, circles, peer.id).hidden if first else {}
+    if not (group and any(circle.hidden for circle in peer.circles.in_group(group))):
+        return {}
+    circle = moderating_circle(peer, group)
+    return circle.hidden if circle else {}
 
 
 def hidden_numbers(peer: Peer, groups: Iterable[str]) -> list[int]:

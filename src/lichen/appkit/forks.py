@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
+from lichen.appkit.own_circles import latest_circles
 from lichen.feed.message import FeedId
 from lichen.people.network import network_of
 from lichen.store.errors import StoreError
@@ -58,10 +59,9 @@ def apart_in_circles(peer: "Peer", fellows: Collection[FeedId]) -> Apart:
     """
     with suppress(StoreError):  # the store reports its trouble itself
         if any(apart_among(peer, fellows)):
-            joined = peer.circles.joined()
-            continued = {each.continues for each in joined}
-            current = (each for each in joined if each.id not in continued)
-            return apart_among(peer, {feed for each in current for feed in each.remaining()})
+            # Not ``Community.here``: a steward whose feed has forked may never follow a deputy.
+            members = {feed for circle in latest_circles(peer) for feed in circle.remaining()}
+            return apart_among(peer, members)
     return Apart([], [])
 
 

@@ -2,11 +2,13 @@
 
 import asyncio
 from collections.abc import Collection, Mapping
+from functools import cache, partial
 
+from lichen.appkit.own_circles import latest_circles
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.interface.member_faces import current_circles, with_profiles
+from lichen.node.interface.member_faces import with_profiles
 from lichen.node.interface.peer import Peer
 from lichen.people.faces import Face, faces
 from lichen.people.namesakes import distinct_name
@@ -23,21 +25,38 @@ def member_faces(
 
 def circle_of_message(peer: Peer, key: MsgId) -> Circle | None:
     """Return the owner's circle in whose group a message was written. Thread-safe."""
+    return _circle_in_group(peer, *_group_and_circle(peer, key))
+
+
+def _group_and_circle(peer: Peer, key: MsgId) -> tuple[str | None, MsgId | None]:
+    """Return the group of a private message, and the id of the circle that the message names."""
     opened = peer.private.get(key)
-    return _circle_of_group(peer, opened.group) if opened and opened.group else None
+    if opened is None:
+        return None, None
+    circle_id = opened.content.get("circle")
+    return opened.group, circle_id if is_msg_id(circle_id) else None
 
 
-def _circle_of_group(peer: Peer, group: str) -> Circle | None:
-    """Return a group's circle, even if the owner is no longer in it: its messages stay readable."""
-    if current := next((each for each in current_circles(peer) if each.group == group), None):
-        return current
-    return next((each for each in peer.circles._ever_joined() if each.group == group), None)
+def _circle_in_group(peer: Peer, group: str | None, named: MsgId | None = None) -> Circle | None:
+    """Return a group's circle, even if the owner is no longer in it: its messages stay readable.
+
+    If the owner is in the community of the ``named`` circle, that one is returned. So what belongs
+    to a circle is not shown with the names of a member's rival continuation.
+    """
+    if group is None:
+        return None
+    for circle in peer.circles.current() if named else ():
+        line = peer.circles.community(circle).line
+        if circle.group == group and any(listed.id == named for listed in line):
+            return circle
+    known = (*latest_circles(peer), *peer.circles._ever_joined())
+    return next((circle for circle in known if circle.group == group), None)
 
 
 def private_circle_of(peer: Peer, ref: str) -> Circle | None:
     """Return the private circle for its own id, its group's, or a message's in it. Thread-safe."""
     if not is_msg_id(ref):
-        return _circle_of_group(peer, ref)
+        return _circle_in_group(peer, ref)
     circle = peer.circles.get(ref)
     return circle if circle and circle.group else circle_of_message(peer, ref)
 
@@ -48,8 +67,9 @@ async def private_faces(
     """Return the faces for each private message of a list: those of the circle that it is in."""
     if not authors:
         return {}
+    circle_in_group = cache(partial(_circle_in_group, peer))
     circles = await asyncio.to_thread(
-        lambda: {key: circle_of_message(peer, key) for key in authors}
+        lambda: {key: circle_in_group(*_group_and_circle(peer, key)) for key in authors}
     )
     keys_in: dict[MsgId | None, list[MsgId]] = {}
     for key, circle in circles.items():

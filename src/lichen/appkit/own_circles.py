@@ -1,13 +1,60 @@
-"""The private circles that the owner is in now."""
+"""The circles that the owner is in now. Synchronous functions are thread-safe.
+
+A continuation by an ordinary member is a ``Community`` of its own, and the original may go on
+beside it. Some things exist only once for both, such as the chat of their group. For those, the
+continuation stands for the original if the owner has joined it.
+"""
 
 import asyncio
+from typing import TYPE_CHECKING
 
 from lichen.feed.circles import Circle
-from lichen.node.interface.member_faces import current_circles
-from lichen.node.interface.peer import Peer
+from lichen.feed.communities import Community
+from lichen.feed.message import MsgId
+
+if TYPE_CHECKING:  # commands import this through ``forks``, and must not load the peer
+    from lichen.node.interface.peer import Peer
 
 
-async def own_circles(peer: Peer) -> list[Circle]:
-    """Return those in which the owner can write, without continued ones and undone ones."""
+async def own_circles(peer: "Peer") -> list[Circle]:
+    """Return the private ones among ``latest_circles``."""
     await peer.circles.folded()
-    return await asyncio.to_thread(lambda: [*filter(peer.circles.is_open, current_circles(peer))])
+    return [circle for circle in await asyncio.to_thread(latest_circles, peer) if circle.group]
+
+
+def latest_circles(peer: "Peer") -> list[Circle]:
+    """Return the owner's circles, except undone ones and those that another of them continues."""
+    in_force = []
+    origin_ids: set[MsgId] = set()
+    for circle in peer.circles.current():
+        community = peer.circles.community(circle)
+        if circle.id not in (undone.id for undone in community.undone):
+            in_force.append(circle)
+            origin_ids.update(origin.id for origin in community.origins)
+    return [circle for circle in in_force if circle.id not in origin_ids]
+
+
+def followed_community(peer: "Peer", circle: Circle) -> Community:
+    """Return a circle's community, or a member's continuation in its group that the owner joined.
+
+    A deputy's continuation that the owner has joined too wins over the member's.
+    """
+    followed = peer.circles.community(circle)
+    for other in peer.circles.in_group(circle.group) if circle.group else ():
+        if other.id in followed.ids or not other.has_joined(peer.id):
+            continue
+        offshoot = peer.circles.community(other)
+        if _takes_place_of(offshoot, followed, peer):
+            followed = offshoot
+    return followed
+
+
+def _takes_place_of(offshoot: Community, original: Community, peer: "Peer") -> bool:
+    """Return whether an offshoot continues the last circle of a line that the owner has joined."""
+    origin_ids = {origin.id for origin in offshoot.origins}
+    for circle in original.line:
+        if circle.id in origin_ids:
+            return True
+        if circle.has_joined(peer.id):
+            break
+    return False

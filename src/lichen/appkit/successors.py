@@ -23,9 +23,30 @@ def old_identities(
     """
     if not feeds:
         return set()
-    within = peer.circles.joined() if circles is None else circles
-    replaced = {old for each in within if each.replaced for old in peer.replacements(each)}
+    within = peer.circles.current() if circles is None else [*circles]
+    replaced = {*replaced_keys(peer, within)}
+    # An undone continuation gives a key its place back, but not the person their lost phone.
+    replaced.update(*(circle.replaced for circle in within if peer.circles.reverted_to(circle)))
     return replaced.intersection(feeds).union(moved_among(peer, feeds))
+
+
+def replaced_keys(peer: Peer, circles: Iterable[Circle] | None = None) -> dict[FeedId, FeedId]:
+    """Return the newest key for each key that some circles have replaced; by default the owner's.
+
+    Any member can continue a circle and name anybody there. So if the original is among the circles
+    too, only the original says who its people are.
+    """
+    within = peer.circles.current() if circles is None else circles
+    communities = [peer.circles.community(circle) for circle in within]
+    line_ids = {circle.id for community in communities for circle in community.line}
+    newest_keys: dict[FeedId, FeedId] = {}
+    for community in communities:
+        originals = [origin for origin in community.origins if origin.id in line_ids]
+        of_originals = {feed for original in originals for feed in original.ever_members}
+        newest_keys |= {
+            old: new for old, new in community.replaced.items() if old not in of_originals
+        }
+    return newest_keys
 
 
 def claimed_predecessor(peer: Peer, circle: Circle, feed: FeedId) -> FeedId | None:
@@ -35,8 +56,7 @@ def claimed_predecessor(peer: Peer, circle: Circle, feed: FeedId) -> FeedId | No
     replacement in a continuation that was undone counts as a claim.
     """
     found = successions_around(peer, network_of(peer, peer.id), feed)
-    others = peer.circles.in_group(circle.group) if circle.group and circle.ever_deputies else []
-    undone = (each for each in others if peer.circles.reverted_to(each))
+    undone = peer.circles.community(circle).undone if circle.ever_deputies else ()
     chain = [feed, *(old for each in undone for old in each.earlier_keys(feed))]
     members = present_keys(peer, circle) if found or chain[1:] else set()
     for new in chain:
@@ -48,7 +68,10 @@ def claimed_predecessor(peer: Peer, circle: Circle, feed: FeedId) -> FeedId | No
 
 
 def present_keys(peer: Peer, circle: Circle) -> set[FeedId]:
-    """Return the members besides the steward, and those of a continued circle who could follow."""
+    """Return the members besides the steward, and those of a continued circle who could follow.
+
+    It goes by the minutes, since it decides whom the steward's peer admits without being asked.
+    """
     old = peer.circles.get(circle.continues) if circle.continues else None
     following = {*old.members} - circle.refused if old else set()
     return following.union(circle.members) - {circle.steward}

@@ -60,7 +60,7 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     recipients: list[FeedId] = []
     """Who can read it, if another program has encrypted it for some people instead of a group."""
     has_host_left: bool = False
-    """Its host is no longer in its circle."""
+    """Its host has left its circle or a continuation, or was removed. A new key is no leave."""
 
     @property
     def readers(self) -> str:

@@ -26,11 +26,15 @@ def known_in(peer: Peer, network: SocialNetwork) -> frozenset[FeedId]:
     return peer.known() | (network_of(peer, peer.id).blocks - network.blocks)
 
 
-def _fellows(peer: Peer, key: MsgId) -> set[FeedId]:
-    """Return the members of a joined circle, also if the owner has joined only its continuation."""
-    found: set[FeedId] = set()
-    for joined in peer.circles.joined():
-        chain = [joined, *joined.predecessors(peer.circles.get, peer.id)]
-        if any(each.id == key for each in chain):
-            found.update(*(each.ever_members if each.group else each.members for each in chain))
-    return found
+def _fellows(peer: Peer, circle_id: MsgId) -> set[FeedId]:
+    """Return the members of a circle's community; nobody unless the owner has joined it."""
+    circle = peer.circles.get(circle_id)
+    if circle is None or not peer.circles.is_open(circle):
+        return set()
+    community = peer.circles.community(circle)
+    circles = (*community.line, *community.undone)
+    if not any(listed.has_joined(peer.id) for listed in circles):
+        return set()
+    if circle.group is None:
+        return {feed for listed in circles for feed in listed.members}
+    return {feed for listed in circles for feed in listed.ever_members}

@@ -1,7 +1,8 @@
 """The app's items in Activity: new, changed and cancelled gatherings of circles and polls."""
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
+from functools import cache, partial
 
 from lichen.apps.gatherings import polls, queries
 from lichen.apps.gatherings.api import Gathering
@@ -9,7 +10,8 @@ from lichen.apps.gatherings.app import path_of
 from lichen.apps.gatherings.content import CANCELLED, START
 from lichen.apps.gatherings.fellows import network_in
 from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW
-from lichen.sdk import ActivityItem, Peer, Stored, network_of
+from lichen.feed.communities import Community
+from lichen.sdk import ActivityItem, FeedId, Peer, Stored, network_of
 from lichen.words import N_, Phrase
 
 _HOUR_MS = 3_600_000
@@ -38,16 +40,22 @@ async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
 
 
 def _read(peer: Peer, now_ms: float) -> list[tuple[Gathering, ActivityItem]]:
-    found = (each for each in queries.newsworthy(peer, now_ms) if _concerns_owner(peer, each))
-    return [(each, item) for each in found for item in _items(peer, each)]
+    community_of = cache(partial(queries.community_of, peer))
+    news: list[tuple[Gathering, ActivityItem]] = []
+    for one in queries.newsworthy(peer, now_ms):
+        community = community_of(one.circle)
+        if _concerns_owner(peer, one, community):
+            earlier_keys = community.member(peer.id).earlier if community else ()
+            news += [(one, item) for item in _items(peer, one, {peer.id, *earlier_keys})]
+    return news
 
 
-def _items(peer: Peer, one: Gathering) -> Iterator[ActivityItem]:
+def _items(peer: Peer, one: Gathering, own_keys: Collection[FeedId]) -> Iterator[ActivityItem]:
     messages = peer.log.with_keys({one.id, *one.sources.values()})
     causes = {field: messages[key] for field, key in one.sources.items() if key in messages}
     root = messages.get(one.id)
-    for name, cause, sentence in _news(peer, one, root, causes) if root else ():
-        if cause.author != peer.id:
+    for name, cause, sentence in _news(peer, one, root, causes, own_keys) if root else ():
+        if cause.author not in own_keys:
             yield ActivityItem(
                 id=name,
                 message=one.id,
@@ -61,7 +69,11 @@ def _items(peer: Peer, one: Gathering) -> Iterator[ActivityItem]:
 
 
 def _news(
-    peer: Peer, one: Gathering, root: Stored, causes: dict[str, Stored]
+    peer: Peer,
+    one: Gathering,
+    root: Stored,
+    causes: dict[str, Stored],
+    own_keys: Collection[FeedId],
 ) -> Iterator[tuple[str, Stored, Phrase]]:
     """Yield the id, the message and the sentence of each item. ``causes`` are by field."""
     start = causes.get(START, root)
@@ -84,7 +96,7 @@ def _news(
         yield f"place {place.key}", place, sentence
     edits = [e for e in causes.values() if e.author != one.host and e not in (start, place, step)]
     edits = [each for each in edits if _is_untold(peer, one, each)]
-    if is_shared and one.host == peer.id and edits:
+    if is_shared and one.host in own_keys and edits:
         last = max(edits, key=lambda each: each.received_no)
         yield last.key, last, N_("{name} changed your gathering", name="{name}")
 
@@ -105,13 +117,15 @@ def _is_first(one: Gathering, root: Stored, message: Stored) -> bool:
     return message.author == root.author and message.sequence <= root.sequence + offset
 
 
-def _concerns_owner(peer: Peer, one: Gathering) -> bool:
+def _concerns_owner(peer: Peer, one: Gathering, community: Community | None) -> bool:
     if queries.cause_of(network_in(peer, one.circle), one):
         return False
     if CANCELLED in one.sources and one.is_expected:
         return True
-    if one.circle and (circle := peer.circles.get(one.circle)):
-        return circle.has_joined(peer.id) and {peer.id, one.host} <= {*circle.remaining()}
+    if community is not None:
+        has_joined = any(circle.has_joined(peer.id) for circle in community.line)
+        is_host_here = community.member(one.host).standing == "here"
+        return has_joined and community.is_here(peer.id) and is_host_here
     if one.group and (group := peer.groups.get(one.group)):
         return not group.is_left
     return one.is_expected or (bool(one.recipients) and one.host in peer.known())

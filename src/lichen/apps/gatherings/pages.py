@@ -113,9 +113,11 @@ async def agenda(visit: Visit, circle: Circle) -> list[AgendaItem]:
 
 
 async def organised(visit: Visit, circle: Circle) -> list[AgendaItem]:
-    """Return the coming gatherings that the owner hosts in a circle."""
+    """Return the coming gatherings that the owner hosts in a circle, with any of their keys."""
     found = await _upcoming(visit, circle, PAGE_MAX)
-    own = (each for each in found if each.host == visit.peer.id and not each.cancelled)
+    community = await asyncio.to_thread(visit.peer.circles.community, circle)
+    own_keys = {visit.peer.id, *community.own_earlier}
+    own = (each for each in found if each.host in own_keys and not each.cancelled)
     return [_agenda_item(visit, each) for each in own]
 
 
@@ -292,7 +294,7 @@ async def compose(visit: Visit) -> Answer:
     origin = await actions.find_origin(visit.peer, ids.get("circle"), ids.get("poll"))
     if not (origin.circle or origin.poll or visit.has_public_network):
         await visit.peer.circles.folded()
-        circles = await asyncio.to_thread(_private_circles, visit.peer)
+        circles = [home for home in await asyncio.to_thread(visit.peer.circles.homes) if home.group]
         if len(circles) > 1:
             return Shown("gatherings/where.html", {"circles": [*map(_named, circles)]})
         origin = actions.Origin(circles[0] if circles else None)
@@ -307,12 +309,6 @@ async def compose(visit: Visit) -> Answer:
     if origin.poll is not None:
         typed |= actions.details_of_poll(origin.poll)
     return _form(None, origin, typed, {})
-
-
-def _private_circles(peer: Peer) -> list[Circle]:
-    live = (each for each in peer.circles.joined() if not peer.circles.reverted_to(each))
-    own = (each for each in live if each.group and actions.is_member(peer, each))
-    return [each for each in own if not peer.circles.is_continued(each)]
 
 
 async def save(visit: Visit) -> Answer:

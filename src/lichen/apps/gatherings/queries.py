@@ -15,7 +15,7 @@ data folder, and during a rebuild.
 
 import asyncio
 import sys
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from functools import cache, partial
 from itertools import islice
@@ -23,12 +23,14 @@ from itertools import islice
 import msgspec
 from msgspec.structs import replace
 
+from lichen.appkit.own_circles import followed_community
 from lichen.apps.gatherings import cancelling, polls
 from lichen.apps.gatherings.api import OPEN_END_MS, Cancellation, Gathering
 from lichen.apps.gatherings.content import CANCELLED, END, LINE_CHARACTERS_MAX, START
 from lichen.apps.gatherings.fellows import known_in, network_in
 from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW
 from lichen.feed.circles import excluded_by
+from lichen.feed.communities import Community
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.statements import group_of_readers
@@ -193,13 +195,15 @@ def host_version(peer: Peer, one: Gathering) -> Gathering:
     counts = (one.attendee_count, one.is_attending)
     head = _Head(one.id, one.host, one.received_no, *counts, one.readers, one.circle, one.poll)
     hosts = _assemble(peer, head, {str(name): msgspec.convert(row, _Field) for name, *row in rows})
-    hosts = replace(hosts, cancelled=one.cancelled)
+    hosts = replace(hosts, cancelled=one.cancelled, has_host_left=one.has_host_left)
     return _with_poll(peer, hosts, polls.find_poll(peer, one.poll) if one.poll else None)
 
 
 def newsworthy(peer: Peer, now_ms: float) -> list[Gathering]:
     """Return the trusted version of each upcoming gathering that may concern the owner."""
-    bindings = now_ms - OPEN_END_MS, as_list([each.id for each in peer.circles.joined()]), peer.id
+    communities = map(peer.circles.community, peer.circles.current())
+    circle_ids = {circle_id for community in communities for circle_id in community.ids}
+    bindings = now_ms - OPEN_END_MS, as_list(circle_ids), peer.id
 
     def read(views: Views) -> list[Gathering]:
         keys = [MsgId(str(key)) for (key,) in views.read(_NEWSWORTHY, bindings)]
@@ -221,17 +225,14 @@ def is_cancelled(peer: Peer, key: MsgId) -> bool:
 
 def attendees_of(peer: Peer, one: Gathering) -> list[FeedId]:
     """Return the attendees: the owner first, then the people whom the owner follows."""
-    network = network_in(peer, one.circle)
-    feeds = (FeedId(str(feed)) for (feed,) in _read_about(peer, one, _ATTENDEES))
-    removed = _removed_before(peer, one) | _superseded(peer, one)
-    shown = (feed for feed in feeds if feed not in network.hidden and feed not in removed)
-    return sorted(shown, key=network.steps)
+    return _attendees(peer, one, _not_attending(peer, one, community_of(peer, one.circle)))
 
 
 def list_gatherings(peer: Peer, page: ListPage) -> list[Gathering]:
     """Return a page of a list. Only ``newest`` includes gatherings without a date."""
     found: list[Gathering] = []
-    for circle in (page.circle, *_continued(peer, page.circle)):
+    community = community_of(peer, page.circle)
+    for circle in community.ids if community else [page.circle]:
         read = partial(_list, peer, replace(page, circle=circle))
         found += read(peer.views) if page.is_public else _in_both(peer, read)
     is_reversed = page.which in {"past", "newest"}
@@ -249,12 +250,6 @@ def cause_of(network: SocialNetwork, one: Gathering) -> Cause | None:
     return network.cause_of(one.host, {"title": one.title, "text": one.description})
 
 
-def _continued(peer: Peer, key: MsgId | None) -> list[MsgId]:
-    """Return the circles that deputies continue with this one, which lists their gatherings too."""
-    new = peer.circles.get(key) if key else None
-    return [old.id for old in new.predecessors(peer.circles.get, peer.id)] if new else []
-
-
 def _removed_before(peer: Peer, one: Gathering) -> set[FeedId]:
     """Return who was removed for good from the group of a gathering before it starts."""
     key = peer.groups.keys.status(one.group).circle if one.group else None
@@ -267,33 +262,47 @@ def _removed_before(peer: Peer, one: Gathering) -> set[FeedId]:
     return removed & circle.removals.excluded
 
 
-def _superseded(peer: Peer, one: Gathering) -> set[FeedId]:
-    """Return the replaced keys of those who have answered a gathering with their newest key."""
-    replaced = peer.replacements(peer.circles.get(one.circle)) if one.circle else {}
+def _not_attending(peer: Peer, one: Gathering, community: Community | None) -> set[FeedId]:
+    """Return whose answers are not shown.
+
+    These are people who were removed for good, and so cannot decline, and the replaced keys of
+    those who have answered with their newest key.
+    """
+    replaced = community.replaced if community else {}
     answered = {feed for (feed,) in _read_about(peer, one, _ANSWERED)} if replaced else set()
-    return {old for old, new in replaced.items() if new in answered}
+    return _removed_before(peer, one) | {old for old, new in replaced.items() if new in answered}
 
 
-def _with_earlier_answer(peer: Peer, one: Gathering) -> Gathering:
-    """Return a gathering that the owner attends if a key that theirs has replaced does."""
-    if one.circle is None or one.is_attending is not None:
+def _attendees(peer: Peer, one: Gathering, left_out: Collection[FeedId]) -> list[FeedId]:
+    network = network_in(peer, one.circle)
+    feeds = (FeedId(str(feed)) for (feed,) in _read_about(peer, one, _ATTENDEES))
+    shown = (feed for feed in feeds if feed not in network.hidden and feed not in left_out)
+    return sorted(shown, key=network.steps)
+
+
+def _with_members(peer: Peer, one: Gathering, community: Community | None) -> Gathering:
+    """Return a gathering with one answer for each person, whichever of their keys has given it."""
+    left_out = _not_attending(peer, one, community)
+    own_earlier = community.own_earlier if community else frozenset()
+    if not (left_out or own_earlier):
         return one
-    replaced = peer.replacements(peer.circles.get(one.circle))
-    earlier = {old for old, new in replaced.items() if new == peer.id}
-    if earlier and earlier.intersection(attendees_of(peer, one)):
-        return replace(one, is_attending=True)
-    return one
-
-
-def _without_removed(peer: Peer, one: Gathering) -> Gathering:
-    """Return a gathering without those who were removed for good, and so cannot decline."""
-    removed = _removed_before(peer, one) | _superseded(peer, one)
-    if not removed:
-        return one
-    if peer.id in removed:
+    attendees = _attendees(peer, one, left_out)
+    if peer.id in left_out:
         one = replace(one, is_attending=None, has_said_yes=False)
-    said_yes = [feed for feed in one.said_yes if feed not in removed]
-    return replace(one, attendee_count=len(attendees_of(peer, one)), said_yes=said_yes)
+    elif one.is_attending is None and own_earlier.intersection(attendees):
+        one = replace(one, is_attending=True)
+    said_yes = [feed for feed in one.said_yes if feed not in left_out]
+    return replace(one, attendee_count=len(attendees), said_yes=said_yes)
+
+
+def _has_left(host: FeedId, communities: Iterable[Community]) -> bool:
+    return any(community.member(host).standing in {"left", "removed"} for community in communities)
+
+
+def community_of(peer: Peer, circle_id: MsgId | None) -> Community | None:
+    """Return the community of a circle; None without a circle, or if it is not stored here."""
+    circle = peer.circles.get(circle_id) if circle_id else None
+    return peer.circles.community(circle) if circle else None
 
 
 def _in_both(peer: Peer, read: Callable[[Views], list[Gathering]]) -> list[Gathering]:
@@ -342,7 +351,22 @@ def _read_with(
         _with_poll(peer, _assemble(peer, head, fields[head.key]), found[head.poll])
         for head in heads
     ]
-    return [_without_removed(peer, _with_earlier_answer(peer, each)) for each in whole]
+    by_circle: dict[MsgId | None, list[Gathering]] = {}
+    for one in whole:
+        by_circle.setdefault(one.circle, []).append(one)
+    return [one for key, its in by_circle.items() for one in _in_community(peer, key, its)]
+
+
+def _in_community(
+    peer: Peer, circle_id: MsgId | None, gatherings: Iterable[Gathering]
+) -> Iterator[Gathering]:
+    """Yield the gatherings of one circle, or of none, with what became of hosts and attendees."""
+    community = community_of(peer, circle_id)
+    # A member's continuation in the same group lists these gatherings too.
+    listing = [community, followed_community(peer, community.latest)] if community else []
+    for one in gatherings:
+        has_host_left = _has_left(one.host, listing)
+        yield _with_members(peer, replace(one, has_host_left=has_host_left), community)
 
 
 def _with_poll(peer: Peer, one: Gathering, poll: DatePoll | None) -> Gathering:
@@ -450,7 +474,6 @@ def _assemble(peer: Peer, head: _Head, fields: dict[str, _Field]) -> Gathering:
         recipients=[] if group else [*map(FeedId, head.readers.split())],
         circle=circle.id if circle else None,
         circle_name=clean_line(circle.name, LINE_CHARACTERS_MAX) if circle else "",
-        has_host_left=circle is not None and circle.has_left(circle.newest_key(head.host)),
     )
     return _with_last_step(peer, one, circle) if head.has_steps else one
 

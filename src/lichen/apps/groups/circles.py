@@ -6,9 +6,11 @@ other group keeps its own name and pages, whatever circles are founded in it.
 
 from collections.abc import Sequence
 
-from lichen.appkit.chat_hiding import circles_in_force, current, first_by
+from lichen.appkit.chat_hiding import circles_in_force, first_by
+from lichen.appkit.own_circles import followed_community
 from lichen.appkit.private_posts import blocked
 from lichen.appkit.readers import moved_among
+from lichen.appkit.successors import replaced_keys
 from lichen.apps.groups.content import parse_name
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.sdk import Circle, CircleState, FeedId, GroupInfo, MsgId, Peer, clean_line
@@ -38,24 +40,28 @@ def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
     """Return the circle whose chat a group is."""
     circles = circles_in_force(peer, info.id)
     first = made_for(circles, info.creator, _first_name(peer, info)) if circles else None
-    return current(first, circles, peer.id) if first else None
+    return followed_community(peer, first).latest if first else None
 
 
-def count_readers(peer: Peer, info: GroupInfo) -> int:
-    """Count those who can read a group.
+def count_readers(peer: Peer, info: GroupInfo, circle: Circle | None) -> int:
+    """Count those who can read a group. ``circle`` is the result of ``circle_of``.
 
     A replaced key and its successor are one person, unless the owner has accepted the move: then
     somebody else may have the old key.
     """
-    circles = circles_in_force(peer, info.id)
+    circles = [circle] if circle else peer.circles.in_group(info.id)
     readers = {*info.readers}
-    replaced = {old for e in circles for old in e.replaced if e.newest_key(old) in readers}
+    replaced = {old for old, new in replaced_keys(peer, circles).items() if new in readers}
     return len(readers - replaced.difference(moved_among(peer, replaced)))
 
 
-def former_members(info: GroupInfo, circle: Circle | None) -> list[FeedId]:
+def former_members(peer: Peer, info: GroupInfo, circle: Circle | None) -> list[FeedId]:
     """Return who can still read a group, although they are no longer in it or in its circle."""
-    gone = circle.ever_members.difference(circle.remaining()) if circle else frozenset()
+    gone: set[FeedId] = set()
+    if circle is not None:
+        community = peer.circles.community(circle)
+        gone.update(*(listed.ever_members for listed in community.line))
+        gone.difference_update(community.here())
     return [feed for feed in info.readers if feed in gone or feed in info.former]
 
 
@@ -83,4 +89,9 @@ def circles_in(peer: Peer, group: str) -> list[Circle]:
     blocks = blocked(peer)
     in_group = circles_in_force(peer, group)
     found = [each for each in in_group if each.founder not in blocks or each.has_joined(peer.id)]
-    return [each for each in found if each.continuation(found, peer.id) is None]
+    shown_ids = {circle.id for circle in found}
+    return [
+        circle
+        for circle in found
+        if shown_ids.isdisjoint(later.id for later in peer.circles.community(circle).after(circle))
+    ]

@@ -108,7 +108,7 @@ def _due(peer: Peer, consent: Consent) -> MsgId | None:
         return None
     if peer.id in circle.requests and not circle.has_joined(peer.id):
         return None
-    earlier = [each.id for each in circle.predecessors(peer.circles.get, peer.id)]
+    earlier = [each.id for each in peer.circles.community(circle).before(circle)]
     return circle.id if not consent.asked or consent.asked in earlier else None
 
 

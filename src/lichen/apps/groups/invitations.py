@@ -2,11 +2,13 @@
 
 It is the inviter's circle that has the invitation's text as its name. Otherwise it is the circle
 that the group was made for, if there is one.
+
+These circles are read from a preview before the owner has joined their group. So ``peer.circles``
+lacks them, and has no ``Community`` for them.
 """
 
 from collections.abc import Collection, Iterator, Sequence
 
-from lichen.appkit.chat_hiding import current
 from lichen.apps.groups.circles import NAMING_OFFSET, made_for, name_of
 from lichen.apps.groups.content import parse_added, parse_name
 from lichen.apps.groups.preview import statements_of
@@ -57,12 +59,24 @@ def invited_circle(peer: Peer, message: MsgId) -> InvitedCircle | None:
     first = named[0] if named else found.own_circle
     if first is None:
         return None
-    circle = current(first, found.circles, found.inviter)
+    circle = _followed_by_inviter(first, found.circles, found.inviter)
     # The first key does not open a renaming after a change of the key.
     newer_name = _line(found.text) if circle.removals.keys and not named else ""
     others = _other_readers(found, circle) - {peer.id}
     names = sorted(_names([first, circle]))
     return InvitedCircle(circle.id, newer_name or name_of(circle), (*sorted(others),), (*names,))
+
+
+def _followed_by_inviter(circle: Circle, circles: Sequence[Circle], inviter: FeedId) -> Circle:
+    """Follow the continuations of a circle that a deputy has founded, or the inviter has joined."""
+    while True:
+        joined = (new for new in circles if new.continues == circle.id and new.has_joined(inviter))
+        new = circle.continuation(circles, inviter)
+        if new is None or not new.has_joined(inviter):
+            new = next(joined, new)
+        if new is None:
+            return circle
+        circle = new
 
 
 def invited_circles(peer: Peer, invitations: Sequence[Invitation]) -> list[InvitedCircle | None]:

@@ -58,7 +58,8 @@ async def _members(peer: Peer, request: api.ListMembers) -> list[api.GroupMember
     invited_by = await asyncio.to_thread(queries.inviters, peer, group)
     hosts = await asyncio.to_thread(peer.hosts)
     info = group.info
-    former = former_members(info, await asyncio.to_thread(circle_of, peer, info))
+    circle = await asyncio.to_thread(circle_of, peer, info)
+    former = await asyncio.to_thread(former_members, peer, info, circle)
     return [
         api.GroupMember(
             feed,

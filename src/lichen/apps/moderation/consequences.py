@@ -6,6 +6,7 @@ from lichen.appkit.blocks import cut_off_by_block
 from lichen.appkit.hosts import is_host_in
 from lichen.apps.moderation.api import BlockPreview, CircleName
 from lichen.feed.circles import NAME_CHARACTERS_MAX
+from lichen.feed.communities import Community
 from lichen.feed.message import FeedId
 from lichen.sdk import BLOCKS, Circle, Peer, clean_line
 
@@ -14,10 +15,12 @@ def preview_block(peer: Peer, feed: FeedId) -> BlockPreview:
     """Return the circles and people that depend on the owner and somebody else. Blocking."""
     own = peer.id
     joined = peer.circles.joined()
-    current = [each for each in joined if _holds(peer, each)]
-    shared = [each for each in current if feed in each.members or _is_awaited(peer, each, feed)]
+    communities = map(peer.circles.community, peer.circles.current())
+    current = [community for community in communities if community.latest.has_joined(own)]
+    shared = [community.latest for community in current if _is_shared(community, feed)]
     lost = [each for each in joined if feed in _stewards(each)]
-    abandoned = (each for each in lost if each.steward == own and _holds(peer, each))
+    current_ids = {community.latest.id for community in current}
+    abandoned = (each for each in lost if each.steward == own and each.id in current_ids)
     stranded = {member: None for each in abandoned for member in each.remaining()}
     has_host = any(is_host_in(each, one) for each in shared for one in (own, feed))
     return BlockPreview(
@@ -35,15 +38,12 @@ def preview_block(peer: Peer, feed: FeedId) -> BlockPreview:
     )
 
 
-def _holds(peer: Peer, circle: Circle) -> bool:
-    """Return whether a circle is neither continued by a deputy nor an undone continuation."""
-    return not peer.circles.is_continued(circle) and peer.circles.reverted_to(circle) is None
-
-
-def _is_awaited(peer: Peer, circle: Circle, feed: FeedId) -> bool:
-    """Return whether somebody has yet to follow from the circle that this one continues."""
-    old = peer.circles.get(circle.continues) if circle.continues else None
-    return old is not None and feed in old.remaining() and feed not in circle.ever_members
+def _is_shared(community: Community, feed: FeedId) -> bool:
+    """Return whether a circle lists somebody, or they have yet to follow into it."""
+    if feed in community.latest.members or community.is_here(feed):
+        return True
+    is_stranger = community.member(feed).standing == "stranger"
+    return is_stranger and any(feed in origin.remaining() for origin in community.origins[:1])
 
 
 def _stewards(circle: Circle) -> set[FeedId]:

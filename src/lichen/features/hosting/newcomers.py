@@ -27,7 +27,7 @@ def new_poster_warning(host: Host) -> ApiError | None:
         return None
     own = host.service.keyring.id
     with suppress(StoreError):  # the views are being rebuilt
-        for circle in host.service.peer_for("").circles.joined():
+        for circle in host.service.peer_for("").circles.current():
             is_open = circle.poster and time.time() * 1000 < circle.poster.until_ms
             if is_open and own in circle.hosts and not circle.poster_hosts():
                 words = N_("No phone can use the new poster until you agree to it.")

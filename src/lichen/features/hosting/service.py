@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from lichen.api.call import own_methods
+from lichen.appkit.successors import replaced_keys
 from lichen.features.hosting import api, limits
 from lichen.features.hosting.questions import answer_host_question, get_host_question
 from lichen.features.hosting.relocation.service import check_host_move, move_host
@@ -313,17 +314,17 @@ async def _row_of(service: Service, member: "Member") -> api.MemberRow:
 def _circles_of(service: Service, member: "Member") -> tuple[str, ...]:
     with suppress(ApiError), store_errors():
         circles = service.peer_for("").circles
-        known = circles.of(service.keyring.id)
-        listed = (each for each in known if member.record.feed in each.remaining())
-        live = (e for e in listed if not (circles.is_continued(e) or circles.reverted_to(e)))
-        return tuple(_short(each.name) for each in live)
+        communities = map(circles.community, circles.of(service.keyring.id))
+        listing = (community for community in communities if community.is_here(member.record.feed))
+        names = {community.latest.id: community.latest.name for community in listing}
+        return tuple(map(_short, names.values()))
     return ()
 
 
 def _is_replaced(service: Service, member: "Member") -> bool:
     with suppress(ApiError), store_errors():
-        circles = service.peer_for("").circles.of(service.keyring.id)
-        return any(member.record.feed in each.replaced for each in circles)
+        peer = service.peer_for("")
+        return member.record.feed in replaced_keys(peer, peer.circles.of(peer.id))
     return False
 
 

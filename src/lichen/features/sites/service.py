@@ -18,9 +18,9 @@ async def list_sites(service: Service, request: api.ListSites) -> list[api.SiteR
     """Return the sites of a circle. For a hosted member, this computer is the host's."""
     peer = service.peer_for("")
     circle = await peer.circles.find(request.circle)
-    later = await asyncio.to_thread(peer.circles.successors, circle)
+    later = await asyncio.to_thread(peer.circles.continuation, circle)
     # A member dials the sites of a deputy's continuation even before following the deputy.
-    circles = filter(None, (circle, circle.continuation(later, peer.id)))
+    circles = filter(None, (circle, later))
     offers = {feed: (each, origin) for each in circles for feed, origin in each.sites().items()}
     shell = service.shell.host or service.shell
     contacts = _contacts(shell)

@@ -269,7 +269,7 @@ class CircleFeeds:
         for circle in joined:
             needs.ever_members.update(circle.ever_members)
             needs.applicants.update(circle.applicants() if circle.group else ())
-            if circle.host_offers and self._continuation(circle) not in joined:
+            if circle.host_offers and self._circles.continuation(circle) not in joined:
                 needs.streets.append(street_of(circle))
 
     def _add_sites(self, needs: Needs) -> None:
@@ -284,16 +284,12 @@ class CircleFeeds:
             if own in circle.removals.excluded or not is_inside:
                 continue
             # A deputy withdraws the old offer, maybe before the owner has followed them.
-            new = self._continuation(circle)
+            new = self._circles.continuation(circle)
             sites = dialled_sites(circle) | (dialled_sites(new) if new else {})
             for feed, origin in sites.items():
                 addresses = {*needs.sites.get(feed, ()), site_address(origin, feed)}
                 needs.sites[feed] = tuple(sorted(addresses))
         needs.sites.pop(own, None)
-
-    def _continuation(self, circle: Circle) -> Circle | None:
-        later = self._circles.successors(circle) if circle.ever_deputies else []
-        return circle.continuation(later, self._context.keyring.id)
 
     def _in_chat(self, circle: Circle) -> list[FeedId]:
         """Return the present and former members who share the chat of a circle with a poster.

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 
 import msgspec
 
+from lichen.appkit.own_circles import followed_community
 from lichen.apps.git.content import Repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.queries import get_repo, handed_to, keys_of, open_repo, stars_of
@@ -80,7 +81,8 @@ async def show_in_repo(
         warnings = [visit.words.translate(each) for each in warnings_of(peer, mirror)]
         upstream = get_repo(peer, repo.upstream)
         circles = peer.circles.in_group(repo.group) if repo.group else []
-        circle = (circles[-1].id, circles[-1].name) if circles else None
+        latest = followed_community(peer, circles[0]).latest if circles else None
+        circle = (latest.id, latest.name) if latest else None
         state = state_of(peer, mirror)
         return Heading(upstream, len(stars), peer.id in stars, warnings, state, circle)
 

@@ -3,25 +3,61 @@
 import asyncio
 
 from lichen.apps.git.repos import queries
+from lichen.apps.git.team.readers import retired_keys
 from lichen.sdk import FeedId, Peer
 from lichen.words import N_, Phrase
 
 
 async def open_in_group(peer: Peer, group: str) -> list[Phrase]:
-    """Return a sentence for each of the owner's repositories in a group."""
-    return await open_with_member(peer, group, peer.id)
+    """Return a sentence for each repository in a group that one of the owner's keys owns."""
+    await peer.circles.folded()
+    earlier_keys = await asyncio.to_thread(_own_earlier_keys, peer, group)
+    of_earlier_keys = [
+        N_(
+            "The repository “{name}” belongs to your earlier identity, without which its team "
+            "cannot change. To go on with it, those who stay can run: lichen git fork",
+            name=name,
+        )
+        for key in earlier_keys
+        for name in await _owned_names(peer, group, key)
+    ]
+    return [*map(_needs_hand_over, await _owned_names(peer, group, peer.id)), *of_earlier_keys]
 
 
 async def open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
     """Return a sentence for each repository in a group that a member owns."""
-    await queries.folded(peer)
-    owned = await asyncio.to_thread(queries.list_repos, peer, owner=feed)
+    names = await _owned_names(peer, group, feed)
+    if not names or feed not in await asyncio.to_thread(retired_keys, peer, group):
+        return [*map(_needs_hand_over, names)]
     return [
         N_(
-            "The repository “{name}” needs another owner first, or its team can never change "
-            "again. Its owner can run: lichen git hand-over",
-            name=repo.name,
+            "The owner of the repository “{name}” has left, or has a new identity. To go on with "
+            "it, run: lichen git fork",
+            name=name,
         )
-        for repo in owned
-        if repo.group == group and repo.upstream is None
+        for name in names
     ]
+
+
+def _needs_hand_over(name: str) -> Phrase:
+    return N_(
+        "The repository “{name}” needs another owner first, or its team can never change "
+        "again. Its owner can run: lichen git hand-over",
+        name=name,
+    )
+
+
+def _own_earlier_keys(peer: Peer, group: str) -> list[FeedId]:
+    """Return the keys from which the owner has moved, or whose place a circle has given them."""
+    keys = {*peer.private.own_ids}
+    for circle in peer.circles.current():
+        if circle.group == group:
+            keys.update(peer.circles.community(circle).own_earlier)
+    return sorted(keys - {peer.id})
+
+
+async def _owned_names(peer: Peer, group: str, feed: FeedId) -> list[str]:
+    """Return the names of the repositories that a key owns in a group, without forks."""
+    await queries.folded(peer)
+    owned = await asyncio.to_thread(queries.list_repos, peer, owner=feed)
+    return [repo.name for repo in owned if repo.group == group and repo.upstream is None]

@@ -1,9 +1,11 @@
 """Who has the key of a private repository. The functions are thread-safe."""
 
+from lichen.appkit.own_circles import followed_community, latest_circles
+from lichen.appkit.successors import replaced_keys
 from lichen.apps.git.api import Reader, Role
 from lichen.apps.git.content import Repo
 from lichen.feed.message import FeedId
-from lichen.sdk import Peer
+from lichen.sdk import Circle, Peer
 
 
 def roles_of(peer: Peer, repo: Repo) -> dict[FeedId, Role]:
@@ -13,8 +15,8 @@ def roles_of(peer: Peer, repo: Repo) -> dict[FeedId, Role]:
     if repo.group is None:
         roles = dict.fromkeys(map(FeedId, repo.recps), "reader")
     elif group := peer.groups.get(repo.group):
-        circles = [e for e in peer.circles.in_group(group.id) if not peer.circles.is_continued(e)]
-        members = {feed for each in circles for feed in each.remaining()}
+        circles = peer.circles.in_group(group.id)
+        members = _members_of(peer, circles)
         present = members.intersection(group.members) if circles else {*group.members}
         for feed in sorted(group.readers, key=lambda feed: feed not in present):
             roles[feed] = "member" if feed in present else "former"
@@ -25,6 +27,37 @@ def roles_of(peer: Peer, repo: Repo) -> dict[FeedId, Role]:
     for feed in removed:
         roles.setdefault(feed, "removed")
     return roles
+
+
+def _members_of(peer: Peer, circles: list[Circle]) -> set[FeedId]:
+    """Return who is in the circles of one group now.
+
+    A member's continuation has a say only if the owner has joined it, and then has the last word.
+    """
+    circle_ids = {circle.id for circle in circles}
+    members: set[FeedId] = set()
+    for circle in circles:
+        community = peer.circles.community(circle)
+        if any(origin.id in circle_ids for origin in community.origins):
+            continue
+        followed = followed_community(peer, circle)
+        behind = (key for key in community.here() if followed.member(key).standing == "stranger")
+        members.update(followed.here(), behind)
+    return members
+
+
+def retired_keys(peer: Peer, group_id: str) -> set[FeedId]:
+    """Return the keys that have left a group for good, or that the owner's circle has replaced.
+
+    A replacement is a steward's word, so use this only for advice. The pushes of these keys count.
+    """
+    group = peer.groups.get(group_id)
+    if group is None:
+        return set()
+    circles = [circle for circle in latest_circles(peer) if circle.group == group_id]
+    replaced = replaced_keys(peer, circles)
+    # Whoever reads the advice with a replaced key has not lost that key.
+    return {*group.former, *group.keyless, *(replaced.keys() - {peer.id})}
 
 
 def readers_of(peer: Peer, repo: Repo) -> list[Reader]:

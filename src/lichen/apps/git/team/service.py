@@ -12,7 +12,7 @@ from lichen.apps.git.repos.queries import check_ids, name_people
 from lichen.apps.git.repos.status import encode_phrases, lacks_new_key, warnings_of
 from lichen.apps.git.team import actions
 from lichen.apps.git.team.actions import Outcome
-from lichen.apps.git.team.readers import readers_of
+from lichen.apps.git.team.readers import readers_of, retired_keys
 from lichen.apps.git.team.republish import republish
 from lichen.apps.git.team.rules import Change, Trust
 from lichen.people.moves import successions
@@ -95,7 +95,7 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
     """Yield what is wrong with the list of people, or follows from it. Thread-safe."""
     trust = mirror.trust
     repo = mirror.repo
-    gone = {each.id for each in readers_of(peer, repo) if each.role == "removed"}
+    gone = retired_keys(peer, repo.group) if repo.group else set()
     gone.update(network_of(peer, peer.id).successors)
     if lacks_new_key(peer, mirror):
         gone.clear()  # the owner may have changed the team since, under the new key
@@ -105,7 +105,7 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
             "Nobody can change the team any more. To go on, run: lichen git fork",
             who=name_people(peer, trust.owner),
         )
-    if left := [feed for feed in trust.named if feed in gone]:
+    elif left := [feed for feed in trust.named if feed in gone]:
         yield N_(
             "These maintainers have moved to a new identity or left the circle: {who}. The owner "
             "should run: {command}",

@@ -121,7 +121,7 @@ def _joins(
 ) -> list[Join]:
     if circle is None:
         return []
-    circles = [*reversed(circle.predecessors(peer.circles.get, peer.id)), circle]
+    circles = [*reversed(peer.circles.community(circle).before(circle)), circle]
     return [*joins_in(circles, since[0], until[0]), *leaves_in(circles, since[0], until[0])]
 
 
@@ -167,8 +167,8 @@ def _group_data(visit: Visit, group: Group) -> dict[str, object]:
     return {
         "group": group,
         "circle": circle,
-        "former_members": former_members(group.info, circle),
-        "reader_count": count_readers(visit.peer, group.info),
+        "former_members": former_members(visit.peer, group.info, circle),
+        "reader_count": count_readers(visit.peer, group.info, circle),
         "group_path": path_of(group.info.root),
         "path_of": path_of,
         "is_key_doubted": bool(visit.peer.groups.keys.ahead(group.info.id)),

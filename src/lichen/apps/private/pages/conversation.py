@@ -11,6 +11,7 @@ from lichen.appkit.chat import Chat, Form, FormDraft, Window, saved_drafts, vers
 from lichen.appkit.own_circles import own_circles
 from lichen.appkit.private_posts import Prepared
 from lichen.appkit.private_requests import PrivatePostRequest, WritePrivately
+from lichen.appkit.successors import replaced_keys
 from lichen.apps.private import queries
 from lichen.apps.private.pages.paths import path_of, people_at
 from lichen.apps.private.rules import OTHERS_MAX
@@ -107,9 +108,8 @@ def _replaced_among(peer: Peer, feeds: Collection[FeedId]) -> dict[FeedId, FeedI
 
     That rests on a steward's word, so the chat only mentions it.
     """
-    circles = (each for each in peer.circles.joined() if each.replaced)
-    found = {old: new for each in circles for old, new in peer.replacements(each).items()}
-    return {old: new for old, new in found.items() if old in feeds and peer.id not in (old, new)}
+    replacements = replaced_keys(peer).items()
+    return {old: new for old, new in replacements if old in feeds and peer.id not in (old, new)}
 
 
 def _departed_among(
@@ -119,14 +119,22 @@ def _departed_among(
 
     Their peer may have stopped, or may no longer fetch the owner's messages.
     """
-    present = {feed for each in circles for feed in each.remaining()}
+    communities = [peer.circles.community(circle) for circle in circles]
     departed = []
-    for feed in (each for each in conversation.others if each not in present):
-        left = [each for each in circles if each.has_left(feed) and feed not in each.replaced]
+    for feed in conversation.others:
+        if any(community.is_here(feed) for community in communities):
+            continue
+        left = [
+            circle
+            for community in communities
+            if feed not in community.replaced
+            for circle in community.line
+            if feed in circle.ever_members
+        ]
         chats = (peer.groups.get(each.readers) for each in left)
         if not left or any(chat and feed in chat.members for chat in chats):
             continue
-        notices = [notice.sequence for each in left if (notice := each.leaves().get(feed))]
+        notices = [notice.sequence for each in left if (notice := each.notice_of(feed))]
         written = (each.stored.sequence for each in conversation.messages if each.feed == feed)
         if not notices or max(written, default=0) < max(notices):
             departed.append(feed)

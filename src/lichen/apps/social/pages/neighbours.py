@@ -14,11 +14,21 @@ async def private_circles(peer: Peer) -> list[Circle]:
     return [each for each in await asyncio.to_thread(peer.circles.joined) if each.group]
 
 
+def fellow_members(peer: Peer) -> list[FeedId]:
+    """Return everybody else who is in one of the owner's circles now. Thread-safe."""
+    communities = map(peer.circles.community, peer.circles.current())
+    feeds = (feed for community in communities for feed in community.here())
+    return [feed for feed in dict.fromkeys(feeds) if feed != peer.id]
+
+
 async def member_path(peer: Peer, feed: FeedId) -> str | None:
     """Return the path of a fellow member's profile in the first circle that they share."""
-    for circle in (*await own_circles(peer), *await private_circles(peer)):
-        if feed in circle.remaining():
-            return f"/circles/{segment_of(circle.id)}/people/{segment_of(feed)}"
+    circles = [*await own_circles(peer), *await private_circles(peer)]
+    communities = await asyncio.to_thread(lambda: [*map(peer.circles.community, circles)])
+    for community in communities:
+        member = community.member(feed)
+        if member.key == feed and member.circle is not None:
+            return f"/circles/{segment_of(member.circle.id)}/people/{segment_of(feed)}"
     return None
 
 

@@ -22,7 +22,7 @@ from lichen.apps.social.api import (
 from lichen.apps.social.names import set_profile
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.moves import moves_part
-from lichen.apps.social.pages.neighbours import member_path, private_circles
+from lichen.apps.social.pages.neighbours import fellow_members, member_path, private_circles
 from lichen.apps.social.pages.reactions import reactions_on
 from lichen.apps.social.queries import cards, people, profiles, timeline
 from lichen.apps.social.queries.reactions import reactions
@@ -82,8 +82,7 @@ async def show_people(visit: Visit) -> Answer:
     feeds.update(feed for person in page.people for feed in person.introduced_by)
     # A hosted member follows nobody, so this list would be empty.
     has_fellows = store.host is not None and (kind, of, name) == ("follows", own, "")
-    circles = await asyncio.to_thread(store.circles.joined) if has_fellows else []
-    fellows = [*dict.fromkeys(feed for each in circles for feed in each.remaining() if feed != own)]
+    fellows = await asyncio.to_thread(fellow_members, store) if has_fellows else []
     feeds.update(fellows)
     return Shown(
         "social/people.html",

@@ -208,13 +208,16 @@ async def _places(visit: Visit, result: SearchResult) -> dict[MsgId, str]:
 def _place_names(peer: Peer, result: SearchResult, chats: list[ChatItem]) -> dict[MsgId, str]:
     titles = {each.group: each.title for each in chats if each.group}
     names = {}
+    present_names: dict[MsgId, str] = {}
     for entry in (found.entry for found in result.answer.found):
         opened = peer.private.get(entry.key) if entry.is_private else None
         group = opened and opened.group
         claimed = entry.content.get("circle")
         circle = peer.circles.get(claimed) if is_msg_id(claimed) else None
         if circle and circle.group == group and entry.author in circle.ever_members:
-            names[entry.key] = circle.name
+            if circle.id not in present_names:
+                present_names[circle.id] = peer.circles.community(circle).latest.name
+            names[entry.key] = present_names[circle.id]
         elif group and group in titles:
             names[entry.key] = titles[group]
     return names

@@ -100,8 +100,8 @@ def members_matching(peer: Peer, text: str) -> list[tuple[Circle, list[FeedId]]]
     words = filter(None, map(searched_text, text.split()))
     terms = [Term(word, is_beginning=not word.isdigit()) for word in words]
     found = []
-    for circle in peer.circles.joined() if terms else ():
-        members = [] if peer.circles.is_continued(circle) else circle.remaining()
+    for circle in peer.circles.current() if terms else ():
+        members = circle.remaining()
         given = peer.circles.names_in(circle)
         names = {
             feed: f"{face.name or ''} {face.own_name or ''} {given.get(feed, '')}"

@@ -156,7 +156,8 @@ class MemberPages(PageServer):
         """Return the id of the one among some members who has this one's place, or ""."""
         feed = self._member.record.feed
         with suppress(StoreError):
-            keys = {each.newest_key(feed) for each in self._service.peer_for("").circles.of(feed)}
+            circles = self._service.peer_for("").circles
+            keys = {circles.community(circle).member(feed).key for circle in circles.of(feed)}
             return next((each.folder.name for each in others if each.record.feed in keys), "")
         return ""
 

@@ -177,12 +177,15 @@ def _open_site(visit: OwnVisit, circle: Circle) -> _Notice:
 
 
 def _was_site_left_behind(visit: OwnVisit, circle: Circle) -> bool:
-    """Return whether the owner's public site is known only to the circle that this continues."""
+    """Return whether the owner's public site is known only to a circle that this continues."""
     own = visit.peer.id
-    if not (circle.continues and visit.service.home.is_host) or own in circle.host_offers:
+    if not visit.service.home.is_host or own in circle.host_offers or own == circle.founder:
         return False
-    old = visit.peer.circles.get(circle.continues)
-    return old is not None and own != circle.founder and own in dialled_sites(old)
+    latest, *earlier = visit.peer.circles.community(circle).history
+    last_offered = next((old for old in earlier if own in old.host_offers), None)
+    return (
+        latest.id == circle.id and last_offered is not None and own in dialled_sites(last_offered)
+    )
 
 
 def _offer_again(visit: OwnVisit, circle: Circle) -> _Notice:
@@ -203,11 +206,7 @@ def _is_at_risk(visit: OwnVisit, circle: Circle) -> bool:
     """Return whether the owner is the steward of a circle that would end with one computer."""
     if circle.steward != visit.peer.id or not standby.is_on_one_computer(circle):
         return False
-    return _continuation(visit, circle) is None
-
-
-def _continuation(visit: OwnVisit, circle: Circle) -> Circle | None:
-    return circle.continuation(visit.peer.circles.successors(circle), visit.peer.id)
+    return not visit.peer.circles.is_continued(circle)
 
 
 def _other_hosts(visit: OwnVisit, circle: Circle) -> list[FeedId]:
@@ -216,7 +215,7 @@ def _other_hosts(visit: OwnVisit, circle: Circle) -> list[FeedId]:
     hosts = [e for e in circle.hosts_in_use() if own in standby.standbys_for(circle, e)]
     if not hosts or visit.peer.host:
         return []
-    new = _continuation(visit, circle)
+    new = visit.peer.circles.continuation(circle)
     if new is not None and new.founder != own:
         return []
     street = new or circle

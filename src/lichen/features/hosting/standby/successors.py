@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from lichen.feed.circles import Circle
+from lichen.feed.communities import Community
 from lichen.feed.message import FeedId
 from lichen.node.interface.circles import Circles
 
@@ -24,21 +25,18 @@ def find_replacement(circles: Circles, feed: FeedId) -> Replacement | None:
     Any member can found a successor and claim that, so only the deputy's counts, or one that the
     person has joined.
     """
-    for own in reversed(circles.of(feed)):
-        continued = own.continuation(circles.successors(own), feed)
-        for circle in filter(None, (continued, own)):
-            if feed in circle.replaced:
-                return Replacement(circle.name, _site_of(circles, circle, feed))
+    for circle in reversed(circles.of(feed)):
+        community = circles.community(circle)
+        if (key := community.replaced.get(feed)) is not None:
+            return Replacement(community.latest.name, _site_of(community, key))
     return None
 
 
-def _site_of(circles: Circles, circle: Circle, feed: FeedId) -> str:
-    """Return the site of a person's newest key, which the deputy may have replaced again."""
-    continued = circle.continuation(circles.successors(circle), feed)
-    for each in filter(None, (continued, circle)):
-        host = each.hosted.get(each.newest_key(circle.newest_key(feed)))
-        if host is not None:
-            return each.host_offers[host].origin if host in each.host_offers else ""
+def _site_of(community: Community, key: FeedId) -> str:
+    """Return the origin of the host that a community names for a key, or ""."""
+    for circle in community.line:
+        if (host := circle.hosted.get(key)) is not None:
+            return circle.host_offers[host].origin if host in circle.host_offers else ""
     return ""
 
 

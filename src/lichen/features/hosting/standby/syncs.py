@@ -82,8 +82,7 @@ class StandbySyncs:
             return [
                 (each, next(iter(standby.standbys_for(each, self._own)), None))
                 for each in self._circles.joined()
-                if self._own in each.hosts_in_use()
-                and not each.continuation(self._circles.successors(each), None)
+                if self._own in each.hosts_in_use() and not self._circles.is_continued(each)
             ]
         return []
 
