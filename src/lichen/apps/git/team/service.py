@@ -95,7 +95,8 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
     """Yield what is wrong with the list of people, or follows from it. Thread-safe."""
     trust = mirror.trust
     repo = mirror.repo
-    gone = retired_keys(peer, repo.group) if repo.group else set()
+    gone = {each.id for each in readers_of(peer, repo) if each.role == "removed"}
+    gone.update(retired_keys(peer, repo.group) if repo.group else ())
     gone.update(network_of(peer, peer.id).successors)
     if lacks_new_key(peer, mirror):
         gone.clear()  # the owner may have changed the team since, under the new key
