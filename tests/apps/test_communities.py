@@ -13,13 +13,11 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from decimal import Decimal
 from itertools import product
-from pathlib import Path
 from typing import Any
 
 import pytest
 from circle_scenes import answer, ask, found_circle, poll, text_of, until
 
-import lichen
 from lichen.apps import load_apps
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path
@@ -334,6 +332,13 @@ def test_every_thing_after(street: Street, history: tuple[str, ...]) -> None:
 
 
 def test_every_app_with_a_hook_for_circles_has_a_look() -> None:
-    hooks = "circle_part open_in_group open_with_member agenda organised on_moving_away".split()
+    hooks = [
+        "circle_part",
+        "open_in_group",
+        "open_with_member",
+        "agenda",
+        "organised",
+        "on_moving_away",
+    ]
     hooked = {app.name for app in load_apps() if any(getattr(app, hook) for hook in hooks)}
     assert {"market", "git"} <= hooked <= {look.app for look in LOOKS}

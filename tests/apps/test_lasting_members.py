@@ -123,7 +123,7 @@ def test_her_things_after(street: Street, history: str) -> None:
     roles = street.roles()
     assert roles[bea.id] == ("former" if is_gone else "member")
     if "replaced" in events:
-        assert roles[street.first_key] == "former"
+        assert roles[street.first_key] == ("member" if history == "split replaced" else "former")
     assert f'href="/circles/{circle}"' in ben.get(f"/git/{segment_of(street.repo)}").text
     if is_gone:
         return

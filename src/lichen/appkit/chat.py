@@ -29,6 +29,7 @@ from lichen.appkit.chat_mentions import resolve_among
 from lichen.appkit.chat_parts import Prepare, check_files_exist, prepare_parts, without_part
 from lichen.appkit.edit_text import as_typed
 from lichen.appkit.notify_levels import ALL, level_of
+from lichen.appkit.own_circles import naming_circle
 from lichen.appkit.private_posts import (
     PrivatePost,
     blocked,
@@ -318,7 +319,7 @@ class Chat(msgspec.Struct, frozen=True):
         version, (window, size, lines), unknown = await asyncio.to_thread(read_all)
         lines, last_joins = _with_joins(self.visit, lines, window.joins)
         hosts = await asyncio.to_thread(peer.hosts)
-        circle = self.circle
+        circle = await asyncio.to_thread(naming_circle, peer, self.circle) if self.circle else None
         community = await asyncio.to_thread(peer.circles.community, circle) if circle else None
         replaced = {**community.replaced} if community else {}
         earlier = community.member(peer.id).earlier if community else ()
@@ -337,7 +338,7 @@ class Chat(msgspec.Struct, frozen=True):
         faces = await peer.faces(
             {*people, *moved, *stolen, *islice(self.readers, PAGE_SIZE)},
             unpictured=unknown if senders else (),
-            circle=self.circle,
+            circle=circle,
             is_private=True,
         )
         may_hide = self.circle is not None and self.circle.steward == peer.id

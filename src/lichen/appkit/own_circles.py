@@ -49,6 +49,26 @@ def followed_community(peer: "Peer", circle: Circle) -> Community:
     return followed
 
 
+def naming_circle(peer: "Peer", circle: Circle) -> Circle:
+    """Return the circle that says who is who in the messages of a circle's group.
+
+    Any member can continue a circle and call themselves somebody's new key there. The chat belongs
+    to the original too, so the original decides a disagreement for as long as the owner is in it.
+    """
+    community = peer.circles.community(circle)
+    for origin in reversed(community.origins):
+        original = peer.circles.community(origin)
+        has_joined = any(listed.has_joined(peer.id) for listed in original.line)
+        agrees = all(
+            community.replaced.get(feed) == original.replaced.get(feed)
+            for listed in original.line
+            for feed in listed.ever_members
+        )
+        if origin.group == circle.group and has_joined and not agrees:
+            return original.latest
+    return circle
+
+
 def _takes_place_of(offshoot: Community, original: Community, peer: "Peer") -> bool:
     """Return whether an offshoot continues the last circle of a line that the owner has joined."""
     origin_ids = {origin.id for origin in offshoot.origins}

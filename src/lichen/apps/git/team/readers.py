@@ -32,7 +32,8 @@ def roles_of(peer: Peer, repo: Repo) -> dict[FeedId, Role]:
 def _members_of(peer: Peer, circles: list[Circle]) -> set[FeedId]:
     """Return who is in the circles of one group now.
 
-    A member's continuation has a say only if the owner has joined it, and then has the last word.
+    A member's continuation has a say only if the owner has joined it. It then decides who has left,
+    but cannot replace a key that the original still lists.
     """
     circle_ids = {circle.id for circle in circles}
     members: set[FeedId] = set()
@@ -41,7 +42,11 @@ def _members_of(peer: Peer, circles: list[Circle]) -> set[FeedId]:
         if any(origin.id in circle_ids for origin in community.origins):
             continue
         followed = followed_community(peer, circle)
-        behind = (key for key in community.here() if followed.member(key).standing == "stranger")
+        behind = (
+            key
+            for key in community.here()
+            if key in followed.replaced or followed.member(key).standing == "stranger"
+        )
         members.update(followed.here(), behind)
     return members
 
