@@ -251,10 +251,16 @@ def complete_the_pledge(shown: Map) -> None:
     shown.press("Switch Parmelia on")
     shown.wait_for("none")
     key = shown.peers.newest(VISITOR, "Nobody can shift it alone")["key"]
-    for name in EVERYBODY:
+    shown.expect_answer("Cladonia", "switched off")
+    for name in {*EVERYBODY} - {"Cladonia"}:
         poll = shown.peers.call(name, "polls.get", key)
-        assert (poll and poll["verdict"]["name"]) == ("met" if name in MEMBERS else None)
-        shown.expect_answer(name, "we will do it" if poll else "cannot read it")
+        assert (poll and poll["isReached"]) == (True if name in MEMBERS else None)
+        shown.expect_answer(name, "enough have pledged" if poll else "cannot read it")
+
+    shown.press("Switch Cladonia on")
+    for name in MEMBERS:
+        expect(shown.face(name)).to_contain_text("we will do it", timeout=SCENE_MS)
+        assert shown.peers.call(name, "polls.get", key)["verdict"]["name"] == "met"
 
 
 def visit_without_scripts(shown: Map, browser: Browser) -> None:

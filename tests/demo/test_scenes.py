@@ -6,7 +6,7 @@ import pytest
 from demo_tours import run_tour
 
 from lichen.api.requests.connections import Connect, Disconnect, ExplainPeers
-from lichen.apps.circles.api import Leave
+from lichen.apps.circles.api import GetPoll, Leave
 from lichen.apps.moderation.api import Block
 from lichen.demo import script
 from lichen.demo.layout import WIDE
@@ -24,7 +24,7 @@ RESULTS = (
     ("Snail", "wrote it"),
     ("Parmelia", "can read the deal"),
     (VISITOR, "from Usnea"),
-    ("Xanthoria", "we will do it"),
+    ("Xanthoria", "enough have pledged"),
 )
 """One answer in each scene."""
 
@@ -64,6 +64,28 @@ def test_backwards_and_twice_after_everything_was_switched_off_and_cut(tmp_path:
                     await tour.perform("mend", *pair)
         assert await answer(tour, tour.scenes[2], VISITOR) == "say “Tiger”"
         assert (tmp_path / "clones/sundial-2/days/2.txt").exists()
+
+    run_tour(tmp_path, visit)
+
+
+def test_the_pledge_does_not_wait_for_its_asker(tmp_path: Path) -> None:
+    async def visit(tour: Tour) -> None:
+        pledge = tour.scenes[-1]
+        assert await play(tour, pledge) == set()
+        assert await answer(tour, pledge, script.HOST) == "switched off"
+        for name in pledge.audience():
+            assert await answer(tour, pledge, name) == "enough have pledged"
+
+        await tour.perform(*pledge.further_button().action)
+        get_pledge = GetPoll(tour.street.polls["pledge"])
+        await tour.peers.ask_until(VISITOR, get_pledge, lambda poll: poll.verdict)
+        assert await answer(tour, pledge, VISITOR) == "we will do it"
+
+        assert await play(tour, pledge) == set()
+        assert await answer(tour, pledge, script.HOST) == "switched off"
+        tour.clear()
+        await tour.action.result()
+        assert tour.peers[script.HOST].service is not None
 
     run_tour(tmp_path, visit)
 

@@ -29,15 +29,14 @@ class Tour:
         self.street = Street(peers)
         self.player = ScriptPlayer(peers, self.street)
         self.repository = Repository(peers, after=self.street.setup)
-        self._clone = Clone(peers, self.repository)
         self.scenes: Sequence[Scene] = (
             Gossip(peers),
             Detour(peers),
             Nicknames(peers),
             Stranger(peers),
             Bicycle(peers, self.street),
-            self._clone,
-            Pledge(peers, self.street),
+            Clone(peers, self.repository),
+            Pledge(peers, self.street, after=self.player.setup),
         )
         self.action: Job | None = None
         """The last action of the visitor, whose error the map shows."""
@@ -62,10 +61,10 @@ class Tour:
 
     def clear(self) -> None:
         """Drop the last action's error, and undo what a scene has left in the way of the next."""
-        if restoring := self._clone.restore():
-            self.action = restoring
-        elif self.action and self.action.error:
+        if self.action and self.action.error:
             self.action = None
+        for scene in self.scenes:
+            self.action = scene.restore() or self.action
 
     def play(self, scene: Scene, text: str) -> None:
         """Start a scene."""
@@ -91,7 +90,8 @@ class Tour:
             case ("on", name):
                 await peers.switch_on(name)
             case ("off", name) if name != script.VISITOR:
-                self._clone.note_switch(name)
+                for scene in self.scenes:
+                    scene.note_switch(name)
                 await peers.switch_off(name)
             case ("cut", one, other):
                 await peers.links.cut(pair_of(one, other))

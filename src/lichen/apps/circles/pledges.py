@@ -3,15 +3,16 @@
 Pure functions. They use the answers that a close would list, so that the advice comes true.
 """
 
+from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 import msgspec
 
 from lichen.apps.circles import rules
-from lichen.apps.circles.content import SignedAnswer, Vote
+from lichen.apps.circles.content import Poll, SignedAnswer, Vote
 from lichen.apps.circles.departures import cause_of, last_ends
-from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.rules import Count, Tally
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
 
@@ -55,6 +56,53 @@ def if_chosen(tally: Tally, own: FeedId, *, would_count: bool) -> list[int | Non
         _step(rules.verdict_of(poll, tally.circle, without[:step] + within[step:], 0))
         for step in steps
     ]
+
+
+def is_at_top(poll: Poll, count: Count) -> bool:
+    """Return whether a count meets the highest step of a pledge. That of a copy never does."""
+    return count.verdict == rules.Verdict(rules.MET, (len(poll.options) - 1,))
+
+
+def would_complete(tally: Tally, own: FeedId, vote: Vote) -> bool:
+    """Return whether an open pledge would reach its highest step by somebody's new amount.
+
+    For a copy, only its own totals are known, so these must be enough alone.
+    """
+    poll = tally.poll
+    if not poll.unit or tally.state != rules.OPEN:
+        return False
+    goal = poll.numbers[-1]
+    amounts = {answer.author: answer.vote.amount for answer in tally.count.answers if answer.vote}
+    if amounts.get(own) == vote.amount and tally.count.totals[-1] >= goal:
+        return False  # only the reason, the step or the companions change
+    others = [answer for answer in tally.count.answers if answer.author != own]
+    new = SignedAnswer(Statement(poll.key, own, 0, {}), vote)
+    return rules.add_up(poll, others)[-1] < goal <= rules.add_up(poll, [*others, new])[-1]
+
+
+def completing_answer(tally: Tally, end: Statement | None) -> Statement | None:
+    """Return the answer since whose arrival a pledge has stayed at its highest step on this peer.
+
+    Answers that arrived after ``end`` are ignored. None if the others are not enough.
+    """
+    arrived = sorted(tally.messages.answers, key=lambda answer: answer.statement.received_no)
+    if end is not None:
+        arrived = [answer for answer in arrived if answer.statement.received_no < end.received_no]
+
+    def was_enough_after(index: int) -> bool:
+        latest = rules.latest_answers(arrived[: index + 1])
+        return is_at_top(tally.poll, rules.count_of(tally.poll, tally.electorate, latest))
+
+    # Only a changed answer lowers a total. After the last one that left too little, the pledge
+    # gets to its highest step once, so bisection finds the place.
+    first_answers = {answer.author: answer for answer in reversed(arrived)}
+    start = 0
+    for index, answer in reversed([*enumerate(arrived)]):
+        if answer is not first_answers[answer.author] and not was_enough_after(index):
+            start = index + 1
+            break
+    index = bisect_left(range(len(arrived)), True, lo=start, key=was_enough_after)
+    return arrived[index].statement if index < len(arrived) else None
 
 
 def has_fallen_short(tally: Tally) -> bool:

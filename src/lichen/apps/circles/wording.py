@@ -64,6 +64,7 @@ ASKER_LEFT = N_(
 )
 DATES_CHANGED = N_("The dates have changed. Please look at them again.")
 CHANGED = N_("Not sent: this question has changed.")
+COMPLETES = N_("This amount completes the pledge. To confirm it, send it from the question's page.")
 REPORTS = {
     "matches": N_("matches the result of that circle"),
     "differs": N_("differs from the result of that circle"),
@@ -289,6 +290,16 @@ class Wording:
             return self._say(N_("{some} of {all}", some=some, all=needed))
         return number(option.total)
 
+    def total_now(self, poll: api.PollSummary, index: int) -> str:
+        """Return what a step of a pledge has with the answers that came too late to count.
+
+        It is empty if that equals the counted total.
+        """
+        option = poll.options[index]
+        if not poll.kind.traits.can_join_late or option.latest == option.total:
+            return ""
+        return self._say(N_("now {total}", total=self.number(poll, option.latest)))
+
     def totals(self, poll: api.PollSummary, totals: Sequence[int]) -> str:
         """Return reported totals, each with its option. Vetoes are named only if there are any."""
         return "; ".join(
@@ -324,6 +335,24 @@ class Wording:
                 parts.append(self._say(unseen))
         return " · ".join(filter(None, parts)) or self._say(N_("None of these"))
 
+    def answer_groups(
+        self, poll: api.PollSummary, rows: Sequence[api.AnswerRow]
+    ) -> list[tuple[str, Sequence[api.AnswerRow]]]:
+        """Return answers under headings. A closed pledge lists what its close counted apart."""
+        counted = [row for row in rows if row.is_counted]
+        others = [row for row in rows if not row.is_counted]
+        if poll.kind.traits.can_join_late and poll.state != rules.OPEN and counted and others:
+            return [
+                (self._say(N_("Counted at the close")), counted),
+                (self._say(N_("Changed since, or not counted")), others),
+            ]
+        return [(self._say(N_("Answers")), rows)]
+
+    def completing(self, poll: api.PollSummary, amount: int) -> str:
+        """Return the question before the owner's amount completes a pledge."""
+        words = N_("{amount} completes this. Is that right?", amount=self.amount(poll, amount))
+        return self._say(words)
+
     # Results
 
     def verdict(self, poll: api.PollSummary, verdict: rules.Verdict) -> str:
@@ -354,9 +383,13 @@ class Wording:
                 verdict += " · " + self._say(N_("Has fallen short since"))
             unchecked = N_("{result} (not checked yet)", result=verdict)
             return self._say(unchecked) if poll.state == rules.REPORTED else verdict
+        if poll.is_reached:
+            return self._say(N_("Enough have pledged (not final yet)"))
         match poll.state:
+            case State.OPEN if poll.has_result_so_far and poll.so_far:
+                return f"{self._so_far(poll, poll.so_far)} · {self.open_until(poll, now_ms)}"
             case State.OPEN:
-                return self._open_until(poll, now_ms)
+                return self.open_until(poll, now_ms)
             case State.REPORTED | State.CHECKED:  # only a copy is closed without a verdict
                 return self._say(N_("Waiting for the result of the wider circle"))
             case State.INVALID:
@@ -364,7 +397,21 @@ class Wording:
             case _:
                 assert_never(poll.state)
 
-    def _open_until(self, poll: api.PollSummary, now_ms: float) -> str:
+    def _so_far(self, poll: api.PollSummary, verdict: rules.Verdict) -> str:
+        """Return what a close of a proposal, choice or date poll would give, as undecided."""
+        named = self.options(poll, verdict.choices)
+        phrases = {
+            rules.PASSED: N_("Result so far: it would pass"),
+            rules.REJECTED: N_("Result so far: it would be rejected"),
+            rules.NO_QUORUM: N_("Result so far: too few have answered"),
+            rules.CHOSEN: N_("Ahead so far: {option}", option=named),
+            rules.TIE: N_("A tie so far: {options}", options=named),
+            rules.NOTHING: N_("Result so far: nothing would be chosen"),
+        }
+        return self._say(phrases[verdict.name])
+
+    def open_until(self, poll: api.PollSummary, now_ms: float) -> str:
+        """Return the deadline of an open poll as a sentence."""
         if poll.deadline_ms is None:
             return self._say(N_("Open, without a deadline"))
         when = self.deadline(poll.deadline_ms)
@@ -397,6 +444,8 @@ class Wording:
         if poll.so_far and poll.so_far.choices:
             step = self.options(poll, poll.so_far.choices)
             parts.append(N_("Enough so far for {step}.", step=step))
+        if poll.is_reached:
+            parts.append(N_("Answers can still change until the question is closed."))
         if poll.need is not None:
             parts.append(self._need(poll, poll.need))
         return " ".join(map(self._say, parts))

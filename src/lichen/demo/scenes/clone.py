@@ -3,7 +3,6 @@
 from collections.abc import Iterable
 
 from lichen.demo import script
-from lichen.demo.jobs import Job
 from lichen.demo.neighbourhood import Neighbourhood
 from lichen.demo.repository import Repository
 from lichen.demo.scenes.scene import Scene
@@ -35,7 +34,6 @@ class Clone(Scene):
     def __init__(self, peers: Neighbourhood, repository: Repository) -> None:
         super().__init__(peers)
         self._repository = repository
-        self._has_switched_off = False
 
     async def play(self, text: str) -> None:
         """Take the steps, and then mend the visitor's other links."""
@@ -63,8 +61,7 @@ class Clone(Scene):
         self.quote = title
         await repository.fetch(KEEPER, pack)
         self._end_step()
-        await peers.switch_off(MAINTAINER)
-        self._has_switched_off = True
+        await self.switch_off(MAINTAINER)
         self._end_step()
         peers.links.mend((VISITOR, KEEPER))
         await repository.fetch(VISITOR, pack)
@@ -78,18 +75,6 @@ class Clone(Scene):
     def _end_step(self) -> None:
         self.steps_done += 1
         self.peers.changes.notify()
-
-    def restore(self) -> Job | None:
-        """Switch the maintainer on again, if the last run has left her off."""
-        if self.is_running or not self._has_switched_off:
-            return None
-        self._has_switched_off = False
-        return self.peers.jobs.start(self.peers.switch_on(MAINTAINER))
-
-    def note_switch(self, name: str) -> None:
-        """Leave the maintainer as she is, once the visitor has used her switch."""
-        if name == MAINTAINER:
-            self._has_switched_off = False
 
     def audience(self) -> Iterable[str]:
         """Return the visitor. Other peers need not keep the repository."""

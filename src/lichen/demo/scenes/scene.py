@@ -67,6 +67,8 @@ class Scene(ABC):
         """What the last run has published for the ``audience``."""
         self.traced: Item | None = None
         """The item whose arrivals the map shows as arrows."""
+        self._left_off: str | None = None
+        """The peer that the last run has switched off, until it is restored."""
 
     @property
     def is_running(self) -> bool:
@@ -91,6 +93,24 @@ class Scene(ABC):
     @abstractmethod
     async def play(self, text: str) -> None:
         """Do what the button says. Raises ApiError."""
+
+    async def switch_off(self, name: str) -> None:
+        """Switch a peer off until the visitor goes on to something else."""
+        await self.peers.switch_off(name)
+        self._left_off = name
+
+    def restore(self) -> Job | None:
+        """Switch a peer on again, if the last run has left it off."""
+        name = self._left_off
+        if self.is_running or name is None:
+            return None
+        self._left_off = None
+        return self.peers.jobs.start(self.peers.switch_on(name))
+
+    def note_switch(self, name: str) -> None:
+        """Leave a peer as it is, once the visitor has used its switch."""
+        if name == self._left_off:
+            self._left_off = None
 
     def audience(self) -> Iterable[str]:
         """Return the peers that the scene waits for. The stranger need not want the news."""

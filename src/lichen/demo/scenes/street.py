@@ -4,14 +4,14 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from lichen.apps.circles.api import AnswerPoll, GetPoll
+from lichen.apps.circles.api import AnswerPoll, GetPoll, PollDetails
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.market.deals.api import AcceptOffer, TakeStep
 from lichen.demo import script
-from lichen.demo.jobs import waiting_for
+from lichen.demo.jobs import Job, waiting_for
 from lichen.demo.neighbourhood import Neighbourhood, ask
 from lichen.demo.obstacles import blocks_between
-from lichen.demo.scenes.scene import Reply, Scene
+from lichen.demo.scenes.scene import Button, Reply, Scene
 from lichen.demo.script import HOST, MEMBERS, SELLER, VISITOR
 from lichen.demo.street import Street
 from lichen.feed.message import MsgId
@@ -77,42 +77,63 @@ class Bicycle(Scene):
 
 
 class Pledge(Scene):
-    """The visitor completes a pledge, and each member's peer checks the verdict."""
+    """The visitor completes a pledge, and each member's peer knows that while the asker is off."""
 
     title = N_("Acting together")
-    sentence = N_("Four neighbours will clear the ivy if a fifth does.")
+    sentence = N_(
+        "Four neighbours will clear the ivy if a fifth does. Cladonia has asked, and goes offline."
+    )
     button = N_("I will too")
     question = N_("Will the ivy be cleared?")
     lesson = N_(
         "Nobody had to go first: each promise held only if five were made. "
-        "Every member's peer counts the signed promises for itself."
+        "Every member's peer counts the signed promises for itself, "
+        "so nobody has to wait for Cladonia. Her close only makes the result final."
     )
-    focus = HOST
+    focus = VISITOR
 
-    def __init__(self, peers: Neighbourhood, street: Street) -> None:
+    def __init__(self, peers: Neighbourhood, street: Street, after: Job) -> None:
+        """``after`` is the part of the script that needs the asker, and so has to end first."""
         super().__init__(peers)
         self._street = street
+        self._after = after
 
     async def play(self, text: str) -> None:
-        """Answer the pledge, or a new one if that has ended, and wait for the steward's close."""
+        """Switch the asker off, and answer the pledge, or a new one if that has enough already."""
         peers = self.peers
         await self._street.require_members(VISITOR)
+        await self._after.result()
         poll = await peers.act(VISITOR, GetPoll(self._street.polls["pledge"]))
-        if poll.verdict or poll.is_withdrawn:
+        if _has_ended(poll):
             key = await self._street.ask(replace(script.PLEDGE, title=script.PLEDGE_AGAIN))
             poll = await peers.act(VISITOR, GetPoll(key), HOST)
         given = {row.author for row in poll.answers if row.is_counted and not row.is_withdrawn}
         missing = [name for name in MEMBERS if peers[name].feed not in given]
+        await self._street.require_members(*missing)
+        pledge = AnswerPoll(poll.id, [0])
+        if HOST in missing:
+            await peers.act(HOST, pledge)
+            missing.remove(HOST)
+        # A later message of the asker may reach nobody before she is off, so it is not awaited.
+        askers_last = peers.arrivals.newest(HOST)
+        await peers.receive(VISITOR, askers_last)
+        await self.switch_off(HOST)
         for name in missing:
-            await self._street.require_members(name)
-            await peers.act(name, AnswerPoll(poll.id, [0]), HOST)
-        await peers.catch_up(HOST, VISITOR, *missing)
-        await peers.ask_until(HOST, GetPoll(poll.id), lambda it: it.verdict or it.is_withdrawn)
-        self.news = [peers.arrivals.newest(name) for name in (HOST, *missing)]
+            await peers.receive(name, askers_last)
+            await peers.act(name, pledge)
+        await peers.catch_up(VISITOR, *missing)
+        await peers.ask_until(VISITOR, GetPoll(poll.id), _has_ended)
+        self.news = [askers_last, *map(peers.arrivals.newest, self.audience())]
 
     def audience(self) -> Iterable[str]:
-        """Return the members of the street."""
-        return MEMBERS
+        """Return the members of the street, except the asker."""
+        return [name for name in MEMBERS if name != HOST]
+
+    def further_button(self) -> Button | None:
+        """Offer to bring the asker back, whose peer then closes the pledge."""
+        if not self.is_played or self.peers[HOST].service is not None:
+            return None
+        return Button(N_("Switch {name} on", name=HOST), ("on", HOST))
 
     async def reply(self, name: str, service: Service) -> Reply:
         """Return a peer's own count."""
@@ -126,8 +147,16 @@ class Pledge(Scene):
         if poll.state == "checked" and poll.verdict and poll.verdict.name == "met":
             reason = N_("This peer has checked the verdict against the signed promises.")
             return Reply(N_("we will do it"), "moss", reason, page)
+        if poll.is_reached:
+            reason = N_("This peer has counted enough promises. That is not final yet.")
+            return Reply(N_("enough have pledged"), "sky", reason, page)
         count = sum(row.is_counted and not row.is_withdrawn for row in poll.answers)
         return Reply(N_("{count} of {all}", count=count, all=len(MEMBERS)), "gold", page=page)
+
+
+def _has_ended(pledge: PollDetails) -> bool:
+    """Return whether a pledge needs no more answers."""
+    return pledge.is_reached or pledge.verdict is not None or pledge.is_withdrawn
 
 
 def _outsider_reply(service: Service, key: MsgId) -> Reply:

@@ -101,6 +101,13 @@ class PollSummary(Result, frozen=True):
     """The gathering on its chosen date is cancelled."""
     is_in_old_circle: bool = False
     """A deputy's continuation has taken the place of its circle."""
+    is_reached: bool = False
+    """It is a pledge without a verdict that has enough for its highest step. That is not final.
+
+    For a copy: the top poll is stored here, counts the copy's totals, and has enough.
+    """
+    has_result_so_far: bool = False
+    """It is an overdue proposal, choice or date poll, and ``so_far`` lacks only the close."""
 
 
 class AnswerRow(Result, frozen=True):
@@ -289,6 +296,8 @@ class AnswerPoll(PollRequest):
     """Contests the report of the other delegate of the owner's seat."""
     saw: str | None = None
     """The id of the correction that the owner has read, or "" for none. By default the latest."""
+    ask_back: bool = False
+    """Refuses an amount by which a pledge would reach its highest step, so that you can ask."""
 
 
 class KeepAnswers(Request[Done]):

@@ -41,15 +41,17 @@ from lichen.apps.circles.commands.preview import (
     confirm_added,
     confirm_new,
     has_dates,
+    is_attended,
     wants_preview,
     warn_of_deadline,
     warn_of_doubts,
     warn_of_offsets,
     warn_of_ranges,
 )
+from lichen.apps.circles.input import parse_amount
 from lichen.apps.circles.kind_texts import texts_of
 from lichen.apps.circles.kinds import NAMES, Kind
-from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, Wording
+from lichen.apps.circles.wording import CANNOT_ANSWER, COMPLETES, DUTIES, Wording
 from lichen.feed.circles import MAJORITY
 from lichen.sdk import ApiError, local_zone
 from lichen.sdk.cli import (
@@ -153,7 +155,8 @@ async def show_command(session: Session, key: str) -> None:
     lines += facts({_("Newer version"): poll.replaced_by or ""})
     lines += facts({_("Gathering"): " ".join(poll.gatherings)})
     lines += section(out, _("Options"), option_lines(say, poll))
-    lines += section(out, _("Answers"), answer_lines(say, poll))
+    for heading, rows in say.answer_groups(poll, poll.answers):
+        lines += section(out, heading, answer_lines(say, poll, rows))
     lines += section(out, _("No answer has arrived from"), unanswered_lines(say, poll))
     if outcome := poll.outcome:
         head = outcome_line(say, poll, outcome)
@@ -352,6 +355,7 @@ async def answer_command(
             withdraw=withdraw,
             done=done,
             contest=contest,
+            ask_back=bool(amount) and not yes and is_attended(out),
         )
         if done and poll.kind.traits.is_on_board:
             request.choices = ["done"]
@@ -360,7 +364,7 @@ async def answer_command(
             if guest and poll.kind.traits.takes_guests:
                 out.alert(_("The name of your guest will be public, and cannot be taken back."))
             _warn_of_public(out, asks=bool(guest or reason) and not yes)
-        await _publish(session, client, request)
+        await _publish_answer(session, client, poll, request)
 
 
 @command(
@@ -599,6 +603,26 @@ def _kept_shifts(say: Wording, poll: api.PollDetails, done: api.Done) -> list[st
     words = _("You keep “{text}”, which can no longer be given up.")
     rows = (row for row in poll.answers if row.message in done.messages)
     return [words.format(text=say.option(poll, slot)) for row in rows for slot in row.choices]
+
+
+async def _publish_answer(
+    session: Session, client: "Client", poll: api.PollDetails, request: api.AnswerPoll
+) -> None:
+    """Send an answer. If its amount would complete a pledge, ask back, and take a correction."""
+    out = session.out
+    while True:
+        try:
+            return await _publish(session, client, request)
+        except ApiError as error:
+            if error.message != COMPLETES:
+                raise
+        amount = parse_amount(request.amount, poll.unit)
+        if out.confirm(safe_line(Wording(WORDS, short_id).completing(poll, amount))):
+            request.ask_back = False
+            continue
+        request.amount = out.ask(_("The right amount, or nothing to cancel"))
+        if not request.amount:
+            raise ApiError("refused", _("Nothing was published."))
 
 
 async def _publish(session: Session, client: "Client", request: api.PollRequest) -> None:

@@ -1,13 +1,12 @@
 """The lines that the ``poll`` commands print."""
 
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterator, Sequence
 
 from lichen.apps.circles import api, rules
 from lichen.apps.circles.commands.dialogue import (
     now_ms,
     readers,
 )
-from lichen.apps.circles.content import PARTS
 from lichen.apps.circles.input import is_numbered
 from lichen.apps.circles.kind_texts import texts_of
 from lichen.apps.circles.wording import Wording
@@ -66,7 +65,9 @@ def state_lines(say: Wording, poll: api.PollDetails) -> list[str]:
     is_gathering = poll.kind.traits.has_steps and poll.state == rules.OPEN and poll.origin is None
     progress = say.progress(poll) if is_gathering and not poll.is_withdrawn else ""
     notes = [*map(say.note, poll.notes), *_awaited_lines(say, poll)]
-    return [say.status(poll, now_ms()), progress, say.hosts(poll), *notes]
+    is_open_and_reached = poll.is_reached and poll.state == rules.OPEN
+    deadline = say.open_until(poll, now_ms()) if is_open_and_reached else ""
+    return [say.status(poll, now_ms()), deadline, progress, say.hosts(poll), *notes]
 
 
 def _awaited_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
@@ -85,10 +86,7 @@ def option_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
     for index, option in enumerate(poll.options):
         number = f"{index + 1}. " if has_numbers else ""
         parts = [f"{number}{say.option(poll, index)}: {say.total(poll, index)}", say.remark(option)]
-        if poll.kind.traits.can_join_late and option.latest != option.total:
-            now = WORDS.number(option.latest / (PARTS if poll.unit else 1))
-            parts.append(_("now {total}").format(total=now))
-        yield joined(*parts)
+        yield joined(*parts, say.total_now(poll, index))
 
 
 def answer_line(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
@@ -110,9 +108,11 @@ def answer_line(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
     return joined(said, *(mark for mark, is_so in marks.items() if is_so))
 
 
-def answer_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
-    """Yield each answer with its reason."""
-    for row in poll.answers:
+def answer_lines(
+    say: Wording, poll: api.PollDetails, rows: Sequence[api.AnswerRow]
+) -> Iterator[str]:
+    """Yield some answers, each with its reason."""
+    for row in rows:
         yield f"{answer_line(say, poll, row)}\n{quoted(row.reason)}".rstrip()
 
 

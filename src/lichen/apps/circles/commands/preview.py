@@ -30,10 +30,11 @@ _EXACT = re.compile(r"\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d(?:-\d\d:\d\d)?)?(?: ?= ?\d
 
 def wants_preview(out: Output, typed: Sequence[str]) -> bool:
     """Return whether a date may be misunderstood, and a person is there to check it."""
-    return _is_attended(out) and not all(map(_EXACT.search, typed))
+    return is_attended(out) and not all(map(_EXACT.search, typed))
 
 
-def _is_attended(out: Output) -> bool:
+def is_attended(out: Output) -> bool:
+    """Return whether a person runs the command by hand, and can be asked."""
     return out.can_ask() and sys.stdout.isatty()  # a script captures the id
 
 

@@ -2,10 +2,15 @@
 
 import asyncio
 import re
+from collections.abc import Mapping
 
 from lichen.apps.circles import queries
+from lichen.apps.circles.pages.frame import shown
+from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.polls import taps
+from lichen.apps.circles.polls.actions import CompletingError
 from lichen.apps.circles.polls.cards import card_of, read_card
+from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.view import folded
 from lichen.sdk import ApiError, JsonValue
 from lichen.sdk.web import Answer, Shown, Visit, chosen_in, message_at, message_in, number_in
@@ -32,6 +37,8 @@ async def submit(visit: Visit) -> Answer:
     """Perform a tap, and show the card with its result."""
     try:
         await tap(visit)
+    except CompletingError as error:
+        return await ask_back(visit, error)
     except ApiError as error:
         return await show(visit, error)
     return await show(visit)
@@ -52,8 +59,29 @@ async def tap(visit: Visit) -> None:
         amount=form.get("amount", ""),
         reason=form.get("reason"),
         companions=chosen_in(form) if "with" in form else None,
+        ask_back=not is_confirmed(form),
     )
     await taps.perform(peer, wanted)
+
+
+def is_confirmed(form: Mapping[str, str]) -> bool:
+    """Return whether a form has the yes to the question of ``ask_back``."""
+    return form.get("confirmed") == "yes"
+
+
+async def ask_back(visit: Visit, error: CompletingError) -> Answer:
+    """Ask whether an amount that completes a pledge is meant. The page sends the form again."""
+    key = message_at(visit, "poll")
+    tally = await queries.open_tally(visit.peer, key)
+    data = {
+        "poll": await asyncio.to_thread(poll_summary, visit.peer, tally, visit.now * 1000),
+        "amount": error.amount,
+        "typed": visit.form,
+        "form_path": poll_path(key),
+        "back": back_of(visit),
+        "fault": error,  # an outbox that cannot show the page shows this
+    }
+    return await shown(visit, "completing", data, status=403)
 
 
 def back_of(visit: Visit) -> str:

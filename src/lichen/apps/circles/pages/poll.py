@@ -151,6 +151,8 @@ async def act(visit: Visit) -> Answer:
             await closes.write_outcome(peer, request)
         else:
             await actions.answer(peer, _answer(peer, tally, form))
+    except actions.CompletingError as error:
+        return await card.ask_back(visit, error)
     except ApiError as error:
         return await show(visit, error)
     is_from_board = tally.poll.kind.traits.is_on_board and form.get("back") == "circle"
@@ -286,6 +288,7 @@ def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll
                 request.choices = _numbers(form, "choice")
                 request.amount = form.get("amount", "")
                 request.companions = [*chosen_in(form)]
+                request.ask_back = not card.is_confirmed(form)
         case _:
             assert_never(tally.poll.kind)
     return request

@@ -14,6 +14,7 @@ from lichen.apps.circles import (
     api,
     board,
     content,
+    pledges,
     proposals,
     queries,
     repeats,
@@ -48,7 +49,7 @@ from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.view import POLLS, folded
-from lichen.apps.circles.wording import CANNOT_ANSWER, DATES_CHANGED
+from lichen.apps.circles.wording import CANNOT_ANSWER, COMPLETES, DATES_CHANGED
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
 from lichen.sdk import ApiError, Circle, Peer, Zone, local_zone, parse_zone
@@ -188,6 +189,8 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         if guest and not poll.kind.traits.takes_guests:
             raise ApiError("usage", N_("Only a sign-up takes guests."))
         vote = await asyncio.to_thread(_vote_of, peer, tally, request, last)
+        if request.ask_back and vote is not None:
+            _check_not_completing(tally, peer.id, vote)
         if poll.starts:
             vote = _with_begun_shifts(poll, vote, last)
         saw = _correction_seen(tally, request.saw)
@@ -198,6 +201,21 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         new = SignedAnswer(poll.statement, vote, guest, reason, request.done, saw)
         mark_poll_read(peer, tally)
         return await publish_answer(peer, tally, new, last)
+
+
+class CompletingError(ApiError):
+    """An amount would complete a pledge, and the owner has yet to confirm it."""
+
+    def __init__(self, amount: int) -> None:
+        super().__init__("refused", COMPLETES)
+        self.amount = amount
+
+
+def _check_not_completing(tally: Tally, own: FeedId, vote: Vote) -> None:
+    """Raise CompletingError if a slip in the amount could decide a pledge."""
+    is_counted = not queries.is_overdue(tally.poll, now_ms())
+    if is_counted and pledges.would_complete(tally, own, vote):
+        raise CompletingError(vote.amount)
 
 
 def own_guest(tally: Tally, own: FeedId, typed: str) -> str:

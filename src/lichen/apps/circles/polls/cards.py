@@ -97,7 +97,8 @@ class Card(Hidden, frozen=True, kw_only=True):
         result = poll.state, poll.verdict, poll.settled, poll.need, poll.deadline_ms, task
         counts = self.rows, poll.options, poll.answer_count, self.electorate
         notes = self.refusal, self.note, poll.is_cancelled, poll.has_fallen_short
-        return digest_of([self.shape, result, counts, self.own, self.replaces, notes])
+        outlook = poll.is_reached, poll.has_result_so_far and poll.so_far
+        return digest_of([self.shape, result, counts, self.own, self.replaces, notes, outlook])
 
     @property
     def shape(self) -> str:
@@ -262,8 +263,7 @@ def _rows(
     winners = _winners(tally)
     earlier = moves.earlier_names(peer, tally)
     holders = _holders(peer, tally, names)
-    shows_latest = poll.kind.traits.can_join_late and poll.verdict is not None
-    totals = [each.latest if shows_latest else each.total for each in poll.options]
+    totals = [each.total for each in poll.options]
     if poll.kind.traits.has_pass_rule and not has_veto(peer, tally):
         totals[DISAGREE] += totals.pop(VETO)
         mine = {DISAGREE} if VETO in mine else mine

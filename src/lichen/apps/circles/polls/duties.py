@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 from functools import partial
 
-from lichen.apps.circles import api, content, copies, queries, rules
+from lichen.apps.circles import api, content, copies, pledges, queries, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import Report, SignedAnswer, Vote
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.polls import actions, closes, relay, seats
-from lichen.apps.circles.rules import CHECKED, MET, OPEN, REPORTED, Tally
+from lichen.apps.circles.rules import CHECKED, OPEN, REPORTED, Tally
 from lichen.apps.circles.steps import Step
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Duty, Peer
@@ -25,7 +25,8 @@ def steps(peer: Peer, now_ms: float, running: set[FeedId]) -> Iterator[Step]:
     for tally in queries.without_requests(peer, now_ms):
         if tally.closer == peer.id and queries.is_open(tally, now_ms):
             is_due = queries.is_overdue(tally.poll, now_ms - _grace_ms(tally, running))
-            if is_due or _is_at_top(tally):
+            # At the highest step of a pledge, waiting gains nothing.
+            if is_due or pledges.is_at_top(tally.poll, tally.count):
                 duty = _on_poll(N_("Close a question"), tally)
                 close = partial(close_if_sure, peer, tally, now_ms)
                 yield Step(f"close {tally.poll.key}", duty, close)
@@ -80,18 +81,14 @@ def _own_words(copy: Tally, own: str) -> str:
     return copy.outcome.body if copy.outcome and copy.outcome.statement.author == own else ""
 
 
-def _is_at_top(tally: Tally) -> bool:
-    """Return whether a pledge has reached its highest step, so that waiting gains nothing."""
-    return tally.count.verdict == rules.Verdict(MET, (len(tally.poll.options) - 1,))
-
-
 async def close_if_sure(peer: Peer, tally: Tally, now_ms: float) -> api.Done | None:
     """Close a poll, unless a caution leaves that decision to the owner."""
     tally = await queries.open_tally(peer, tally.poll.key)  # an earlier step may have changed it
     doubts = {each.code for each in closes.reasons_to_wait(peer, tally, now_ms)}
     if not queries.electors(tally) and not peer.neighbours():
         doubts.add("unheard")  # anybody may have answered
-    if not doubts or (_is_at_top(tally) and "closer-blocks" not in doubts):
+    is_at_top = pledges.is_at_top(tally.poll, tally.count)
+    if not doubts or (is_at_top and "closer-blocks" not in doubts):
         return await closes.close(peer, api.ClosePoll(tally.poll.key, anyway=True))
     return None
 

@@ -28,7 +28,7 @@ from lichen.apps.circles.membership.results import (
     seat_name,
 )
 from lichen.apps.circles.membership.stewardship import continuation
-from lichen.apps.circles.polls import changes, seats
+from lichen.apps.circles.polls import changes, provisional, seats
 from lichen.apps.circles.polls.change_results import correction_row, earlier_rows
 from lichen.apps.circles.polls.notes import compare_report, essence_of, notes_of
 from lichen.apps.circles.rules import OPEN, REPORTED, Tally
@@ -97,6 +97,8 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         hosts=[api.HostShare(*each) for each in shares.items()],
         has_fallen_short=pledges.has_fallen_short(tally),
         is_cancelled=gatherings.is_cancelled(peer, tally),
+        is_reached=provisional.is_reached(peer, tally),
+        has_result_so_far=provisional.has_result_so_far(peer, tally, now_ms),
     )
 
 

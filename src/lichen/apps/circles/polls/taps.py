@@ -26,6 +26,7 @@ class Tap(Hidden, frozen=True, kw_only=True):
     amount: str = ""
     reason: str | None = None
     companions: Sequence[FeedId] | None = None
+    ask_back: bool = False
 
 
 async def perform(peer: Peer, tap: Tap) -> api.Done:
@@ -80,4 +81,5 @@ def _request(tally: Tally, tap: Tap, last: SignedAnswer | None) -> api.AnswerPol
         reason=reason if tap.reason is None else tap.reason,
         done=last is not None and last.is_done and is_same,
         saw=tap.saw,
+        ask_back=tap.ask_back,
     )

@@ -159,11 +159,19 @@ function tap(card, button) {
   complain(card, "");
 }
 
+// The card may have been loaded again since the tap, and then lacks the amount and what else was entered.
+function formOf(card, { fields }) {
+  const form = Object.assign(document.createElement("form"), { method: "post", action: card.action, hidden: true });
+  for (const [name, value] of Object.entries(fields))
+    form.append(Object.assign(document.createElement("input"), { type: "hidden", name, value }));
+  return document.body.appendChild(form);
+}
+
 async function showAnswer(card, { item, result, reason, page }) {
   const isSeen = result === "refused" && tappedCards.get(item.id) === card && !document.hidden;
   const isAsked = page.getElementById("consent") && rowOf(card, item) && (isSeen || item.resentAt) && !document.hidden;
   if (isSeen || isAsked) await discard(item.id);
-  if (isAsked) return showsQuestion(page, card, rowOf(card, item));
+  if (isAsked) return showsQuestion(page, formOf(card, item));
   const renewed = (item.path === pathOf(card) && page.querySelector(".poll-card")) || (await load(card));
   if (renewed) show(card, renewed);
   if (isSeen) complain(card, textOf(page.querySelector(".poll-fault")) || reason);

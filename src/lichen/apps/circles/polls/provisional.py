@@ -1,0 +1,58 @@
+"""What a peer may say about a poll whose close has not arrived. Thread-safe.
+
+Only the closer's list of answers is final, and the closer may be away for days. Meanwhile each peer
+shows what its own answers give. That can change, and can differ between peers, so it is never a
+``Tally.verdict``.
+
+A pledge is *reached* while it has enough for its highest step. A passed-down copy has no result of
+its own: it is reached if the top poll is stored here, has the copy's totals, and has enough.
+"""
+
+from lichen.apps.circles import copies, pledges, queries, rules
+from lichen.apps.circles.rules import OPEN, Tally
+from lichen.sdk import Peer
+
+
+def is_reached(peer: Peer, tally: Tally) -> bool:
+    """Return whether a pledge without a verdict has enough for its highest step."""
+    if not tally.poll.kind.traits.has_steps or tally.verdict is not None:
+        return False
+    top = deciding_poll(peer, tally)
+    if top is None or not pledges.is_at_top(top.poll, top.count):
+        return False
+    # A withdrawal after the deadline does not change the count, but its author will not act.
+    if not pledges.is_at_top(top.poll, top.latest):
+        return False
+    return _still_holds(peer, tally) and (top is tally or _still_holds(peer, top))
+
+
+def has_result_so_far(peer: Peer, tally: Tally, now_ms: float) -> bool:
+    """Return whether a poll takes no more answers, and lacks only its close for a verdict."""
+    poll = tally.poll
+    if tally.state != OPEN or tally.count.verdict is None or poll.kind.traits.can_join_late:
+        return False
+    return queries.is_overdue(poll, now_ms) and _still_holds(peer, tally)
+
+
+def deciding_poll(peer: Peer, tally: Tally) -> Tally | None:
+    """Return the poll whose close decides: a poll itself, or the top poll of a copy.
+
+    None if the totals of a copy are not known to count in the top poll.
+    """
+    visited = set()  # circles can have seats in each other
+    while tally.poll.origin is not None:
+        if tally.state != rules.CHECKED or tally.poll.key in visited:
+            return None
+        visited.add(tally.poll.key)
+        parent = queries.above(peer, tally)
+        if parent is None or not copies.has_totals_of(parent, tally.poll.circle):
+            return None
+        tally = parent
+    return tally
+
+
+def _still_holds(peer: Peer, tally: Tally) -> bool:
+    """Return whether a poll is neither withdrawn nor void, and no other one has taken its place."""
+    if tally.withdrawal is not None or not queries.is_valid(peer, tally):
+        return False
+    return not (queries.asked_again(peer, tally) or queries.is_closed_before(peer, tally))
