@@ -54,6 +54,7 @@ def test_a_pledge_is_reached_without_its_asker_and_told_once(trio: Trio) -> None
             assert pledge_news(peer) == [(REACHED, True)]
         for path in poll_path(key), circle_path(circle), "/questions", "/":
             assert ENOUGH in text_of(ben.get(path))
+        assert 'name="drop"' not in ben.get(poll_path(key)).text, "a stray tap must not withdraw"
         for words in ("list",), ("show", key):
             assert ENOUGH in ben.run("poll", *words).stdout
         ben.call("activity.markRead", {})

@@ -154,7 +154,7 @@ def test_a_terminal_previews_dates(ana: Person, monkeypatch: pytest.MonkeyPatch)
     private = ("--circle", ana("circle", "new", "Lane", "--private"))
     other = ana("poll", "new", "date", "Other", "--date", "3.1.2071", *private)
     ana("poll", "change", other, "--add-date", "4.1.2071")  # the output is captured
-    monkeypatch.setattr("lichen.apps.circles.commands.preview._is_attended", lambda _out: True)
+    monkeypatch.setattr("lichen.apps.circles.commands.preview.is_attended", lambda _out: True)
     ana("poll", "change", other, "--add-date", "2071-01-05 07:30")
     ana("poll", "new", "date", "Private", "--date", "3.1.2071 7:30", *private)
     assert prompts == []

@@ -152,6 +152,22 @@ async def test_an_old_tap_never_replaces_a_newer_answer(street: Street) -> None:
     assert await phone.send(late) == "refused This question is closed."
 
 
+async def test_an_amount_that_completes_a_pledge_waits_for_its_confirmation(street: Street) -> None:
+    bea, _chat = await join(street)
+    phone = Outbox(bea)
+    asking = api.Ask(kind="pledge", title="Roof", options=["200"], unit="h", circle=street.circle)
+    card = f"/questions/{segment_of((await street.ask(asking)).id)}/card"
+
+    async def has_card() -> bool:
+        return (await bea.http.get(card)).is_success
+
+    await street.until(has_card)
+    slip = await phone.tap(card, choice="0", amount="250")
+    assert (await phone.send(slip)).startswith("refused This amount completes the pledge.")
+    meant = await phone.tap(card, choice="0", amount="250", confirmed="yes")
+    assert await phone.send(meant) == "done"
+
+
 async def test_many_files_are_sent_as_several_messages(street: Street) -> None:
     bea, group = await join(street)
     peer = bea.service.peer_for("")

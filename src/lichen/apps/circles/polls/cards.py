@@ -301,8 +301,9 @@ def _is_locked(
 def _field(poll: api.PollSummary, *, is_mine: bool) -> str:
     if poll.kind.traits.takes_several:
         return "drop" if is_mine else "add"
-    # Once a pledge is met, others rely on it, and a stray tap must not withdraw it.
-    is_revocable = poll.kind.traits.has_steps and not poll.unit and poll.verdict is None
+    # Once a pledge is reached or met, others rely on it, and a stray tap must not withdraw it.
+    is_relied_on = poll.is_reached or poll.verdict is not None
+    is_revocable = poll.kind.traits.has_steps and not poll.unit and not is_relied_on
     return "drop" if is_mine and is_revocable else "choice"
 
 
