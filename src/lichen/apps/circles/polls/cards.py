@@ -97,7 +97,8 @@ class Card(Hidden, frozen=True, kw_only=True):
         result = poll.state, poll.verdict, poll.settled, poll.need, poll.deadline_ms, task
         counts = self.rows, poll.options, poll.answer_count, self.electorate
         notes = self.refusal, self.note, poll.is_cancelled, poll.has_fallen_short
-        return digest_of([self.shape, result, counts, self.own, self.replaces, notes])
+        outlook = poll.is_reached, poll.has_result_so_far and poll.so_far
+        return digest_of([self.shape, result, counts, self.own, self.replaces, notes, outlook])
 
     @property
     def shape(self) -> str:
@@ -262,8 +263,7 @@ def _rows(
     winners = _winners(tally)
     earlier = moves.earlier_names(peer, tally)
     holders = _holders(peer, tally, names)
-    shows_latest = poll.kind.traits.can_join_late and poll.verdict is not None
-    totals = [each.latest if shows_latest else each.total for each in poll.options]
+    totals = [each.total for each in poll.options]
     if poll.kind.traits.has_pass_rule and not has_veto(peer, tally):
         totals[DISAGREE] += totals.pop(VETO)
         mine = {DISAGREE} if VETO in mine else mine
@@ -301,8 +301,9 @@ def _is_locked(
 def _field(poll: api.PollSummary, *, is_mine: bool) -> str:
     if poll.kind.traits.takes_several:
         return "drop" if is_mine else "add"
-    # Once a pledge is met, others rely on it, and a stray tap must not withdraw it.
-    is_revocable = poll.kind.traits.has_steps and not poll.unit and poll.verdict is None
+    # Once a pledge is reached or met, others rely on it, and a stray tap must not withdraw it.
+    is_relied_on = poll.is_reached or poll.verdict is not None
+    is_revocable = poll.kind.traits.has_steps and not poll.unit and not is_relied_on
     return "drop" if is_mine and is_revocable else "choice"
 
 
