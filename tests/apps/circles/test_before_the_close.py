@@ -41,7 +41,7 @@ def amounts(peer: RunningPeer, key: str) -> list[int | None]:
     return [row.amount for row in poll(peer, key).answers if row.author == peer.id]
 
 
-def test_a_pledge_is_reached_without_its_asker_and_told_once(trio: Trio) -> None:
+def test_a_pledge_is_reached_without_its_asker_and_then_met(trio: Trio) -> None:
     ana, ben, cy = trio
     circle = found_circle(ana, ben, cy, is_private=True)
     key = ask(ana, circle, "pledge", "1", "2")
@@ -63,9 +63,9 @@ def test_a_pledge_is_reached_without_its_asker_and_told_once(trio: Trio) -> None
 
     assert verdict(ben, key) == ("met", (1,))
     assert not poll(ben, key).is_reached
-    assert pledge_news(ben) == [(MET, False)]
-    assert pledge_news(cy) == [(MET, True)]
+    assert pledge_news(ben) == pledge_news(cy) == [(MET, True)]
     assert pledge_news(ana) == []
+    ben.call("activity.markRead", {})
     answer(cy, key, done=True)
     answer(ana, key, 0)
     assert pledge_news(ben) == [(MET, False)]
@@ -127,7 +127,7 @@ def test_a_copy_is_reached_only_by_the_totals_of_the_wider_circle(
         assert pledge_news(ben) == pledge_news(cy) == [(REACHED, True)]
         cy.call("activity.markRead", {})
     assert verdict(cy, copy) == ("met", (0,))
-    assert pledge_news(cy) == [(MET, False)]
+    assert pledge_news(cy) == [(MET, True)]
 
 
 def test_an_overdue_poll_shows_its_result_so_far(trio: Trio, skip_days: Skip) -> None:

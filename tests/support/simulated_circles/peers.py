@@ -126,6 +126,9 @@ class FirstKeys:
     def status(self, group: str) -> KeyStatus:
         return KeyStatus()
 
+    def _removed(self, group: str) -> frozenset[FeedId]:
+        return frozenset()
+
     def ahead(self, group: str) -> list[FeedId]:
         return []
 

@@ -80,14 +80,12 @@ def would_complete(tally: Tally, own: FeedId, vote: Vote) -> bool:
     return rules.add_up(poll, others)[-1] < goal <= rules.add_up(poll, [*others, new])[-1]
 
 
-def completing_answer(tally: Tally, end: Statement | None) -> Statement | None:
+def completing_answer(tally: Tally) -> Statement | None:
     """Return the answer since whose arrival a pledge has stayed at its highest step on this peer.
 
-    Answers that arrived after ``end`` are ignored. None if the others are not enough.
+    None if the answers are not enough.
     """
     arrived = sorted(tally.messages.answers, key=lambda answer: answer.statement.received_no)
-    if end is not None:
-        arrived = [answer for answer in arrived if answer.statement.received_no < end.received_no]
 
     def was_enough_after(index: int) -> bool:
         latest = rules.latest_answers(arrived[: index + 1])

@@ -303,7 +303,7 @@ class Circles:
     def _removed_for_good(self, circle: Circle) -> frozenset[FeedId]:
         if circle.group is None:
             return frozenset()
-        return self._groups.memberships.access.restrictions(circle.group).rules.removed
+        return self._groups.keys._removed(circle.group)
 
     def reverted_to(self, circle: Circle) -> Circle | None:
         """Return the circle that holds again if this one is an undone continuation.

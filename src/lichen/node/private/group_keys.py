@@ -101,6 +101,10 @@ class GroupKeys:
         """Held from choosing a key until publishing, so that no switch comes between."""
         return self._context.lock("group keys")
 
+    def _removed(self, group: str) -> frozenset[FeedId]:
+        """Return who was removed for good. It costs much less than ``status``."""
+        return self._memberships.access.restrictions(group).rules.removed
+
     def status(self, group: str) -> KeyStatus:
         """Return the state of a group's keys, and the steps that are due."""
         memberships = self._memberships

@@ -14,7 +14,7 @@ from lichen.apps.circles.polls.duties import GRACE_MS
 from lichen.apps.circles.rules import Tally
 from lichen.feed.circles import replaced_by
 from lichen.feed.message import FeedId
-from lichen.sdk import Peer, Statement
+from lichen.sdk import Peer
 from lichen.words import N_
 
 REMINDER_MS = DAY_MS
@@ -58,7 +58,7 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
         yield from _overfull(tally, own)
     yield from _companion_news(tally, own)
     yield from _reached_news(peer, tally)
-    yield from _result_news(peer, tally)
+    yield from _result_news(tally, own)
     yield from _shortfall_news(tally, own)
 
 
@@ -98,42 +98,20 @@ def _reached_news(peer: Peer, tally: Tally) -> Iterator[News]:
         return
     pledgers = rules.pledgers(tally.latest.answers, len(tally.poll.options) - 1)
     is_in_it = any(answer.author == peer.id for answer in pledgers)
-    if is_in_it and (completing := _completing_answer(peer, tally, decided=None)):
-        words = N_("Enough have pledged, and you are in it (not final yet)")
-        yield News(f"met {completing.key}", tally.poll.statement, words, completing.received_ms)
-
-
-def _met_news(peer: Peer, tally: Tally, decided: Statement) -> News:
-    """Return that a pledge is met. If it was reached here before, this replaces that news.
-
-    Both then have the same id, so the owner is notified once, and a read mark stays.
-    """
-    words = N_("A pledge is met, and you are in it")
-    if completing := _completing_answer(peer, tally, decided):
-        return News(f"met {completing.key}", tally.poll.statement, words, decided.received_ms)
-    return since("met", decided, words)
-
-
-def _completing_answer(peer: Peer, tally: Tally, decided: Statement | None) -> Statement | None:
-    """Return the answer by which a pledge was reached before its verdict, ``decided``, arrived.
-
-    It names the news, so a pledge that falls short and is reached again is news again.
-    """
     top = provisional.deciding_poll(peer, tally)
-    if top is None or not pledges.is_at_top(top.poll, top.count):
-        return None
-    ends = filter(None, [decided, top.close.statement if top.close else None])
-    return pledges.completing_answer(top, min(ends, key=lambda end: end.received_no, default=None))
+    if is_in_it and top and (completing := pledges.completing_answer(top)):
+        words = N_("Enough have pledged, and you are in it (not final yet)")
+        # The answer is part of the id, so a pledge that falls short and recovers is news again.
+        yield News(f"reached {completing.key}", tally.poll.statement, words, completing.received_ms)
 
 
-def _result_news(peer: Peer, tally: Tally) -> Iterator[News]:
-    own = peer.id
+def _result_news(tally: Tally, own: str) -> Iterator[News]:
     close = tally.close.statement if tally.close else None
     outcome = tally.outcome.statement if tally.outcome else None
     decided = outcome if tally.poll.origin else close
     if tally.verdict is not None and decided is not None:
         if any(each.author == own for each in queries.acting(tally)):
-            yield _met_news(peer, tally, decided)
+            yield since("met", decided, N_("A pledge is met, and you are in it"))
         elif _is_uncounted(tally, own):
             yield since("result", decided, N_("A question was closed without your answer"))
         elif _is_own_tie(tally, own):
