@@ -156,9 +156,8 @@ def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
         Tie(
             CIRCLE, N_("Circle"), _name({"name": each.name}), circle_path(each.id), (*each.members,)
         )
-        for each in peer.circles.joined()
-        if feed in each.feeds and not peer.circles.is_continued(each)
-        if not peer.circles.reverted_to(each)
+        for each in peer.circles.homes()
+        if feed in each.feeds
     ]
 
 

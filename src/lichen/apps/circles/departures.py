@@ -1,6 +1,6 @@
 """What the minutes say about members who came late, left or were removed. Pure functions."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from lichen.feed.circles import Circle, feeds_in
@@ -80,6 +80,20 @@ def removal_of(circle: Circle, feed: FeedId) -> Statement | None:
     if entry is None or entry.author == feed or entry.content.get("left") is True:
         return None
     return entry
+
+
+def last_listing(circles: Sequence[Circle], feed: FeedId) -> Circle | None:
+    """Return the latest of some circles that lists somebody, unless a later one has removed them.
+
+    ``circles`` has the latest first, and each continues the next. Unlike ``Community.member``, this
+    reads only their minutes, so it can decide an admission.
+    """
+    for circle in circles:
+        if feed in circle.members:
+            return circle
+        if feed in circle.refused or feed in circle.ever_members:
+            break
+    return None
 
 
 def stewards_without(circle: Circle | None, feed: FeedId) -> set[FeedId]:

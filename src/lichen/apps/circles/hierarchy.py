@@ -4,7 +4,6 @@ from collections.abc import Sequence
 
 from lichen.apps.circles.api import Result
 from lichen.apps.circles.membership.results import name_of, seats_of
-from lichen.apps.circles.membership.stewardship import continuation, later_circles
 from lichen.feed.message import MsgId
 from lichen.sdk import Circle, Peer
 
@@ -54,7 +53,7 @@ def nest(peer: Peer, circles: Sequence[Circle]) -> list[Nest]:
             name=name_of(circle) or name,
             members=len(circle.members) if circle else None,
             is_joined=circle is not None and circle.has_joined(peer.id),
-            is_continued=circle is not None and continuation(peer, circle) is not None,
+            is_continued=circle is not None and peer.circles.is_continued(circle),
             children=[draw(child, called, depth + 1) for child, called in inside.items()],
         )
 
@@ -66,7 +65,4 @@ def nest(peer: Peer, circles: Sequence[Circle]) -> list[Nest]:
 def _latest(peer: Peer, key: MsgId) -> MsgId:
     """Return the id of a circle's last continuation that holds, or else its own."""
     circle = peer.circles.get(key)
-    if circle is None:
-        return key
-    circle = peer.circles.reverted_to(circle) or circle
-    return [circle, *later_circles(peer, circle)][-1].id
+    return peer.circles.community(circle).latest.id if circle else key

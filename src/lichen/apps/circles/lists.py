@@ -12,7 +12,6 @@ from itertools import groupby, islice
 
 from lichen.apps.circles import board, current, queries, repeats
 from lichen.apps.circles.content import POLL, is_for_board
-from lichen.apps.circles.membership.stewardship import earlier_circles
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.tallies import versions_of
@@ -39,7 +38,7 @@ def in_street(peer: Peer, circle: Circle, which: str, now_ms: float) -> Iterable
     """Return a list of the polls of a circle and its earlier ones, as ``moves.in_street`` has."""
     if which in queries.CURRENT_LISTS:
         return queries.select(peer, moves.in_street(peer, circle, now_ms), which, now_ms)
-    earlier = earlier_circles(peer, circle)
+    earlier = peer.circles.community(circle).before(circle)
     street = [circle, *earlier] if earlier else []
     repetitions = [each for one in street for each in _repetitions(peer, one)]
     old = (moves.not_repeated(peer, _history(peer, one, which), repetitions) for one in earlier)

@@ -13,8 +13,8 @@ def earlier_keys(peer: Peer, *circles: Circle | None) -> set[FeedId]:
     """Return the keys from which the owner has moved, or whose place they have in some circles."""
     network = network_of(peer, peer.id)
     found = {old for old in network.successors if network.latest(old) == peer.id}
-    for circle in circles:
-        found.update(old for old, new in peer.replacements(circle).items() if new == peer.id)
+    for circle in filter(None, circles):
+        found.update(peer.circles.community(circle).own_earlier)
     return found.union(peer.private.own_ids) - {peer.id}
 
 

@@ -19,7 +19,7 @@ from lichen.apps.circles.content import (
 )
 from lichen.apps.circles.current import poll_keys
 from lichen.apps.circles.expiry import STALE_MS
-from lichen.apps.circles.membership.stewardship import is_undone, later_circles
+from lichen.apps.circles.membership.stewardship import continued_circles, is_undone
 from lichen.apps.circles.own_keys import earlier_keys
 from lichen.apps.circles.rules import MET, OPEN, Tally
 from lichen.apps.circles.tallies import Versions, versions_of
@@ -212,7 +212,9 @@ def asked_again(peer: Peer, tally: Tally) -> MsgId | None:
     """Return what repeats an open poll in a deputy's continuation of its circle."""
     if tally.circle is None or tally.state != OPEN or tally.poll.kind.traits.is_on_board:
         return None
-    circles = later_circles(peer, tally.circle)
+    if not peer.circles.is_continued(tally.circle):
+        return None
+    circles = peer.circles.community(tally.circle).after(tally.circle)
     later = (each for new in circles for each in similar_in(peer, new, tally))
     found = repeats.repetition(tally, later)
     return found.poll.key if found else None
@@ -226,7 +228,8 @@ def originals(peer: Peer, tally: Tally) -> list[Tally]:
         if old is None or old.circle is None or old.circle.group != circle.group:
             break
         # Whether the continuation holds does not matter: an undone one must not decide again.
-        if old.poll.kind != tally.poll.kind or old.circle.id not in _continued(peer, circle):
+        continued = {earlier.id for earlier in continued_circles(peer, circle)}
+        if old.poll.kind != tally.poll.kind or old.circle.id not in continued:
             break
         found.append(old)
     return found[1:]
@@ -235,14 +238,6 @@ def originals(peer: Peer, tally: Tally) -> list[Tally]:
 def is_closed_before(peer: Peer, tally: Tally) -> bool:
     """Return whether an open poll repeats one that has got a verdict since."""
     return tally.state == OPEN and any(each.verdict for each in originals(peer, tally))
-
-
-def _continued(peer: Peer, circle: Circle) -> Iterator[MsgId]:
-    """Yield the circles that a circle claims to continue, directly or not."""
-    key = circle.continues
-    while key is not None and (old := peer.circles.get(key)):
-        yield key
-        key = old.continues
 
 
 def is_in_order(tally: Tally) -> bool:

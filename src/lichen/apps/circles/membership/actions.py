@@ -8,15 +8,10 @@ from lichen.appkit.heirs import obstacles_of, refusal_for
 from lichen.appkit.readers import check_newcomers
 from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
+from lichen.apps.circles.departures import last_listing
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
 from lichen.apps.circles.membership import access, delegation, finality, invitations, results
-from lichen.apps.circles.membership.stewardship import (
-    earlier_circles,
-    last_listing,
-    present,
-    street_of,
-    undone_circles,
-)
+from lichen.apps.circles.membership.stewardship import is_undone, present
 from lichen.apps.circles.membership.wording import EXCLUDED
 from lichen.apps.circles.view import folded
 from lichen.feed.circles import (
@@ -159,12 +154,18 @@ async def leave(peer: Peer, request: api.Leave) -> api.Done:
             words = N_("You are the steward of this circle.")
             raise ApiError("refused", words, N_("Hand it over to another member first."))
         made: list[MsgId] = []
-        street = await asyncio.to_thread(street_of, peer, circle)
-        undone = await asyncio.to_thread(undone_circles, peer, street[0])
-        for each in (*undone, *reversed(street)):
+        for each in await asyncio.to_thread(_left_with, peer, circle):
             if results.role_of(each, peer.id) != "outsider":
                 made += await _leave(peer, each)
         return api.Done(circle.id, made)
+
+
+def _left_with(peer: Peer, circle: Circle) -> list[Circle]:
+    """Return the circles that are left together. An undone continuation is left alone."""
+    if is_undone(peer, circle):
+        return [circle]
+    community = peer.circles.community(circle)
+    return [*community.undone, *reversed(community.line)]
 
 
 async def _leave(peer: Peer, circle: Circle) -> list[MsgId]:
@@ -321,7 +322,7 @@ def expected(peer: Peer, circle: Circle) -> list[FeedId]:
     invited = set(_invited(peer))
     unblocked = results.applicants_of(peer, circle)
     continued = _continued(peer, circle)
-    is_by_deputy = bool(earlier_circles(peer, circle))
+    is_by_deputy = bool(peer.circles.community(circle).before(circle))
 
     def is_expected(feed: FeedId) -> bool:
         seat = circle.requests[feed].seat
@@ -341,7 +342,7 @@ def expected(peer: Peer, circle: Circle) -> list[FeedId]:
 def _continued(peer: Peer, circle: Circle) -> list[Circle]:
     """Return the circle that anybody continues with this one, and then its earlier ones."""
     old = peer.circles.get(circle.continues) if circle.continues else None
-    return [old, *earlier_circles(peer, old)] if old else []
+    return [old, *peer.circles.community(old).before(old)] if old else []
 
 
 def removals(people: Sequence[FeedId], *, have_left: bool = False) -> list[Content]:

@@ -14,15 +14,7 @@ from lichen.apps.circles.api import Note
 from lichen.apps.circles.codes import CircleNote
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.membership.finality import check_not_undone
-from lichen.apps.circles.membership.stewardship import (
-    current_circles,
-    is_in_street,
-    is_undone,
-    later_circles,
-    may_ask_seat,
-    street_of,
-    superseded,
-)
+from lichen.apps.circles.membership.stewardship import is_undone, may_ask_seat, superseded
 from lichen.feed.circles import DELEGATES_MAX, feeds_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Circle, Peer
@@ -33,10 +25,10 @@ _FULL = N_("A seat has at most two delegates.")
 
 def offered(peer: Peer, parent: Circle) -> list[Circle]:
     """Return the owner's circles for which they could ask for a seat."""
-    own = {each.id for each in street_of(peer, parent)}
+    own = {each.id for each in peer.circles.community(parent).line}
     return [
         each
-        for each in current_circles(peer, peer.circles.joined())
+        for each in peer.circles.current()
         if each.id not in own and peer.id in each.members and (parent.group or not each.group)
         if may_ask_seat(peer, parent, each) and not is_undone(peer, each)
     ]
@@ -51,11 +43,12 @@ def check_seat(
     """
     known = peer.circles.get(child)
     check_not_undone(peer, known)
-    if known is not None and not all(is_in_street(peer, known, feed) for feed in people):
+    community = peer.circles.community(known) if known else None
+    if community is not None and not all(map(community.is_here, people)):
         raise ApiError("refused", N_("Only a member of a circle can be its delegate."))
     if child in _ancestors(peer, parent) or parent.id in _descendants(peer, child):
         raise ApiError("refused", N_("A circle cannot have a seat in itself, or in its own parts."))
-    later = [each.id for each in later_circles(peer, known)] if known else []
+    later = [each.id for each in community.after(known)] if community and known else []
     seated = [key for key in later if key in parent.seats.values()]
     new = parent.moved_seats.get(child) or next(iter(seated), None)
     if new is not None and new != old:
@@ -155,7 +148,7 @@ def _may_stay(peer: Peer, parent: Circle, old: MsgId, new: MsgId, feed: FeedId) 
     asked for its seat may have been shut out with it.
     """
     if child := peer.circles.get(new):
-        return is_in_street(peer, child, feed)
+        return peer.circles.community(child).is_here(feed)
     if parent.moved_seats.get(new) != old:
         return True
     request = parent.requests.get(feed)
@@ -199,13 +192,14 @@ def _move_notes(peer: Peer, parent: Circle) -> list[Note]:
 
 def notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return what a steward should know about seats that move, and about former delegates."""
-    if circle.steward != peer.id or later_circles(peer, circle):
+    if circle.steward != peer.id or peer.circles.is_continued(circle):
         return []
     found = _move_notes(peer, circle)
     if circle.parent is None:
         return found
     if parent := _parent(peer, circle):
-        gone = [feed for feed in parent.seats if not is_in_street(peer, circle, feed)]
+        community = peer.circles.community(circle)
+        gone = [feed for feed in parent.seats if not community.is_here(feed)]
     else:
         entries = (each.statement.content for each in reversed(circle.minutes))
         last = next((each for each in entries if "key" not in each), {})
@@ -220,7 +214,7 @@ def removal_notes(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[
     parent = _parent(peer, circle)
     if parent is None:
         return [Note("maybe-delegate", [*people])]
-    street = {each.id for each in street_of(peer, circle)}
+    street = {each.id for each in peer.circles.community(circle).line}
     delegates = [feed for feed in people if parent.seats.get(feed) in street]
     if not delegates:
         return []
@@ -230,7 +224,7 @@ def removal_notes(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[
 def _parent(peer: Peer, circle: Circle) -> Circle | None:
     """Return the wider circle or its last continuation, if its minutes are stored here."""
     parent = peer.circles.get(circle.parent) if circle.parent else None
-    return street_of(peer, parent)[0] if parent else None
+    return peer.circles.community(parent).latest if parent else None
 
 
 def _is_checked(peer: Peer, parent: Circle, feed: FeedId) -> bool:

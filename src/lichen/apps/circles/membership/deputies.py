@@ -8,16 +8,10 @@ import asyncio
 from contextlib import suppress
 
 from lichen.apps.circles import api
+from lichen.apps.circles.departures import last_listing
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import actions, finality, pins, results
-from lichen.apps.circles.membership.stewardship import (
-    continuation,
-    earlier_circles,
-    is_in_street,
-    last_listing,
-    later_circles,
-    present,
-)
+from lichen.apps.circles.membership.stewardship import present
 from lichen.apps.circles.polls import actions as poll_actions
 from lichen.apps.circles.polls.moves import left_behind
 from lichen.apps.circles.view import folded
@@ -45,7 +39,7 @@ async def continue_circle(peer: Peer, request: api.Continue) -> api.Done:
     """Continue a circle as its deputy. A second call only does what the first left undone."""
     async with peer.lock(CONTINUATION_LOCK):
         old = await deputised(peer, request.circle)
-        new = await asyncio.to_thread(continuation, peer, old)
+        new = await asyncio.to_thread(peer.circles.continuation, old)
         made: list[MsgId] = []
         if new is not None and new.founder != peer.id:
             raise ApiError("refused", finality.CONTINUED)
@@ -62,15 +56,16 @@ async def continue_circle(peer: Peer, request: api.Continue) -> api.Done:
 
 def to_follow(peer: Peer, old: Circle) -> Circle | None:
     """Return the deputy's continuation, unless the owner has ever joined it or been declined."""
-    later = later_circles(peer, old)
+    community = peer.circles.community(old)
+    later = community.after(old)
     if not later or any(_has_decided(each, peer.id) for each in later):
         return None
-    listing = last_listing([old, *earlier_circles(peer, old)], peer.id)
+    listing = last_listing([old, *community.before(old)], peer.id)
     if listing is None:
         return None
     # Without the seat, a delegate who is out of their own circle would vote as a person.
     child = peer.circles.get(listing.seats.get(peer.id, ""))
-    return None if child and not is_in_street(peer, child, peer.id) else later[0]
+    return None if child and not peer.circles.community(child).is_here(peer.id) else later[0]
 
 
 def _has_decided(new: Circle, feed: FeedId) -> bool:
@@ -85,9 +80,9 @@ async def follow(peer: Peer, old: Circle, new: Circle) -> api.Done:
 
 
 def _own_seat(peer: Peer, old: Circle) -> MsgId | None:
-    listing = last_listing([old, *earlier_circles(peer, old)], peer.id)
+    listing = last_listing([old, *peer.circles.community(old).before(old)], peer.id)
     child = peer.circles.get(listing.seats.get(peer.id, "")) if listing else None
-    return child.id if child and is_in_street(peer, child, peer.id) else None
+    return child.id if child and peer.circles.community(child).is_here(peer.id) else None
 
 
 def _check_deputy(peer: Peer, circle: Circle, feed: FeedId) -> None:

@@ -8,13 +8,7 @@ from collections.abc import Sequence
 
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.membership import access
-from lichen.apps.circles.membership.stewardship import (
-    continuation,
-    is_undone,
-    later_circles,
-    must_rejoin,
-    street_of,
-)
+from lichen.apps.circles.membership.stewardship import is_undone, must_rejoin
 from lichen.apps.circles.membership.wording import UNDONE
 from lichen.feed.circles import feeds_in, until_in
 from lichen.feed.message import FeedId
@@ -26,7 +20,7 @@ CONTINUED = N_("A deputy has continued this circle, and that is final.")
 
 def check_entries(peer: Peer, circle: Circle, entries: Sequence[Content]) -> None:
     """Raise ApiError if entries would give a continued circle a new steward or end its deputy."""
-    later = later_circles(peer, circle)
+    later = peer.circles.community(circle).after(circle)
     if not later:
         return
     key = later[-1].id[:9]
@@ -60,7 +54,7 @@ def needs_heir(peer: Peer, circle: Circle) -> bool:
     """Return whether the owner must hand over before leaving a circle and its continuations."""
     if is_undone(peer, circle):
         return False
-    latest = street_of(peer, circle)[0]
+    latest = peer.circles.community(circle).latest
     others = [feed for feed in latest.remaining() if feed != peer.id]
     return latest.steward == peer.id and peer.id not in latest.leavers() and bool(others)
 
@@ -68,7 +62,7 @@ def needs_heir(peer: Peer, circle: Circle) -> bool:
 def departures(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return whose leaving the steward records. A deputy who has continued keeps the office."""
     leavers = circle.leavers()
-    new = continuation(peer, circle) if leavers else None
+    new = peer.circles.continuation(circle) if leavers else None
     return [feed for feed in leavers if new is None or feed != new.founder]
 
 

@@ -11,7 +11,6 @@ from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.membership.actions import record, stewarded
 from lichen.apps.circles.membership.finality import CONTINUED
-from lichen.apps.circles.membership.stewardship import continuation
 from lichen.sdk import ApiError, Circle, MsgId, Peer, check_message_id, is_msg_id
 from lichen.words import N_
 
@@ -33,7 +32,7 @@ async def hide(peer: Peer, request: api.Hide) -> api.Done:
 
 def hidden_with(peer: Peer, circle: Circle, key: MsgId) -> Sequence[MsgId]:
     """Return a message, and the offer that it announces. Raises ApiError if it cannot be hidden."""
-    if continuation(peer, circle) is not None:
+    if peer.circles.is_continued(circle):
         raise ApiError("refused", CONTINUED)
     if circle.group and not _leads_chat(peer, circle):
         raise ApiError("refused", N_("This chat belongs to another circle."))

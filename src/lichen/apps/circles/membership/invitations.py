@@ -16,7 +16,7 @@ def invited_to(peer: Peer, circle: Circle) -> list[FeedId]:
     The people of a continued circle were invited to that one, and are not listed.
     """
     answered = {*circle.ever_members, *circle.requests, *circle.refused}
-    answered.update(*(old.ever_members for old in circle.predecessors(peer.circles.get, peer.id)))
+    answered.update(*(old.ever_members for old in peer.circles.community(circle).before(circle)))
     info = peer.groups.get(circle.group) if circle.group else None
     if info is None:
         return sorted(circle.invited - answered)

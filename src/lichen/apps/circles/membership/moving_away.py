@@ -13,7 +13,6 @@ from lichen.appkit.moving_away import Plan, next_change, read_plan, save_plan, u
 from lichen.appkit.own_posts import require_own_feed_indexed, standing_posts
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, finality
-from lichen.apps.circles.membership.stewardship import current_circles, street_of
 from lichen.apps.circles.paths import MOVING_AWAY
 from lichen.feed.circles import MEMBER
 from lichen.feed.member_profiles import MemberProfile, encode_profile
@@ -35,9 +34,9 @@ class Progress:
 
 def other_circles(peer: Peer, circle: Circle) -> list[Circle]:
     """Return the circles that the owner stays in, or waits to be admitted to. Thread-safe."""
-    street = street_of(peer, circle)
-    skipped = {*(each.id for each in street), *(each.continues for each in street)}
-    return [each for each in current_circles(peer, peer.circles.joined()) if each.id not in skipped]
+    community = peer.circles.community(circle)
+    skipped = {other.id for other in (*community.history, *community.undone)}
+    return [other for other in peer.circles.current() if other.id not in skipped]
 
 
 def check_no_steward(peer: Peer, circle: Circle) -> None:
@@ -113,8 +112,8 @@ async def _indexed(peer: Peer, plan: Plan) -> Circle:
 async def _clear_profile(peer: Peer, plan: Plan) -> None:
     """Clear it in the earlier circles too, whose pages show their own."""
     async with peer.circles.lock:
-        street = await asyncio.to_thread(street_of, peer, await _indexed(peer, plan))
-        for each in street:
+        community = await asyncio.to_thread(peer.circles.community, await _indexed(peer, plan))
+        for each in community.line:
             has_profile = each.profiles.get(peer.id, MemberProfile()) != MemberProfile()
             if has_profile and await asyncio.to_thread(peer.circles.is_open, each):
                 cleared = {"type": MEMBER, **encode_profile(MemberProfile())}

@@ -9,6 +9,7 @@ from base64 import b64encode
 from hashlib import sha256
 
 from lichen.apps.circles import api
+from lichen.apps.circles.membership.stewardship import continued_circles
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, Peer, Statement, Stored, network_of
@@ -116,6 +117,7 @@ def _is_by_steward(circle: Circle, edit: Stored) -> bool:
 
 
 def _was_member(peer: Peer, circle: Circle, feed: FeedId) -> bool:
-    """Return whether somebody has been in a circle, or in the one that it continues."""
-    old = peer.circles.get(circle.continues or "")
-    return feed in circle.ever_members or (old is not None and feed in old.ever_members)
+    """Return whether somebody has been in a circle, or in one that it continues."""
+    if feed in circle.ever_members:
+        return True
+    return any(feed in old.ever_members for old in continued_circles(peer, circle))

@@ -11,7 +11,6 @@ from lichen.appkit.profile_photos import read_photo, store_photo
 from lichen.apps.circles import api
 from lichen.apps.circles.membership.access import is_excluded
 from lichen.apps.circles.membership.actions import indexed
-from lichen.apps.circles.membership.stewardship import current_circles
 from lichen.feed.boxes.links import encode_unbox_link
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, MEMBER
 from lichen.feed.member_profiles import (
@@ -100,7 +99,7 @@ async def with_own_profile(peer: Peer, name: str) -> Circle:
 
 def private_circles(peer: Peer) -> list[Circle]:
     """Return the owner's private circles."""
-    return [each for each in current_circles(peer, peer.circles.joined()) if each.group]
+    return [each for each in peer.circles.current() if each.group]
 
 
 def renamed_with(peer: Peer, circle: Circle) -> list[Circle]:

@@ -17,7 +17,6 @@ from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import access, actions
 from lichen.apps.circles.membership.key_change import refusal_of
-from lichen.apps.circles.membership.stewardship import later_circles
 from lichen.apps.circles.membership.wording import joined
 from lichen.feed.circles import MEMBER, READS
 from lichen.feed.message import FeedId, MsgId
@@ -55,7 +54,7 @@ def key_change(peer: Peer, circle: Circle) -> api.KeyChange:
     """Return what a removal for good would mean for others. Thread-safe."""
     if obstacle := access.removal_obstacle(peer, circle):
         return api.KeyChange(obstacle)
-    later = later_circles(peer, circle)
+    later = peer.circles.community(circle).after(circle)
     returning = {
         new.founder: [
             old for old in circle.remaining() if any(old in e.replaced for e in later[at:])

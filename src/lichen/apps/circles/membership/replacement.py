@@ -12,7 +12,6 @@ from lichen.apps.circles.content import Content
 from lichen.apps.circles.corrections import is_worth_extending
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import access, actions, removal, results
-from lichen.apps.circles.membership.stewardship import earlier_circles
 from lichen.apps.circles.polls import absences, closes
 from lichen.apps.circles.polls.actions import now_ms
 from lichen.apps.circles.rules import Tally
@@ -124,7 +123,7 @@ def _is_running(peer: Peer, host: FeedId) -> bool:
 
 
 def _was_removed(peer: Peer, circle: Circle, feed: FeedId) -> bool:
-    street = [circle, *earlier_circles(peer, circle)]
+    street = [circle, *peer.circles.community(circle).before(circle)]
     last = next((each for each in street if feed in each.ever_members), circle)
     return feed in last.refused and feed not in last.members
 

@@ -16,10 +16,7 @@ from lichen.apps.circles.membership.blocks import block_notes, cut_off_notes
 from lichen.apps.circles.membership.invitations import invited_to
 from lichen.apps.circles.membership.notices import notice_of, pin_notes
 from lichen.apps.circles.membership.stewardship import (
-    continuation,
-    earlier_circles,
     is_undone,
-    later_circles,
     must_rejoin,
     not_moved,
     steward_notes,
@@ -57,7 +54,7 @@ def circle_summary(peer: Peer, circle: Circle) -> api.CircleSummary:
         remaining_count=len(circle.remaining()),
         role="outsider" if old or is_excluded(peer, circle) else role_of(circle, peer.id),
         parent=circle.parent,
-        is_continued=continuation(peer, circle) is not None,
+        is_continued=peer.circles.is_continued(circle),
         reverted_to=old.id if old else None,
         is_removed_later=_is_removed_later(peer, circle),
     )
@@ -65,7 +62,7 @@ def circle_summary(peer: Peer, circle: Circle) -> api.CircleSummary:
 
 def _is_removed_later(peer: Peer, circle: Circle) -> bool:
     """Return whether the owner was removed from a continuation, and has not asked to join again."""
-    later = later_circles(peer, circle)
+    later = peer.circles.community(circle).after(circle)
     is_removed = any(removal_of(each, peer.id) for each in later)
     return is_removed and not any(each.has_joined(peer.id) for each in later)
 
@@ -135,7 +132,7 @@ def _leave_notes(peer: Peer, circle: Circle) -> list[Note]:
 
 
 def _is_continuation(peer: Peer, old: Circle, new: Circle) -> bool:
-    found = continuation(peer, old)
+    found = peer.circles.continuation(old)
     return found is not None and found.id == new.id
 
 
@@ -181,7 +178,7 @@ def needs_new_poster(peer: Peer, circle: Circle) -> bool:
     if circle.steward != peer.id:
         return False
     if circle.continues and not circle.posters:
-        return any(map(has_poster, earlier_circles(peer, circle)))
+        return any(map(has_poster, peer.circles.community(circle).before(circle)))
     if circle.poster is None or not has_poster(circle):
         return False
     if not circle.poster.token and peer.id not in circle.poster.doors:

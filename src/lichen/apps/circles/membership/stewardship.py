@@ -1,10 +1,8 @@
 """Whether a circle's steward can still act, and who goes on otherwise. Thread-safe.
 
-A circle and its continuations by deputies are one *street* to their members. A continuation that
-was undone is no part of it.
+A circle and its continuations by deputies are one *street* to their members: ``Community.line``.
+A continuation that was undone is no part of it, and its community is the street that holds again.
 """
-
-from collections.abc import Iterable, Sequence
 
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.membership.access import key_status
@@ -29,8 +27,10 @@ def last_hand_over(circle: Circle) -> MinutesEntry | None:
 
 def has_steward_left(peer: Peer, circle: Circle) -> bool:
     """Return whether the steward has left while other members remain, and need one."""
-    members = [] if is_undone(peer, circle) else present(peer, circle)
-    return bool(members) and circle.steward not in members and not continuation(peer, circle)
+    if is_undone(peer, circle) or peer.circles.is_continued(circle):
+        return False
+    members = present(peer, circle)
+    return bool(members) and circle.steward not in members
 
 
 def continuation(peer: Peer, circle: Circle) -> Circle | None:
@@ -43,78 +43,61 @@ def is_undone(peer: Peer, circle: Circle | None) -> bool:
     return circle is not None and peer.circles.reverted_to(circle) is not None
 
 
-def undone_circles(peer: Peer, circle: Circle) -> list[Circle]:
-    """Return the undone continuations of a circle and of its earlier ones."""
-    if circle.group is None or not (circle.ever_deputies or circle.continues):
-        return []
-    street = {each.id for each in (circle, *earlier_circles(peer, circle))}
-    return [
-        each
-        for each in peer.circles.in_group(circle.group)
-        if (old := peer.circles.reverted_to(each)) and old.id in street
-    ]
-
-
 def superseded(peer: Peer, circle: Circle) -> list[MsgId]:
     """Return the circles whose seats belong to a circle: its earlier and its undone ones."""
-    return [each.id for each in (*earlier_circles(peer, circle), *undone_circles(peer, circle))]
+    if is_undone(peer, circle):
+        return []
+    community = peer.circles.community(circle)
+    return [other.id for other in (*community.before(circle), *community.undone)]
 
 
 def must_rejoin(peer: Peer, circle: Circle) -> bool:
     """Return whether an undone continuation is the only circle of its street that the owner has."""
-    old = peer.circles.reverted_to(circle)
-    return old is not None and not any(each.has_joined(peer.id) for each in street_of(peer, old))
-
-
-def later_circles(peer: Peer, circle: Circle) -> list[Circle]:
-    """Return the continuation of a circle, and its continuations in turn."""
-    return [*peer.circles.community(circle).after(circle)]
-
-
-def earlier_circles(peer: Peer, circle: Circle) -> list[Circle]:
-    """Return the circles whose place a circle has taken, the latest first."""
-    return [*peer.circles.community(circle).before(circle)]
+    if not is_undone(peer, circle):
+        return False
+    return not any(other.has_joined(peer.id) for other in peer.circles.community(circle).line)
 
 
 def not_moved(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return the other members of the circle before a continuation who have yet to follow."""
-    earlier = (feed for old in earlier_circles(peer, circle)[:1] for feed in old.remaining())
-    return [f for f in earlier if f != peer.id and circle.newest_key(f) not in circle.ever_members]
-
-
-def street_of(peer: Peer, circle: Circle) -> list[Circle]:
-    """Return a circle with its earlier and later ones, the latest first."""
-    return [*reversed(later_circles(peer, circle)), circle, *earlier_circles(peer, circle)]
+    """Return the others in a street who have yet to follow its deputy into a continuation."""
+    community = peer.circles.community(circle)
+    if not community.before(circle):
+        return []
+    return [f for f in community.here() if f != peer.id and f not in circle.ever_members]
 
 
 def followed(peer: Peer, circle: Circle) -> Circle | None:
     """Return the latest continuation of a circle that the owner has joined."""
-    later = reversed(later_circles(peer, circle))
-    return next((each for each in later if each.has_joined(peer.id)), None)
+    if not peer.circles.is_continued(circle):
+        return None
+    later = peer.circles.community(circle).after(circle)
+    return next((new for new in reversed(later) if new.has_joined(peer.id)), None)
 
 
-def current_circles(peer: Peer, circles: Iterable[Circle]) -> list[Circle]:
-    """Return these circles without those whose place another of the owner's has taken."""
-    kept = (each for each in circles if not followed(peer, each))
-    return [each for each in kept if not is_undone(peer, each) or must_rejoin(peer, each)]
+def continued_circles(peer: Peer, circle: Circle) -> tuple[Circle, ...]:
+    """Return the circles that deputies or other members have continued up to a circle.
 
-
-def last_listing(street: Sequence[Circle], feed: FeedId) -> Circle | None:
-    """Return the latest of some circles that lists somebody, unless a later one has removed them.
-
-    ``street`` has the latest circle first. Whoever has yet to follow is found in an earlier one.
+    The latest comes first. An undone continuation gets the whole street that holds again.
     """
-    for circle in street:
-        if feed in circle.members:
-            return circle
-        if feed in circle.refused or feed in circle.ever_members:
-            break
-    return None
+    if circle.continues is None:
+        return ()
+    community = peer.circles.community(circle)
+    if is_undone(peer, circle):
+        return (*(other for other in community.undone if other.id != circle.id), *community.history)
+    return (*community.before(circle), *community.origins)
 
 
-def is_in_street(peer: Peer, circle: Circle, feed: FeedId) -> bool:
-    """Return whether somebody is a member of a circle, considering its continuations."""
-    return peer.circles.community(circle).is_here(feed)
+def own_circles_and_continuations(peer: Peer) -> list[Circle]:
+    """Return the circles that the owner has ever joined, and their deputies' continuations.
+
+    A continuation can remove or replace a key that has never asked to join it.
+    """
+    circles: dict[MsgId, Circle] = {}
+    for circle in peer.circles.of(peer.id):
+        circles[circle.id] = circle
+        if peer.circles.is_continued(circle):
+            circles |= {later.id: later for later in peer.circles.community(circle).after(circle)}
+    return [*circles.values()]
 
 
 def lacks_seat(peer: Peer, circle: Circle) -> bool:
@@ -140,7 +123,7 @@ def _is_seat_left_behind(peer: Peer, circle: Circle) -> bool:
     parent = peer.circles.get(circle.parent or "")
     if parent is None or any(parent.requests[f].seat == circle.id for f in parent.applicants()):
         return False
-    return any(each.id in parent.seats.values() for each in undone_circles(peer, circle))
+    return any(each.id in parent.seats.values() for each in peer.circles.community(circle).undone)
 
 
 def may_ask_seat(peer: Peer, parent: Circle, child: Circle) -> bool:
@@ -155,14 +138,14 @@ def vacancy_notes(peer: Peer, circle: Circle) -> list[Note]:
         if circle.steward == peer.id and peer.circles.is_open(circle):
             return [Note("hand-on")]
         return [Note("steward-left", [circle.steward]), *_way_on(peer, circle)]
-    if _has_moved(peer, circle.steward) and not continuation(peer, circle):
+    if _has_moved(peer, circle.steward) and not peer.circles.is_continued(circle):
         return [Note("steward-moved", [circle.steward]), *_way_on(peer, circle)]
     return []
 
 
 def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return what keeps the steward from acting, here or in the wider circle."""
-    if later := later_circles(peer, circle):
+    if later := peer.circles.community(circle).after(circle):
         if circle.steward != peer.id or key_status(peer, circle) is None:
             return []
         has_left = [] if peer.id in present(peer, circle) else [Note("undo-left")]

@@ -100,9 +100,14 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
         needs_new_poster=results.needs_new_poster(visit.peer, circle),
         awaits_host=results.awaits_host(visit.peer, circle),
         to_keep=[_describe(visit, each) for each in repeats],
-        was_stolen=bool(repeats)
-        and not stolen_in(circle).isdisjoint(circle.earlier_keys(visit.peer.id)),
+        was_stolen=bool(repeats) and _was_stolen(visit.peer, circle),
     )
+
+
+def _was_stolen(peer: Peer, circle: Circle) -> bool:
+    """Return whether a steward has said that somebody else may have an earlier key of the owner."""
+    community = peer.circles.community(circle)
+    return any(stolen_in(each) & community.own_earlier for each in community.history)
 
 
 def _rotas(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Tally]]:

@@ -5,8 +5,8 @@ import asyncio
 from lichen.appkit.chat_list import chat_items
 from lichen.appkit.hosts import is_host_in, leaving_warnings
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import actions, finality, results
-from lichen.apps.circles.membership.stewardship import is_undone, street_of
+from lichen.apps.circles.membership import actions, finality, moving_away, results
+from lichen.apps.circles.membership.stewardship import is_undone
 from lichen.sdk import Circle, Peer
 from lichen.sdk.web import Visit
 from lichen.words import N_, Phrase
@@ -16,7 +16,10 @@ async def has_own_chat(visit: Visit, circle: Circle) -> bool:
     """Return whether the owner is in a group that Chats shows as this circle."""
     if circle.group is None or not await asyncio.to_thread(visit.peer.circles.is_open, circle):
         return False
-    street = {each.id for each in await asyncio.to_thread(street_of, visit.peer, circle)}
+    community = await asyncio.to_thread(visit.peer.circles.community, circle)
+    street = {each.id for each in community.line}
+    if circle.id not in street:
+        return False  # the chat belongs to the circle that holds again
     return any(each.circle in street for each in await chat_items(visit))
 
 
@@ -35,14 +38,11 @@ def host_warnings(peer: Peer, circle: Circle, *, has_chat: bool) -> list[str]:
 
 async def unsettled(peer: Peer, circle: Circle) -> list[Phrase]:
     """Return a sentence for each open matter in a circle's chat, such as a debt."""
-    circles = await asyncio.to_thread(peer.circles.in_group, circle.readers)
-    joined = [each for each in circles if each.has_joined(peer.id) and not is_undone(peer, each)]
-    street = await asyncio.to_thread(street_of, peer, circle)
-    skipped = {*(each.id for each in street), *(each.continues for each in (circle, *joined))}
+    staying_in = await asyncio.to_thread(moving_away.other_circles, peer, circle)
     others = (
         N_("You are also in {name}, which needs this chat.", name=results.name_of(each))
-        for each in joined
-        if each.id not in skipped
+        for each in staying_in
+        if each.group == circle.group and not is_undone(peer, each)
     )
     return [*await peer.groups.unsettled(circle.readers), *others]
 

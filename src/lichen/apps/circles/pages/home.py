@@ -18,7 +18,6 @@ from lichen.apps.circles.departures import last_departures, removal_of
 from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.blocks import request_notes
 from lichen.apps.circles.membership.results import circle_summary
-from lichen.apps.circles.membership.stewardship import current_circles, earlier_circles
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.polls.cards import Card, card_of, with_unheard
@@ -62,7 +61,7 @@ async def show_part(visit: Visit) -> Shown | None:
     """
     peer = visit.peer
     listed = await recent(peer, _listed, visit.now * 1000) or {}
-    joined = await asyncio.to_thread(lambda: current_circles(peer, peer.circles.joined()))
+    joined = await asyncio.to_thread(peer.circles.current)
     shown = joined if visit.has_public_network else []
     sections = []
     for circle in [*shown, None]:
@@ -164,7 +163,7 @@ def _taken_over(peer: Peer, circles: Sequence[Circle], now_ms: float) -> list[ap
         circle_summary(peer, each)
         for each in circles
         if each.steward != peer.id and now_ms < each.minutes[0].statement.received_ms + STALE_MS
-        if any(old.steward == peer.id for old in earlier_circles(peer, each)[:1])
+        if any(old.steward == peer.id for old in peer.circles.community(each).before(each)[:1])
     ]
 
 

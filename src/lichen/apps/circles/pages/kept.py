@@ -4,7 +4,6 @@ import asyncio
 from itertools import islice
 
 from lichen.apps.circles import lists, queries
-from lichen.apps.circles.membership.stewardship import current_circles
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.view import folded
 from lichen.sdk import Peer
@@ -22,7 +21,7 @@ async def paths(visit: Visit) -> list[str]:
 
 def _paths(peer: Peer, now_ms: float) -> list[str]:
     joined = peer.circles.joined()
-    circles = [circle_path(each.id) for each in current_circles(peer, joined)[-CIRCLES_MAX:]]
+    circles = [circle_path(each.id) for each in peer.circles.current()[-CIRCLES_MAX:]]
     places = {None, *(each.id for each in joined)}
     polls = queries.wanted(peer, lists.concerning_owner(peer, "open", now_ms))
     keys = (each.poll.key for each in polls if each.poll.circle in places)

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, delegation, deputies, invitations, pins, results
 from lichen.apps.circles.membership.blocks import blocked_members
-from lichen.apps.circles.membership.stewardship import later_circles
+from lichen.apps.circles.membership.stewardship import continued_circles
 from lichen.apps.circles.pages import departure
 from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown
 from lichen.apps.circles.paths import circle_path
@@ -154,7 +154,7 @@ async def show_invite(visit: Visit) -> Answer:
     def read() -> dict[FeedId, Phrase | None]:
         if circle.group is None:
             return {}
-        old = peer.circles.get(circle.continues or "")
+        old = next(iter(continued_circles(peer, circle)), None)
         is_new_group = old is not None and old.group != circle.group
         known = _invitable(peer, old if is_new_group else None)
         others = (feed for feed in known if feed not in circle.members)
@@ -179,7 +179,7 @@ async def show_member(visit: Visit) -> Answer:
     if feed not in circle.members:
         return Moved(f"{circle_path(circle.id)}/minutes")
     details = await asyncio.to_thread(results.circle_details, visit.peer, circle)
-    later = await asyncio.to_thread(later_circles, visit.peer, circle)
+    later = (await asyncio.to_thread(visit.peer.circles.community, circle)).after(circle)
     heir_warnings = [api.Note("old-heir", [feed])] if feed in details.without_posters else []
     if blocked := blocked_members(visit.peer, circle, feed):
         heir_warnings.append(api.Note("heir-blocks", blocked))

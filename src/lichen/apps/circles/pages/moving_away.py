@@ -10,7 +10,6 @@ from lichen.appkit.own_circles import own_circles
 from lichen.appkit.own_posts import standing_posts
 from lichen.apps.circles import queries, rota
 from lichen.apps.circles.membership import finality, moving_away, results
-from lichen.apps.circles.membership.stewardship import street_of
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.paths import MOVING_AWAY, poll_path
 from lichen.apps.circles.polls.results import poll_summary
@@ -137,7 +136,8 @@ def _named(circles: list[Circle]) -> list[dict[str, str]]:
 async def _departure(visit: Visit, circle: Circle) -> Departure:
     peer = visit.peer
     others = await asyncio.to_thread(moving_away.other_circles, peer, circle)
-    street = {each.id for each in await asyncio.to_thread(street_of, peer, circle)}
+    community = await asyncio.to_thread(peer.circles.community, circle)
+    street = {each.id for each in community.line}
     chats = [each for each in await chat_items(visit) if each.group == circle.group and each.circle]
     leaves_chat = bool(chats) and all(each.group != circle.group for each in others)
     return Departure(

@@ -9,7 +9,7 @@ from lichen.apps.circles import api, lists, queries
 from lichen.apps.circles.departures import removal_of
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import results as circle_results
-from lichen.apps.circles.membership.stewardship import continuation, current_circles, is_undone
+from lichen.apps.circles.membership.stewardship import is_undone
 from lichen.apps.circles.pages.frame import begin, circle_at, people_in, shown
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls import results as poll_results
@@ -42,7 +42,7 @@ async def show(visit: Visit) -> Answer:
         )
         others = [each for each in peer.circles.others() if each.steward not in hidden]
         others = [each for each in others if _is_joinable(peer, each)]
-        joined = current_circles(peer, peer.circles.joined())
+        joined = peer.circles.current()
         return waiting, promises, joined, others[:OTHERS_MAX]
 
     waiting, promises, joined, others = await asyncio.to_thread(read)
@@ -113,7 +113,7 @@ async def watch_waiting(visit: Visit) -> JsonValue:
 
 def _count_waiting(peer: Peer, now_ms: float) -> int:
     waiting = queries.select(peer, _visible(peer, now_ms), "waiting", now_ms)
-    stewarded = current_circles(peer, (e for e in peer.circles.joined() if e.steward == peer.id))
+    stewarded = (circle for circle in peer.circles.current() if circle.steward == peer.id)
     return len(waiting) + sum(len(_expected_applicants(peer, each)) for each in stewarded)
 
 
@@ -140,5 +140,5 @@ def _not_hidden(peer: Peer, tallies: Iterable[Tally]) -> Iterable[Tally]:
 
 
 def _is_joinable(peer: Peer, circle: Circle) -> bool:
-    is_over = is_undone(peer, circle) or continuation(peer, circle) is not None
+    is_over = is_undone(peer, circle) or peer.circles.is_continued(circle)
     return peer.circles.is_open(circle) and not is_over

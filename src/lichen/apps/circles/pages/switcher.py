@@ -8,7 +8,6 @@ import msgspec
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.membership import results
-from lichen.apps.circles.membership.stewardship import current_circles
 from lichen.apps.circles.paths import circle_path
 from lichen.apps.circles.polls.moves import shown_in
 from lichen.apps.circles.view import recent
@@ -30,7 +29,8 @@ class Other(msgspec.Struct, frozen=True):
 def chosen_circle(peer: Peer) -> Circle | None:
     """Return the circle that was opened last, else the first, private ones preferred. Blocks."""
     chosen = peer.note(CHOSEN)
-    return min(_joined(peer), key=lambda each: (each.id != chosen, not each.group), default=None)
+    circles = peer.circles.current()
+    return min(circles, key=lambda each: (each.id != chosen, not each.group), default=None)
 
 
 async def show_people(visit: Visit) -> Answer:
@@ -54,7 +54,9 @@ async def others_of(visit: Visit, circle: Circle) -> list[Other]:
     if visit.has_public_network:
         return []
     peer = visit.peer
-    others = [each for each in await asyncio.to_thread(_joined, peer) if each.id != circle.id]
+    others = [
+        each for each in await asyncio.to_thread(peer.circles.current) if each.id != circle.id
+    ]
     if not others:
         return []
     chats = await chat_items(visit)
@@ -67,10 +69,6 @@ async def others_of(visit: Visit, circle: Circle) -> list[Other]:
         return Other(results.circle_summary(peer, other), count)
 
     return await asyncio.to_thread(lambda: [read(each) for each in others])
-
-
-def _joined(peer: Peer) -> list[Circle]:
-    return current_circles(peer, peer.circles.joined())
 
 
 def _waiting_polls(peer: Peer, now_ms: float) -> list[MsgId | None]:

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from lichen.apps.circles import api, board, queries, rota
 from lichen.apps.circles.content import Poll, SignedAnswer, Vote
 from lichen.apps.circles.expiry import STALE_MS
+from lichen.apps.circles.membership.stewardship import continued_circles
 from lichen.apps.circles.polls import actions, seats
 from lichen.apps.circles.repeats import shared_slots
 from lichen.apps.circles.rules import OPEN, Tally
@@ -35,8 +36,8 @@ async def keep_answers(peer: Peer, request: api.KeepAnswers) -> api.Done:
     async with peer.circles.lock:
         await folded(peer)
         circle = await peer.circles.find(request.circle)
-        replaced = await asyncio.to_thread(peer.replacements, circle)
-        if peer.id not in replaced.values() and circle.continues is None:
+        community = await asyncio.to_thread(peer.circles.community, circle)
+        if not community.member(peer.id).earlier and circle.continues is None:
             words = N_("You were not admitted to this circle in place of an earlier identity.")
             raise ApiError("refused", words, N_("Ask its steward."))
         made = []
@@ -57,10 +58,12 @@ async def keep_slots(peer: Peer, tally: Tally, slots: set[int], now_ms: float) -
 
 def repeats(peer: Peer, circle: Circle, now_ms: float) -> list[Repeat]:
     """Return the owner's earlier answers that are left to repeat. Thread-safe."""
+    earlier_answers = [*_earlier_answers(peer, circle, now_ms)]
+    replaced = peer.circles.community(circle).replaced if earlier_answers else {}
     return [
         each
-        for tally, given in _earlier_answers(peer, circle, now_ms)
-        for each in _repeats_in(tally, given, peer.id, peer.replacements(circle), now_ms)
+        for tally, given in earlier_answers
+        for each in _repeats_in(tally, given, peer.id, replaced, now_ms)
     ]
 
 
@@ -84,11 +87,12 @@ def _earlier_answers(
     """Yield the open polls that the owner has answered with another key or in an earlier circle."""
     if peer.id not in circle.members or not (circle.replaced or circle.continues):
         return
-    replaced = peer.replacements(circle)
-    earlier = [old for old, new in replaced.items() if new == peer.id]
+    owner = peer.circles.community(circle).member(peer.id)
+    earlier = owner.earlier if owner.key == peer.id else ()
+    continued = continued_circles(peer, circle)
     for tally in queries.in_circle(peer, circle, now_ms):
         if tally.state == OPEN and _takes_answers(peer, tally, now_ms):
-            before = _earlier_polls(peer, circle, tally, now_ms)
+            before = _earlier_polls(peer, continued, tally, now_ms)
             originals = [each for each in before if _is_asked_again(each, tally)]
             given = _last_answers(originals, [*earlier, peer.id], tally.poll)
             given |= _last_answers([tally], earlier, tally.poll)
@@ -96,13 +100,14 @@ def _earlier_answers(
                 yield tally, personal
 
 
-def _earlier_polls(peer: Peer, circle: Circle, new: Tally, now_ms: float) -> list[Tally]:
+def _earlier_polls(
+    peer: Peer, continued: Sequence[Circle], new: Tally, now_ms: float
+) -> list[Tally]:
     """Return what a poll may repeat in the circles that its own continues, the oldest first."""
     found: list[Tally] = []
-    while old := peer.circles.get(circle.continues or ""):
+    for old in reversed(continued):
         polls = queries.similar_in(peer, old, new) + queries.in_circle(peer, old, now_ms)
-        found = sorted(polls, key=lambda each: each.poll.statement.received_no) + found
-        circle = old
+        found += sorted(polls, key=lambda each: each.poll.statement.received_no)
     return found
 
 

@@ -13,16 +13,11 @@ from lichen.apps.circles import board, queries, repeats, rota
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import Poll, SignedAnswer
 from lichen.apps.circles.membership.finality import check_not_undone
-from lichen.apps.circles.membership.stewardship import (
-    continuation,
-    earlier_circles,
-    followed,
-    later_circles,
-)
+from lichen.apps.circles.membership.stewardship import continued_circles, followed
 from lichen.apps.circles.membership.wording import ASKED_AGAIN, CLOSED_BEFORE
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import ApiError, Circle, Peer, network_of
+from lichen.sdk import ApiError, Circle, Community, Peer, network_of
 from lichen.words import N_
 
 
@@ -37,7 +32,8 @@ def in_street(peer: Peer, circle: Circle, now_ms: float, old_count: int = 0) -> 
         old = queries.latest_old(peer, one, now_ms, old_count)
         return old + queries.in_circle(peer, one, now_ms)
 
-    earlier = [each for old in earlier_circles(peer, circle) for each in polls_of(old)]
+    earlier_circles = peer.circles.community(circle).before(circle)
+    earlier = [each for old in earlier_circles for each in polls_of(old)]
     own = polls_of(circle)
     return [*own, *not_repeated(peer, earlier, own + earlier)] if earlier else own
 
@@ -75,9 +71,9 @@ def is_answered_again(peer: Peer, tally: Tally) -> bool:
 
 def left_behind(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     """Return the open polls that a circle should ask again as a continuation, and has not."""
-    if earlier_circles(peer, new):
+    if peer.circles.community(new).before(new):
         return [each for each in _still_open(peer, new, now_ms) if not _stays(each)]
-    old = peer.circles.get(new.continues) if new.continues else None
+    old = next(iter(continued_circles(peer, new)), None)
     if old is None:
         return []
     still_open = queries.select(peer, queries.in_circle(peer, old, now_ms), "open", now_ms)
@@ -121,30 +117,31 @@ def check_close(peer: Peer, tally: Tally) -> None:
 
 def awaited(peer: Peer, tally: Tally) -> Sequence[FeedId]:
     """Return who can answer a poll, without the keys that a continuation has replaced."""
-    later = later_circles(peer, tally.circle) if tally.circle else []
-    replaced = {feed for each in later for feed in each.replaced}
+    replaced = peer.circles.community(tally.circle).replaced if tally.circle else {}
     return [feed for feed in queries.electors(tally) if feed not in replaced]
 
 
 def not_answered_again(peer: Peer, tally: Tally) -> list[FeedId]:
     """Return who has answered only a poll's original, or only with a key that was replaced."""
-    street = [tally, *queries.originals(peer, tally)]
-    circles = [each.circle for each in reversed(street) if each.circle]
-    earlier = _of_replaced_keys(tally) + [each for old in street[1:] for each in old.count.answers]
-    people = {_person(each, circles)[0] for each in earlier if each.vote}
+    community = _community_after_a_move(peer, tally)
+    if community is None:
+        return []
+    in_originals = (each for old in queries.originals(peer, tally) for each in old.count.answers)
+    earlier = [*_of_replaced_keys(tally, community), *in_originals]
+    people = {_person(each, community)[0] for each in earlier if each.vote}
     people -= {each.author for each in tally.messages.answers}
-    return sorted(feed for feed in people if not _is_gone(feed, circles[-1]))
+    return sorted(feed for feed in people if _may_come(feed, community))
 
 
 def not_back(peer: Peer, tally: Tally) -> list[FeedId]:
     """Return who could answer a poll's original, and has yet to join the continuation."""
-    street = [tally, *queries.originals(peer, tally)]
-    circles = [each.circle for each in reversed(street) if each.circle]
-    people: set[FeedId] = set()
-    for each in circles:
-        people = {each.newest_key(feed) for feed in people}
-        people = {feed for feed in people if not _is_gone(feed, each)}.union(each.remaining())
-    return sorted(people.difference(queries.electors(tally)))
+    community = _community_after_a_move(peer, tally)
+    if community is None:
+        return []
+    old_circles = (old.circle for old in queries.originals(peer, tally) if old.circle)
+    people = {community.replaced.get(f, f) for old in old_circles for f in old.remaining()}
+    absent = people.difference(queries.electors(tally))
+    return sorted(feed for feed in absent if _may_come(feed, community))
 
 
 def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
@@ -152,34 +149,34 @@ def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
 
     A person whose key was replaced has answered if the new key has.
     """
-    if not tally.poll.kind.traits.has_slots:
+    community = _community_after_a_move(peer, tally) if tally.poll.kind.traits.has_slots else None
+    if community is None:
         return {}
     found: dict[int, list[SignedAnswer]] = {}
     street = [tally, *queries.originals(peer, tally)]
-    circles = [each.circle for each in reversed(street) if each.circle]
     answered: set[tuple[FeedId, str]] = set()
-    for each in _of_replaced_keys(tally):
-        answered.add(_person(each, circles))
+    for each in _of_replaced_keys(tally, community):
+        answered.add(_person(each, community))
         for slot in sorted(rota.slots_of(each)):
             found.setdefault(slot, []).append(each)
     for new, old in pairwise(street):
-        answered |= {_person(each, circles) for each in new.messages.answers}
+        answered |= {_person(each, community) for each in new.messages.answers}
         slots = repeats.shared_slots(old.poll, tally.poll)
         for each in old.count.answers:
-            person = _person(each, circles)
-            if person not in answered and not _is_gone(person[0], circles[-1]):
+            person = _person(each, community)
+            if person not in answered and _may_come(person[0], community):
                 for slot in sorted(rota.slots_of(each) & slots.keys()):
                     found.setdefault(slots[slot], []).append(each)
     return found
 
 
-def _of_replaced_keys(tally: Tally) -> list[SignedAnswer]:
+def _of_replaced_keys(tally: Tally, community: Community) -> list[SignedAnswer]:
     """Return the last answers of replaced keys, until the member's new key has answered."""
     circle = tally.circle
     if circle is None or not circle.replaced:
         return []
     answers = sorted(tally.messages.answers, key=lambda each: each.statement.claimed_ms)
-    last = {_person(each, [circle]): each for each in answers}
+    last = {_person(each, community): each for each in answers}
     return [e for (feed, _), e in last.items() if feed != e.author and feed in circle.members]
 
 
@@ -240,7 +237,8 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
         yield Note("had-slots", people)
     if tally.circle is None or tally.poll.origin is None:
         return
-    places = {tally.circle.id, *(each.id for each in earlier_circles(peer, tally.circle))}
+    earlier_circles = peer.circles.community(tally.circle).before(tally.circle)
+    places = {tally.circle.id, *(each.id for each in earlier_circles)}
     for copy in queries.copies_of(peer, tally.poll):
         if copy.poll.circle in places and copy.closer and _is_stuck(peer, copy):
             yield Note(
@@ -256,13 +254,15 @@ def _could_keep_slots(peer: Peer, tally: Tally) -> list[FeedId]:
 
 def _is_decided_again(peer: Peer, tally: Tally) -> bool:
     """Return whether a closed poll's repetition has a verdict too."""
-    later = later_circles(peer, tally.circle) if tally.circle and tally.verdict else []
+    if tally.circle is None or tally.verdict is None:
+        return False
+    later = peer.circles.community(tally.circle).after(tally.circle)
     similar = (each for new in later for each in queries.similar_in(peer, new, tally))
     return any(each.verdict and repeats.original_key(each) in tally.versions for each in similar)
 
 
 def _in_earlier(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
-    circles = earlier_circles(peer, new)
+    circles = peer.circles.community(new).before(new)
     return [each for old in circles for each in queries.in_circle(peer, old, now_ms)]
 
 
@@ -304,20 +304,30 @@ def _is_closed_by_former_deputy(peer: Peer, tally: Tally, circle: Circle) -> boo
     )
 
 
-def _person(answer: SignedAnswer, circles: Sequence[Circle]) -> tuple[FeedId, str]:
-    """Return the guest of an answer, and its author's key after some circles' replacements."""
-    feed = answer.author
-    for each in circles:
-        feed = each.newest_key(feed)
-    return feed, answer.guest.casefold()
+def _community_after_a_move(peer: Peer, tally: Tally) -> Community | None:
+    """Return the community of a poll; None unless its circle continues one or replaces a key."""
+    circle = tally.circle
+    if circle is None or not (circle.continues or circle.replaced):
+        return None
+    return peer.circles.community(circle)
 
 
-def _is_gone(feed: FeedId, circle: Circle) -> bool:
-    return feed not in circle.members and (feed in circle.refused or feed in circle.ever_members)
+def _person(answer: SignedAnswer, community: Community) -> tuple[FeedId, str]:
+    """Return the newest key of an answer's author, and its guest."""
+    return community.replaced.get(answer.author, answer.author), answer.guest.casefold()
+
+
+def _may_come(feed: FeedId, community: Community) -> bool:
+    """Return whether somebody who was in a continued circle is here, or may still join."""
+    standing = community.member(feed).standing
+    # Those who have not joined an ordinary member's continuation are strangers to it.
+    if standing == "stranger":
+        return not any(feed in circle.refused for circle in community.line)
+    return standing == "here"
 
 
 def _is_stuck(peer: Peer, tally: Tally) -> bool:
     """Return whether a poll is an open copy in a circle that its deputy has continued."""
     if tally.poll.origin is None or tally.state != OPEN or tally.withdrawal:
         return False
-    return tally.circle is not None and continuation(peer, tally.circle) is not None
+    return tally.circle is not None and peer.circles.is_continued(tally.circle)

@@ -6,7 +6,7 @@ from lichen.apps.circles import copies, queries, rules
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.membership.access import is_excluded
-from lichen.apps.circles.membership.stewardship import is_in_street, is_undone
+from lichen.apps.circles.membership.stewardship import is_undone
 from lichen.apps.circles.polls.deadlines import last_written_ms
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.rules import CHECKED, OPEN, Tally
@@ -36,7 +36,7 @@ def street_refusal(peer: Peer, tally: Tally) -> Refusal | None:
         return "undone"
     is_for_seat = rules.voter_of(tally.poll, tally.circle, peer.id) not in (None, peer.id)
     child = peer.circles.get(tally.circle.seats[peer.id]) if is_for_seat else None
-    if child is not None and not is_in_street(peer, child, peer.id):
+    if child is not None and not peer.circles.community(child).is_here(peer.id):
         return "seat-left"
     if queries.asked_again(peer, tally):
         return "asked-again"
@@ -120,7 +120,7 @@ def _delegate_refusal(peer: Peer, tally: Tally, parent: Circle, now_ms: float) -
     """Return "delegate" if the poll is in the owner's own circle or can go there, else why not."""
     child = peer.circles.get(parent.seats[peer.id])
     asked = {each.poll.circle for each in queries.copies_of(peer, tally.poll)}
-    if child is not None and not is_in_street(peer, child, peer.id):
+    if child is not None and not peer.circles.community(child).is_here(peer.id):
         return "seat-left"
     if child is None or child.id in asked:
         return "delegate"
