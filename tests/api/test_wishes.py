@@ -19,7 +19,8 @@ OTHERS = """
 activity.dismissRequests activity.hook activity.list activity.markRead activity.notifyChat
 activity.openRequest activity.requests activity.threads add backlinks.read blobs.attach
 blobs.changes blobs.createWants blobs.pin blobs.rm blobs.room blobs.want bookmarks.list circles.get
-circles.list circles.minutes circles.people circles.previewReplacement conn.connect conn.disconnect
+circles.list circles.minutes circles.people circles.previewLeave circles.previewReplacement
+conn.connect conn.disconnect
 conn.forget createWriteStream del ebt.block ebt.request friends.stream gatherings.reminders
 git.defaultBranch git.forget git.forks git.get git.issues.list git.issues.missing git.issues.read
 git.list git.log

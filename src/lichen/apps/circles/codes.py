@@ -86,6 +86,7 @@ PollNote = Literal[
 CircleNote = Literal[
     "ask-above",
     "ask-seat",
+    "asker-gone",
     "awaited",
     "blocked",
     "blocks-you",
@@ -93,6 +94,7 @@ CircleNote = Literal[
     "closed-before",
     "continued",
     "counted-former",
+    "counted-replaced",
     "delegate-above",
     "deputy-continues",
     "excluded",

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from lichen.feed.circles import Circle, feeds_in
+from lichen.feed.communities import Community
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
 
@@ -80,6 +81,18 @@ def removal_of(circle: Circle, feed: FeedId) -> Statement | None:
     if entry is None or entry.author == feed or entry.content.get("left") is True:
         return None
     return entry
+
+
+def removal_from(community: Community, circle: Circle, feed: FeedId) -> Statement | None:
+    """Return ``removal_of``, or the entry that removes somebody who had yet to follow a deputy."""
+    if feed in circle.ever_members:
+        return removal_of(circle, feed)
+    if feed not in circle.refused or feed in circle.replaced:
+        return None
+    if last_listing(community.before(circle), feed) is None:
+        return None  # an applicant who was declined
+    entries = (entry.statement for entry in reversed(circle.minutes))
+    return next((entry for entry in entries if feed in feeds_in(entry.content.get("remove"))), None)
 
 
 def last_listing(circles: Sequence[Circle], feed: FeedId) -> Circle | None:

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, current, lists, queries
 from lichen.apps.circles.content import POLL, kind_of
+from lichen.apps.circles.departures import last_listing
 from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.membership.results import name_of, seat_name
 from lichen.apps.circles.polls.results import poll_summary, shown_ms
@@ -147,12 +148,17 @@ def _changes(
     now = set(new.members)
     excluded = set(excluded_by(entry))
     removed = [f for f in feeds_in(content.get("remove")) if f not in {*excluded, *replaced}]
+    # Somebody who has yet to follow a deputy is a member of the street, and no applicant.
+    outsiders = [feed for feed in removed if feed not in was]
+    earlier = peer.circles.community(circle).before(circle) if outsiders else ()
+    not_followed = {feed for feed in outsiders if last_listing(earlier, feed)}
+    gone = (was - now - excluded) | (not_followed - now)
     people = {
         "admitted": [feed for feed in new.members if feed not in was],
-        "left" if content.get("left") is True else "removed": sorted(was - now - excluded),
+        "left" if content.get("left") is True else "removed": sorted(gone),
         "excluded": sorted(excluded - replaced.keys()),
         "old-excluded": sorted(excluded & replaced.keys()),
-        "declined": [feed for feed in removed if feed not in was],
+        "declined": [feed for feed in outsiders if feed not in gone],
         "unseated": [feed for feed in old.seats if feed in now and feed not in new.seats],
         "steward": [new.steward] if new.steward != old.steward else [],
     }

@@ -1,6 +1,6 @@
 """The app's items in Activity: polls, reminders, results and requests to join."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from lichen.apps.circles import queries
 from lichen.apps.circles.events import News
@@ -8,6 +8,7 @@ from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership import notices, results, stewardship
 from lichen.apps.circles.membership.news import (
     circle_news,
+    deputy_news,
     edit_news,
     leave_news,
     pin_news,
@@ -23,9 +24,12 @@ from lichen.apps.circles.polls.keep import lost_slots
 from lichen.apps.circles.polls.news import poll_news
 from lichen.apps.circles.rules import Tally
 from lichen.feed.boxes.hidden import Hidden
-from lichen.sdk import ActivityItem, Circle, FeedId, Peer, SocialNetwork, network_of
+from lichen.sdk import ActivityItem, Circle, FeedId, MsgId, Peer, SocialNetwork, network_of
 from lichen.sdk.web import title_of
 from lichen.words import N_
+
+_OWN_ACTS = ("asked", "outcome", "corrected", "extended", "replaced")
+"""The events of a poll that are no news to their author, and so none to the author's new key."""
 
 
 class _Row(Hidden, frozen=True):
@@ -37,6 +41,8 @@ class _Row(Hidden, frozen=True):
     has_dates: bool = False
     """The text quotes the labels of shifts, whose dates a page makes readable."""
     is_request: bool = False
+    person: FeedId | None = None
+    """The newest key of the cause's author, if a steward has replaced that key."""
 
 
 def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
@@ -44,6 +50,8 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     joined = peer.circles.joined()
     # An undone continuation no longer holds, so its only news is that it was undone.
     circles = [each for each in joined if not stewardship.is_undone(peer, each)]
+    # A continuation pins the old circle's notice again, which is news only once.
+    homes = [each for each in circles if not stewardship.followed(peer, each)]
     network = network_of(peer, peer.id)
     rows = [
         *_member_rows(peer, circles),
@@ -51,7 +59,7 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         *_removal_rows(peer),
         *_undo_rows(peer, joined),
         *_vacancy_rows(peer, circles),
-        *_pin_rows(peer, circles, network),
+        *_pin_rows(peer, homes, network),
         *_poll_rows(peer, network, now_ms),
         *_free_shift_rows(peer, network, now_ms),
         *_lost_slot_rows(peer, circles, now_ms),
@@ -71,7 +79,7 @@ def _item(row: _Row) -> ActivityItem:
     return ActivityItem(
         id=f"{news.what} {news.cause.key}",
         message=news.cause.key,
-        author=news.cause.author,
+        author=row.person or news.cause.author,
         sentence=news.sentence,
         text=row.text,
         path=row.path,
@@ -92,6 +100,7 @@ def _member_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
         for news in circle_news(peer, circle):
             yield _about(circle, news, is_request=_is_request(peer, circle, news))
         yield from (_about(circle, news, "/minutes") for news in leave_news(peer, circle))
+        yield from (_about(circle, news, "/minutes") for news in deputy_news(peer, circle))
 
 
 def _is_request(peer: Peer, circle: Circle, news: News) -> bool:
@@ -108,7 +117,7 @@ def _poster_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
 
 def _removal_rows(peer: Peer) -> Iterator[_Row]:
     # Former circles too, since it may be the owner who was removed.
-    for circle in peer.circles.of(peer.id):
+    for circle in stewardship.own_circles_and_continuations(peer):
         yield from (_about(circle, news, "/minutes") for news in removal_news(peer, circle))
 
 
@@ -136,12 +145,18 @@ def _pin_rows(peer: Peer, circles: Sequence[Circle], network: SocialNetwork) -> 
 
 
 def _poll_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Iterator[_Row]:
+    replaced_in: dict[MsgId | None, Mapping[FeedId, FeedId]] = {}
     for tally in queries.without_requests(peer, now_ms):
+        if tally.poll.circle not in replaced_in:
+            replaced_in[tally.poll.circle] = peer.replacements(tally.circle)
         for news in poll_news(peer, tally, now_ms):
+            person = replaced_in[tally.poll.circle].get(news.cause.author)
+            if person == peer.id and news.what in _OWN_ACTS:
+                continue
             if not _is_hidden(tally, news, network):
                 # A result concerns the owner whoever has asked, so a block hides only the title.
                 title = "" if tally.poll.asker in network.blocks else tally.text.title
-                yield _Row(news, title, poll_path(tally.poll.key))
+                yield _Row(news, title, poll_path(tally.poll.key), person=person)
 
 
 def _free_shift_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Iterator[_Row]:
@@ -171,7 +186,7 @@ def _lost_slot_rows(peer: Peer, circles: Sequence[Circle], now_ms: float) -> Ite
 
 def _replacement_rows(peer: Peer) -> Iterator[_Row]:
     # Former circles too, since it may be the owner's key that was replaced.
-    for circle in peer.circles.of(peer.id):
+    for circle in stewardship.own_circles_and_continuations(peer):
         for news, text, path in replacement_news(peer, circle):
             yield _Row(news, text, path)
 

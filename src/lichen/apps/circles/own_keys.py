@@ -24,8 +24,7 @@ def check_counted_once(peer: Peer, tally: Tally) -> None:
         return
     earlier = earlier_keys(peer, tally.circle).intersection(tally.circle.members)
     if any(each.author in earlier and each.is_personal for each in tally.latest.answers):
-        raise ApiError(
-            "refused",
-            N_("The answer of your old identity counts here, and each person counts once."),
-            N_("Ask the steward to admit you in place of your old identity."),
-        )
+        words = N_("The answer of your old identity counts here, and each person counts once.")
+        hint = N_("Ask the steward to admit you in place of your old identity.")
+        # A replacement in a deputy's continuation does not reach the old circle.
+        raise ApiError("refused", words, "" if peer.circles.is_continued(tally.circle) else hint)

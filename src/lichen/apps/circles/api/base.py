@@ -61,3 +61,5 @@ class CircleSummary(Result, frozen=True):
     """The members without those who have left, even if the minutes do not record that yet."""
     is_removed_later: bool = False
     """The owner was removed from its continuation, whatever their ``role`` is here."""
+    is_replaced: bool = False
+    """Another key has the owner's place, here or in an earlier or later circle."""

@@ -101,6 +101,10 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """Those of ``members`` who have left, which the minutes do not record yet."""
     key_change: KeyChange | None = None
     """Only for the steward. Null in the JSON of pages."""
+    can_write: bool = True
+    """False once the owner has left its group, or was removed from it for good."""
+    can_steward_write: bool = True
+    """The same for the steward, who can otherwise hand the circle over even after leaving it."""
 
 
 class Person(Result, frozen=True):
@@ -150,6 +154,35 @@ class Replacement(Result, frozen=True):
     """The circle continues another, in whose account the old key's balance stays."""
     overdue: list[str]
     """The titles of the questions that are closed first, so that the old key's answers count."""
+
+
+class Matter(Result, frozen=True):
+    """A poll or a post, with its title or its first words."""
+
+    message: MsgId
+    title: str
+
+
+class Leaving(Result, frozen=True):
+    """What the owner would leave behind in a circle and in those that it continues."""
+
+    circle: MsgId
+    is_deputy: bool
+    promises: list[Matter]
+    """The pledges and tasks in which others count on the owner."""
+    questions: list[Matter]
+    """The owner's open polls."""
+    earlier_keys: list[FeedId]
+    """The keys with which the owner was a member before. Only they can delete what they wrote."""
+    earlier_promises: list[Matter]
+    """The pledges, tasks and sign-ups in which others may still expect an earlier key."""
+    earlier_questions: list[Matter]
+    earlier_posts: list[Matter]
+    """The newest posts of earlier keys in the chat that are neither deleted nor hidden."""
+    earlier_post_count: int
+    hiding_circle: MsgId | None
+    """The circle whose steward can hide those posts. Null if nobody can, or there are none."""
+    hiding_steward: FeedId | None
 
 
 class ListCircles(StreamRequest[CircleSummary]):
@@ -246,6 +279,15 @@ class Join(CircleRequest):
     METHOD = "circles.join"
     seat: str | None = None
     """One of the owner's circles, for which the owner asks to be a delegate."""
+
+
+class PreviewLeave(Request[Leaving]):
+    """Return what the owner would leave behind in a circle, also under earlier keys."""
+
+    METHOD = "circles.previewLeave"
+    IS_PRIVATE = True
+    POSITIONAL = ("circle",)
+    circle: str
 
 
 class Leave(CircleRequest):

@@ -34,7 +34,7 @@ from lichen.apps.circles.commands.dialogue import (
 )
 from lichen.apps.circles.commands.people import people_command, profile_command
 from lichen.apps.circles.membership.key_change import refusal_of
-from lichen.apps.circles.membership.wording import CONTINUING, HIDING, ROLES, UNDONE
+from lichen.apps.circles.membership.wording import CONTINUING, HIDING, ROLES, UNDONE, hiding_advice
 from lichen.apps.circles.wording import Wording
 from lichen.sdk import ApiError, FeedId, Json
 from lichen.sdk.cli import (
@@ -208,7 +208,10 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
 @click.option(
     "--continues",
     metavar="CIRCLE",
-    help=_("Take the place of this circle. If the new one is private, invite its members."),
+    help=_(
+        "Take the place of this circle. If the new one is private, invite its members. If the "
+        "steward is the trouble, do not add --group: they could still shut you out of it."
+    ),
 )
 @click.option(
     "--invite",
@@ -318,6 +321,7 @@ async def leave_command(session: Session, circle: str, yes: bool) -> None:
         await _warn_of_reports(session.out, client, circle, [own.id], is_sure=yes)
         await _warn_of_slots(session.out, client, circle, [own.id], is_sure=yes)
         await _warn_of_unsettled(session.out, client, circle, is_sure=yes)
+        await _warn_of_what_stays(session.out, client, circle, own.id, is_sure=yes)
         await _warn_leaving_host(session.out, client, circle, is_sure=yes)
         await _publish(session, client, api.Leave(circle))
 
@@ -686,6 +690,48 @@ async def _warn_of_unsettled(out: Output, client: "Client", circle: str, *, is_s
         confirm(out, _("Go ahead?"), is_sure=is_sure)
 
 
+async def _warn_of_what_stays(
+    out: Output, client: "Client", circle: str, own: str, *, is_sure: bool
+) -> None:
+    """Ask before leaving as the deputy, with a promise, or with what an earlier key has left."""
+    try:
+        behind = await api.PreviewLeave(circle).call(client)
+    except ApiError:  # a missing warning must not keep anybody from leaving
+        return
+    warnings = []
+    if behind.is_deputy:
+        warnings.append(_("You are the deputy. Once you have left, the circle has none."))
+    for heading, polls in (
+        (_("Others count on your promise here:"), behind.promises),
+        (
+            _("Others may still expect what you promised with your old identity. Tell them:"),
+            behind.earlier_promises,
+        ),
+        (_("Your old identity asked these, and they stay open:"), behind.earlier_questions),
+    ):
+        if polls:
+            warnings.append(f"{heading} {_titles(polls)}")
+    if behind.earlier_posts:
+        steward = behind.hiding_steward
+        say = await wording_for(client, steward, behind.circle)
+        advice = hiding_advice(say.people([steward]) if steward else None, is_own=steward == own)
+        count = WORDS.number(behind.earlier_post_count)
+        warnings += [
+            _("You cannot delete the messages, offers or profile of your old identity."),
+            _("Its messages in the chat: {n}").format(n=count),
+            _titles(behind.earlier_posts),
+            WORDS.translate(advice),
+        ]
+    for warning in warnings:
+        out.alert(warning)
+    if warnings:
+        confirm(out, _("Go ahead?"), is_sure=is_sure)
+
+
+def _titles(matters: Sequence[api.Matter]) -> str:
+    return "; ".join(f"{safe_line(e.title, 60)} ({short_id(e.message)})" for e in matters)
+
+
 async def _warn_leaving_host(out: Output, client: "Client", circle: str, *, is_sure: bool) -> None:
     """Ask before a host leaves the circle of their members or their poster."""
     if (await api.GetCircle(circle).call(client)).is_host:
@@ -726,9 +772,10 @@ async def _publish(
 
 def _suggest_next(out: Output, one: api.CircleDetails) -> None:
     codes = {each.code for each in one.notes}
-    if "excluded" in codes:
+    if "excluded" in codes or not one.can_write:
         return
-    if "steward-left" in codes and one.role == "member":
+    continued = [e.new for e in one.moves if e.is_by_deputy and e.old.id == one.id]
+    if "steward-left" in codes and one.role == "member" and one.can_steward_write:
         out.info(_("Ask the steward first, who may still be able to hand the circle to a member."))
     if one.reverted_to:
         suggest(out, one.reverted_to, "circle join ID" if "rejoin" in codes else "circle show ID")
@@ -743,6 +790,8 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
         suggest(out, one.id, "circle create NAME --continues ID")
     elif "ask-seat" in codes and one.parent and one.parent_name:
         suggest(out, one.parent, f"circle join ID --seat {one.id[:ID_CHARACTERS]}")
+    elif continued and (one.role in ("outsider", "listed") or one.is_replaced):
+        suggest(out, continued[0].id, "circle show ID")
     elif one.role in ("outsider", "listed"):
         suggest(out, one.id, "circle join ID")
     elif one.role == "steward" and any(each.may_replace for each in one.applicants):
@@ -761,6 +810,8 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
 
 
 def _role(circle: api.CircleSummary) -> str:
+    if circle.is_replaced and circle.role != "applicant":
+        return _("Another identity has your place.")
     if circle.is_removed_later:
         return _("The steward has removed you.")
     return WORDS.translate(ROLES[circle.role])

@@ -154,13 +154,13 @@ async def leave(peer: Peer, request: api.Leave) -> api.Done:
             words = N_("You are the steward of this circle.")
             raise ApiError("refused", words, N_("Hand it over to another member first."))
         made: list[MsgId] = []
-        for each in await asyncio.to_thread(_left_with, peer, circle):
+        for each in await asyncio.to_thread(left_with, peer, circle):
             if results.role_of(each, peer.id) != "outsider":
                 made += await _leave(peer, each)
         return api.Done(circle.id, made)
 
 
-def _left_with(peer: Peer, circle: Circle) -> list[Circle]:
+def left_with(peer: Peer, circle: Circle) -> list[Circle]:
     """Return the circles that are left together. An undone continuation is left alone."""
     if is_undone(peer, circle):
         return [circle]

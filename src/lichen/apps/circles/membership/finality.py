@@ -35,7 +35,7 @@ def check_entries(peer: Peer, circle: Circle, entries: Sequence[Content]) -> Non
             )
             raise ApiError("refused", CONTINUED, hint)
         if deputy in feeds_in(entry.get("remove")) and deputy not in until_in(entry):
-            raise ApiError("refused", CONTINUED, _way_out(peer, circle, later[-1]))
+            raise ApiError("refused", CONTINUED, _way_out(peer, circle, later))
         if "deputy" in entry:
             command = f"lichen circle deputy {key} WHO"
             hint = N_("The new circle's steward names its deputy: {command}", command=command)
@@ -66,9 +66,11 @@ def departures(peer: Peer, circle: Circle) -> list[FeedId]:
     return [feed for feed in leavers if new is None or feed != new.founder]
 
 
-def _way_out(peer: Peer, circle: Circle, latest: Circle) -> Phrase:
+def _way_out(peer: Peer, circle: Circle, later: Sequence[Circle]) -> Phrase:
     if access.removal_obstacle(peer, circle) is None:
         command = f"lichen circle remove {circle.id[:9]} WHO --for-good"
         return N_("Only removing the deputy for good undoes it: {command}", command=command)
+    # Only somebody who was in a circle can continue it.
+    latest = next((new for new in reversed(later) if peer.id in new.ever_members), circle)
     command = f"lichen circle create NAME --continues {latest.id[:9]}"
     return N_("To go on without the deputy: {command}", command=command)

@@ -11,6 +11,7 @@ from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.membership.actions import record, stewarded
 from lichen.apps.circles.membership.finality import CONTINUED
+from lichen.apps.circles.membership.stewardship import present
 from lichen.sdk import ApiError, Circle, MsgId, Peer, check_message_id, is_msg_id
 from lichen.words import N_
 
@@ -34,7 +35,8 @@ def hidden_with(peer: Peer, circle: Circle, key: MsgId) -> Sequence[MsgId]:
     """Return a message, and the offer that it announces. Raises ApiError if it cannot be hidden."""
     if peer.circles.is_continued(circle):
         raise ApiError("refused", CONTINUED)
-    if circle.group and not _leads_chat(peer, circle):
+    leading = _circle_of_chat(peer, circle.group) if circle.group else None
+    if circle.group and (leading is None or leading.id != circle.id):
         raise ApiError("refused", N_("This chat belongs to another circle."))
     opened = peer.private.get(key) if circle.group else None
     if opened and opened.group == circle.group and opened.content.get("type") in HIDEABLE:
@@ -53,9 +55,17 @@ def hidden_with(peer: Peer, circle: Circle, key: MsgId) -> Sequence[MsgId]:
     return [key]
 
 
-def _leads_chat(peer: Peer, circle: Circle) -> bool:
-    """Return whether a circle's minutes are the ones that count for the chat of its group."""
-    circles = circles_in_force(peer, circle.readers)
-    info = peer.groups.get(circle.readers)
+def hiding_circle(peer: Peer, group: str) -> Circle | None:
+    """Return the circle whose steward can hide a group's messages; None if nobody here can."""
+    circle = _circle_of_chat(peer, group)
+    if circle is None or peer.circles.is_continued(circle):
+        return None
+    return circle if circle.steward in present(peer, circle) else None
+
+
+def _circle_of_chat(peer: Peer, group: str) -> Circle | None:
+    """Return the circle whose minutes count for the chat of a group."""
+    circles = circles_in_force(peer, group)
+    info = peer.groups.get(group)
     first = first_by(circles, info.creator) if info else None
-    return first is not None and current(first, circles, peer.id).id == circle.id
+    return current(first, circles, peer.id) if first else None

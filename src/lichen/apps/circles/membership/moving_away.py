@@ -13,6 +13,7 @@ from lichen.appkit.moving_away import Plan, next_change, read_plan, save_plan, u
 from lichen.appkit.own_posts import require_own_feed_indexed, standing_posts
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, finality
+from lichen.apps.circles.membership.leaving import listed_circles
 from lichen.apps.circles.paths import MOVING_AWAY
 from lichen.feed.circles import MEMBER
 from lichen.feed.member_profiles import MemberProfile, encode_profile
@@ -95,6 +96,7 @@ async def _carry_out(peer: Peer, plan: Plan) -> None:
         if read_plan(peer) != plan:
             return  # the owner has stopped it
         await actions.leave(peer, api.Leave(circle.id))
+        await _leave_origins(peer, circle)
         if plan.leaves_chat and not await _is_chat_needed(peer, circle):
             await peer.groups.leave(circle.readers)
     has_others = await asyncio.to_thread(other_circles, peer, await _indexed(peer, plan))
@@ -109,11 +111,23 @@ async def _indexed(peer: Peer, plan: Plan) -> Circle:
     return await actions.indexed(peer, plan.circle)
 
 
+async def _leave_origins(peer: Peer, circle: Circle) -> None:
+    """Leave the circles in the same group that an ordinary member has continued with a circle.
+
+    The owner would otherwise keep a vote and shifts there after leaving their chat.
+    """
+    community = await asyncio.to_thread(peer.circles.community, circle)
+    for origin in community.origins:
+        is_listed = origin.id in community.ids
+        if is_listed and not await asyncio.to_thread(finality.needs_heir, peer, origin):
+            await actions.leave(peer, api.Leave(origin.id))
+
+
 async def _clear_profile(peer: Peer, plan: Plan) -> None:
     """Clear it in the earlier circles too, whose pages show their own."""
     async with peer.circles.lock:
         community = await asyncio.to_thread(peer.circles.community, await _indexed(peer, plan))
-        for each in community.line:
+        for each in listed_circles(community):
             has_profile = each.profiles.get(peer.id, MemberProfile()) != MemberProfile()
             if has_profile and await asyncio.to_thread(peer.circles.is_open, each):
                 cleared = {"type": MEMBER, **encode_profile(MemberProfile())}

@@ -2,12 +2,15 @@
 
 from collections.abc import Iterator
 
-from lichen.apps.circles.departures import removal_of
+from lichen.apps.circles.departures import removal_from
 from lichen.apps.circles.events import NAME, News, since
 from lichen.apps.circles.membership import access, notices, results, stewardship
 from lichen.feed.circles import excluded_by, replaced_by
 from lichen.sdk import Circle, Peer, Statement
 from lichen.words import N_
+
+DEPUTY_MEMBERS_MIN = 5
+"""The size from which a steward is asked to name a deputy."""
 
 
 def circle_news(peer: Peer, circle: Circle) -> Iterator[News]:
@@ -39,14 +42,36 @@ def circle_news(peer: Peer, circle: Circle) -> Iterator[News]:
             yield since("continued", new.minutes[0].statement, words)
 
 
+def deputy_news(peer: Peer, circle: Circle) -> Iterator[News]:
+    """Ask the steward to name a deputy, at the first entry that gives them enough members.
+
+    A steward who has had a deputy knows the office, and is not asked.
+    """
+    if circle.steward != peer.id or circle.ever_deputies:
+        return
+    if len(circle.remaining()) < DEPUTY_MEMBERS_MIN:
+        return
+    for entry in circle.minutes:
+        if entry.state.steward == peer.id and len(entry.state.members) >= DEPUTY_MEMBERS_MIN:
+            words = N_("Name a deputy, who can continue your circle if you are ever gone")
+            yield since("no-deputy", entry.statement, words)
+            return
+
+
 def leave_news(peer: Peer, circle: Circle) -> Iterator[News]:
     """Yield who has left since the owner came. In a public circle, only the steward is told."""
-    is_steward = circle.steward == peer.id
-    if not (is_steward or circle.group) or peer.circles.is_continued(circle):
+    community = peer.circles.community(circle)
+    steward = community.latest.steward
+    if not (steward == peer.id or circle.group):
         return
+    own_keys = {peer.id, *community.own_earlier}
+    # A leave is told once: from the latest circle that has had the person.
+    told_later = {feed for new in community.after(circle) for feed in new.ever_members}
     for feed, notice in circle.leaves().items():
         # ``vacancy_news`` has the steward's.
-        if feed not in (peer.id, circle.steward) and peer.id in circle.members_known_to(notice):
+        if feed in own_keys or feed == steward or feed in told_later or community.is_here(feed):
+            continue
+        if own_keys.intersection(circle.members_known_to(notice)):
             yield since("left", notice, N_("{name} left a circle", name=NAME))
 
 
@@ -76,7 +101,7 @@ def vacancy_news(peer: Peer, circle: Circle) -> Iterator[News]:
 
 def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
     """Yield the owner's removal, and each removal for good while the owner was a member."""
-    if removal := removal_of(circle, peer.id):
+    if removal := removal_from(peer.circles.community(circle), circle, peer.id):
         words = N_("{name} removed you from a circle", name=NAME)
         if "moved" in removal.content:
             words = N_(

@@ -9,13 +9,14 @@ from lichen.appkit.hosts import is_host_in
 from lichen.appkit.successors import claimed_predecessor
 from lichen.apps.circles import api, queries, rota
 from lichen.apps.circles.api import Note
-from lichen.apps.circles.departures import removal_of
+from lichen.apps.circles.departures import removal_from
 from lichen.apps.circles.membership import delegation, finality
 from lichen.apps.circles.membership.access import hosted_members, is_excluded, key_notes
 from lichen.apps.circles.membership.blocks import block_notes, cut_off_notes
 from lichen.apps.circles.membership.invitations import invited_to
 from lichen.apps.circles.membership.notices import notice_of, pin_notes
 from lichen.apps.circles.membership.stewardship import (
+    can_write,
     is_undone,
     must_rejoin,
     not_moved,
@@ -25,7 +26,7 @@ from lichen.apps.circles.rules import OPEN
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import full_helpers
-from lichen.sdk import BLOCKS, Circle, Peer, clean_line
+from lichen.sdk import BLOCKS, Circle, Community, Peer, clean_line
 
 
 def name_of(circle: Circle | None) -> str:
@@ -45,6 +46,7 @@ def role_of(circle: Circle, own: FeedId) -> str:
 def circle_summary(peer: Peer, circle: Circle) -> api.CircleSummary:
     """Return the summary of a circle."""
     old = peer.circles.reverted_to(circle)
+    community = peer.circles.community(circle)
     return api.CircleSummary(
         id=circle.id,
         name=name_of(circle),
@@ -56,15 +58,27 @@ def circle_summary(peer: Peer, circle: Circle) -> api.CircleSummary:
         parent=circle.parent,
         is_continued=peer.circles.is_continued(circle),
         reverted_to=old.id if old else None,
-        is_removed_later=_is_removed_later(peer, circle),
+        is_removed_later=_is_removed_later(community, circle, peer.id),
+        is_replaced=peer.id in community.replaced,
     )
 
 
-def _is_removed_later(peer: Peer, circle: Circle) -> bool:
+def _is_removed_later(community: Community, circle: Circle, own: FeedId) -> bool:
     """Return whether the owner was removed from a continuation, and has not asked to join again."""
-    later = peer.circles.community(circle).after(circle)
-    is_removed = any(removal_of(each, peer.id) for each in later)
-    return is_removed and not any(each.has_joined(peer.id) for each in later)
+    later = community.after(circle)
+    is_removed = any(removal_from(community, each, own) for each in later)
+    return is_removed and not any(each.has_joined(own) for each in later)
+
+
+def _is_removed(peer: Peer, circle: Circle) -> bool:
+    """Return whether the owner was removed from a circle, or from the last one before it."""
+    community = peer.circles.community(circle)
+    for each in (circle, *community.before(circle)):
+        if removal_from(community, each, peer.id):
+            return peer.id not in community.replaced
+        if peer.id in each.ever_members:
+            break
+    return False
 
 
 def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
@@ -103,21 +117,25 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         hosted=hosted_members(peer, circle),
         is_host=is_host_in(circle, peer.id),
         leavers=circle.leavers(),
+        can_write=can_write(peer, circle, peer.id),
+        can_steward_write=can_write(peer, circle, circle.steward),
     )
 
 
 def _notes(peer: Peer, circle: Circle) -> list[Note]:
+    is_writable = can_write(peer, circle, peer.id)
     if is_undone(peer, circle):
         if is_excluded(peer, circle):
             return [Note("undone"), Note("excluded")]
-        return [Note("undone"), *([Note("rejoin")] if must_rejoin(peer, circle) else [])]
+        can_rejoin = is_writable and must_rejoin(peer, circle)
+        return [Note("undone"), *([Note("rejoin")] if can_rejoin else [])]
     return [
         *steward_notes(peer, circle),
         *_leave_notes(peer, circle),
-        *delegation.notes(peer, circle),
+        *(delegation.notes(peer, circle) if is_writable else ()),
         *key_notes(peer, circle),
-        *pin_notes(peer, circle),
-        *([Note("removed")] if removal_of(circle, peer.id) else []),
+        *(pin_notes(peer, circle) if is_writable else ()),
+        *([Note("removed")] if _is_removed(peer, circle) else []),
         *feed_notes(peer, [*circle.members, *not_moved(peer, circle)]),
         *cut_off_notes(peer, circle),
         *fork_notes(peer, [circle.steward, *circle.remaining()]),
@@ -126,7 +144,9 @@ def _notes(peer: Peer, circle: Circle) -> list[Note]:
 
 def _leave_notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return a note that tells the steward whose leaving is not in the minutes yet."""
-    leavers = finality.departures(peer, circle) if circle.steward == peer.id else []
+    # The peer of a steward who has left records nothing more.
+    is_recording = circle.steward == peer.id and circle.has_joined(peer.id)
+    leavers = finality.departures(peer, circle) if is_recording else []
     others = [feed for feed in leavers if feed != peer.id]
     return [Note("left", others)] if others else []
 

@@ -10,6 +10,7 @@ from lichen.apps.circles.membership import (
     actions,
     deputies,
     hiding,
+    leaving,
     notices,
     pins,
     profiles,
@@ -47,6 +48,14 @@ async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
     )
 
 
+async def _preview_leave(peer: Peer, request: api.PreviewLeave) -> api.Leaving:
+    circle = await peer.circles.find(request.circle)
+    await folded(peer)
+    await notices.folded(peer, circle)
+    left = await asyncio.to_thread(actions.left_with, peer, circle)
+    return await asyncio.to_thread(leaving.preview, peer, circle, left, poll_actions.now_ms())
+
+
 async def _minutes(peer: Peer, request: api.Minutes) -> AsyncIterator[api.MinutesRow]:
     circle = await peer.circles.find(request.circle)
     await folded(peer)
@@ -61,6 +70,7 @@ METHODS = method_table(
     actions.create,
     actions.change,
     actions.join,
+    _preview_leave,
     actions.leave,
     actions.admit,
     replacement.preview,

@@ -19,6 +19,21 @@ def present(peer: Peer, circle: Circle) -> list[FeedId]:
     return [feed for feed in circle.remaining() if feed not in gone]
 
 
+def can_write(peer: Peer, circle: Circle, feed: FeedId) -> bool:
+    """Return whether somebody is still in a circle's group, if it has one.
+
+    A steward who has left only the circle can still write its minutes. One who moved away cannot.
+    """
+    if circle.group is None:
+        return True
+    if feed in peer.groups.keys.status(circle.group).removed:
+        return False
+    if feed == peer.id:
+        return peer.circles.is_open(circle)
+    info = peer.groups.get(circle.group)
+    return info is None or feed not in info.former
+
+
 def last_hand_over(circle: Circle) -> MinutesEntry | None:
     """Return the entry that made the steward; None if the founder has never handed over."""
     entries = reversed(circle.minutes)
@@ -104,6 +119,8 @@ def lacks_seat(peer: Peer, circle: Circle) -> bool:
     """Return whether the owner has taken on a circle with a parent, and not asked for its seat."""
     if circle.steward != peer.id or circle.parent is None:
         return False
+    if not circle.has_joined(peer.id) or peer.circles.is_continued(circle):
+        return False
     if _is_seat_left_behind(peer, circle):
         return True
     taken = last_hand_over(circle) or (circle.minutes[0] if circle.continues else None)
@@ -135,7 +152,7 @@ def may_ask_seat(peer: Peer, parent: Circle, child: Circle) -> bool:
 def vacancy_notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return that the steward has left or moved, and the way on."""
     if has_steward_left(peer, circle):
-        if circle.steward == peer.id and peer.circles.is_open(circle):
+        if circle.steward == peer.id and can_write(peer, circle, peer.id):
             return [Note("hand-on")]
         return [Note("steward-left", [circle.steward]), *_way_on(peer, circle)]
     if _has_moved(peer, circle.steward) and not peer.circles.is_continued(circle):
@@ -147,6 +164,8 @@ def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return what keeps the steward from acting, here or in the wider circle."""
     if later := peer.circles.community(circle).after(circle):
         if circle.steward != peer.id or key_status(peer, circle) is None:
+            return []
+        if not can_write(peer, circle, peer.id):
             return []
         has_left = [] if peer.id in present(peer, circle) else [Note("undo-left")]
         return [Note("undo", [each.founder for each in later]), *has_left]

@@ -101,6 +101,12 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             people=who,
         ),
         "counted-former": N_("Counted, but no longer in the circle: {people}", people=who),
+        "counted-replaced": N_(
+            "Counted, but pledged with an old identity, and so can no longer be changed. Ask "
+            "whether it still holds: {people}",
+            people=who,
+        ),
+        "asker-gone": N_("The person who asked is no longer a member."),
         "overdue-answer": N_(
             "{people} answered a question whose deadline has passed. That answer counts only if "
             "the question is closed before the removal.",
@@ -277,6 +283,15 @@ def replacement_cautions(*, was_removed: bool, leaves_balance: bool) -> list[Phr
     return [
         each for each, applies in ((removed, was_removed), (balance, leaves_balance)) if applies
     ]
+
+
+def hiding_advice(steward: str | None, *, is_own: bool) -> Phrase:
+    """Return who can hide the posts of the owner's earlier keys. ``steward`` is None if nobody."""
+    if steward is None:
+        return N_("Nobody can hide these messages, because the chat has no steward now.")
+    if is_own:
+        return N_("As the steward, you can hide these messages before you hand over.")
+    return N_("The steward, {name}, can hide these messages. Ask before you go.", name=steward)
 
 
 def closed_first(title: str) -> Phrase:

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Iterator
 
 from lichen.appkit.icalendar import MEDIA_TYPE, Event, encode_calendar
-from lichen.apps.circles import dates, rota, shifts
+from lichen.apps.circles import dates, queries, rota, shifts
 from lichen.apps.circles.pages.poll import tally_at
 from lichen.apps.circles.polls.moves import is_filled_again
 from lichen.apps.circles.rules import Tally
@@ -29,12 +29,16 @@ async def send_shifts(visit: Visit) -> Answer:
 
 
 def _events(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Event]:
-    """Yield an event for each shift. Its id stays when shifts are added, removed or renamed."""
+    """Yield an event for each shift. Its id stays when shifts are added, removed or renamed.
+
+    It also stays when a continuation asks the rota again, so that a calendar has each shift once.
+    """
     if rota.next_shift(tally, peer.id, now_ms) is None:
         return
     poll = tally.poll
     day_ends = dates.day_ends(poll)
     signed = signed_labels(poll)
+    first_key = [tally, *queries.originals(peer, tally)][-1].first_key
     ended = rota.ended(poll, now_ms)
     for answer in (each for each in tally.latest.answers if each.author == peer.id):
         for slot in sorted(rota.slots_of(answer) - ended):
@@ -43,7 +47,7 @@ def _events(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Event]:
             title = ": ".join(filter(None, [tally.title, shifts.slot_name(poll.options[slot])]))
             shift = digest_of([signed[slot], poll.starts[slot], answer.guest.casefold()])
             yield Event(
-                uid=f"{segment_of(tally.first_key)}-{shift}",
+                uid=f"{segment_of(first_key)}-{shift}",
                 changed_ms=now_ms,
                 title=f"{title} ({answer.guest})" if answer.guest else title,
                 start_ms=poll.starts[slot],

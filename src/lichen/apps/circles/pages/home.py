@@ -14,17 +14,18 @@ from lichen.appkit.forks import apart_in_circles, fork_warnings
 from lichen.appkit.member_names import member_faces
 from lichen.appkit.moving_away import read_plan
 from lichen.apps.circles import api, board, queries
-from lichen.apps.circles.departures import last_departures, removal_of
+from lichen.apps.circles.departures import last_departures, removal_from
 from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.blocks import request_notes
 from lichen.apps.circles.membership.results import circle_summary
+from lichen.apps.circles.membership.stewardship import own_circles_and_continuations
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.polls.cards import Card, card_of, with_unheard
 from lichen.apps.circles.polls.moves import shown_in
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import MsgId
 from lichen.sdk import Circle, JsonValue, Peer, Statement, network_of
 from lichen.sdk.web import Shown, Visit, digest_of, segment_of
 
@@ -151,8 +152,8 @@ def _removed_from(peer: Peer, now_ms: float) -> list[api.CircleSummary]:
     """Return the circles from which the owner was lately removed, and has not asked again."""
     return [
         circle_summary(peer, each)
-        for each in peer.circles.of(peer.id)
-        if (entry := _removal(each, peer.id))
+        for each in own_circles_and_continuations(peer)
+        if (entry := _removal(peer, each))
         if now_ms < entry.received_ms + STALE_MS
     ]
 
@@ -167,10 +168,15 @@ def _taken_over(peer: Peer, circles: Sequence[Circle], now_ms: float) -> list[ap
     ]
 
 
-def _removal(circle: Circle, own: FeedId) -> Statement | None:
+def _removal(peer: Peer, circle: Circle) -> Statement | None:
+    own = peer.id
     if own in circle.removals.excluded and own not in circle.replaced:
         return last_departures(circle).get(own)
-    return None if circle.has_joined(own) else removal_of(circle, own)
+    if circle.has_joined(own):
+        return None
+    community = peer.circles.community(circle)
+    is_back = own in community.replaced or any(e.has_joined(own) for e in community.after(circle))
+    return None if is_back else removal_from(community, circle, own)
 
 
 def _quiet(peer: Peer, circles: Sequence[Circle]) -> list[api.CircleSummary]:

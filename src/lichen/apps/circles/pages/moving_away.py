@@ -1,6 +1,7 @@
 """The page “I am moving away”: what that ends and leaves behind, and how far it has come."""
 
 import asyncio
+from collections.abc import Iterable, Sequence
 
 from lichen.appkit.chat_list import chat_items
 from lichen.appkit.forms import by_act, form_page, shown_form
@@ -8,8 +9,9 @@ from lichen.appkit.hosts import is_host_in, leaving_warnings
 from lichen.appkit.moving_away import Plan, asking_browser, organised_in, read_plan, save_plan
 from lichen.appkit.own_circles import own_circles
 from lichen.appkit.own_posts import standing_posts
-from lichen.apps.circles import queries, rota
-from lichen.apps.circles.membership import finality, moving_away, results
+from lichen.apps.circles import api
+from lichen.apps.circles.membership import finality, leaving, moving_away, results
+from lichen.apps.circles.membership.wording import hiding_advice
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.paths import MOVING_AWAY, poll_path
 from lichen.apps.circles.polls.results import poll_summary
@@ -161,6 +163,9 @@ async def _form_data(visit: Visit, departure: Departure) -> dict[str, object]:
     circle = departure.circle
     await folded(peer)
     posts = await asyncio.to_thread(standing_posts, peer, circle.readers)
+    circles = leaving.listed_circles(await asyncio.to_thread(peer.circles.community, circle))
+    behind = await asyncio.to_thread(leaving.preview, peer, circle, circles, visit.now * 1000)
+    of_apps = [{"path": e.path, "title": e.title} for e in await organised_in(visit, circle)]
     is_host = is_host_in(circle, peer.id)
     return {
         "key": circle.id,
@@ -170,9 +175,11 @@ async def _form_data(visit: Visit, departure: Departure) -> dict[str, object]:
         "must_hand_over": await asyncio.to_thread(finality.needs_heir, peer, circle),
         "hosting": leaving_warnings(is_final=departure.leaves_chat) if is_host else [],
         "unsettled": departure.unsettled,
-        "shifts": await asyncio.to_thread(_shifts, visit, circle),
-        "promises": await asyncio.to_thread(_promises, visit, circle),
-        "organised": await _organised(visit, circle),
+        "shifts": await asyncio.to_thread(_shifts, visit, circles),
+        "promises": _links(behind.promises),
+        "organised": [*of_apps, *_links(behind.questions)],
+        "is_deputy": behind.is_deputy,
+        "earlier": await _earlier(visit, circle, behind) if behind.earlier_keys else None,
         "others": _named(departure.others),
         "post_count": len(posts) if departure.owns_chat else 0,
         "leaves_chat": departure.leaves_chat,
@@ -180,41 +187,37 @@ async def _form_data(visit: Visit, departure: Departure) -> dict[str, object]:
     }
 
 
-async def _organised(visit: Visit, circle: Circle) -> list[dict[str, str]]:
-    """Return the owner's open questions, and what they organise in other apps."""
+async def _earlier(visit: Visit, circle: Circle, behind: api.Leaving) -> dict[str, object]:
+    """Return what the owner's earlier keys have left, and who can hide their posts."""
     peer = visit.peer
-    now_ms = visit.now * 1000
-    tallies = await asyncio.to_thread(lambda: [*queries.in_circle(peer, circle, now_ms)])
-    asked = (e for e in tallies if e.poll.asker == peer.id and queries.is_open(e, now_ms))
-    found = [{"path": poll_path(each.poll.key), "title": each.title} for each in asked]
-    of_apps = await organised_in(visit, circle)
-    return [*({"path": e.path, "title": e.title} for e in of_apps), *found]
+    steward = behind.hiding_steward
+    faces = await peer.faces([steward] if steward else [], circle=circle, is_private=True)
+    name = wording_of(visit, faces).people([steward]) if steward else None
+    return {
+        "promises": _links(behind.earlier_promises),
+        "questions": _links(behind.earlier_questions),
+        "posts": behind.earlier_posts,
+        "post_count": behind.earlier_post_count,
+        "hiding": hiding_advice(name, is_own=steward == peer.id),
+        "hides_in": behind.hiding_circle if steward == peer.id else None,
+    }
 
 
-def _promises(visit: Visit, circle: Circle) -> list[dict[str, str]]:
-    """Return the pledges and tasks in which others count on the owner."""
-    now_ms = visit.now * 1000
-    tallies = queries.in_circle(visit.peer, circle, now_ms)
-    return [
-        {"path": poll_path(each.poll.key), "title": each.title}
-        for each in queries.select(visit.peer, tallies, "promises", now_ms)
-        if not each.poll.kind.traits.has_slots
-    ]
+def _links(polls: Iterable[api.Matter]) -> list[dict[str, str]]:
+    return [{"path": poll_path(poll.message), "title": poll.title} for poll in polls]
 
 
-def _shifts(visit: Visit, circle: Circle) -> list[dict[str, str]]:
+def _shifts(visit: Visit, circles: Sequence[Circle]) -> list[dict[str, str]]:
     """Return each sign-up in which the owner or their guests would free a place."""
     peer = visit.peer
     now_ms = visit.now * 1000
     say = wording_of(visit, {})
     found = []
-    for tally in queries.in_circle(peer, circle, now_ms):
-        if peer.id in rota.holders(tally, now_ms):
+    for tally in leaving.polls_in(peer, circles, now_ms):
+        for guest, slots in leaving.held_slots(peer, tally, [peer.id], now_ms).items():
             poll = poll_summary(peer, tally, now_ms)
-            for answer in (each for each in tally.latest.answers if each.author == peer.id):
-                if taken := sorted({*rota.slots_of(answer)} - rota.begun(tally.poll, now_ms)):
-                    link = {"path": poll_path(poll.id), "title": say.title(poll)}
-                    found.append({**link, "slots": say.options(poll, taken), "guest": answer.guest})
+            link = {"path": poll_path(poll.id), "title": say.title(poll)}
+            found.append({**link, "slots": say.options(poll, sorted(slots)), "guest": guest})
     return found
 
 

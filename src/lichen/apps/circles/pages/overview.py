@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from lichen.apps.circles import api, lists, queries
-from lichen.apps.circles.departures import removal_of
+from lichen.apps.circles.departures import removal_from
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import results as circle_results
 from lichen.apps.circles.membership.stewardship import is_undone
@@ -57,7 +57,9 @@ async def show(visit: Visit) -> Answer:
         "promises": promises,
         "circles": [circle_results.circle_summary(peer, each) for each in joined],
         "others": [circle_results.circle_summary(peer, each) for each in others],
-        "removed_from": [each.id for each in others if removal_of(each, peer.id)],
+        "removed_from": [
+            each.id for each in others if removal_from(peer.circles.community(each), each, peer.id)
+        ],
         "requests": await asyncio.to_thread(
             lambda: {each.id: circle_results.request_count(peer, each) for each in joined}
         ),

@@ -36,8 +36,6 @@ def has_lost_slot(tally: Tally, own: FeedId) -> bool:
 def change_notes(tally: Tally, own: FeedId) -> Iterator[Note]:
     """Yield notes about the other versions of a poll, and about the owner's outdated answer."""
     poll = tally.poll
-    if tally.is_stranded and tally.circle is not None:
-        yield Note("asker-left", [tally.circle.steward])
     if tally.withdrawal and tally.withdrawal.author != poll.asker and poll.origin is None:
         yield Note("steward-withdrew", [tally.withdrawal.author])
     if poll.replaces and tally.predecessor is None and tally.state == OPEN:

@@ -198,13 +198,13 @@ def _repeats_in(
     if queries.own_answer(tally, own) is not None:
         return
     for each in given:
-        if each.vote and (not kind.traits.is_on_board or _is_live_claim(tally, each, now_ms)):
+        if each.vote and (not kind.traits.is_on_board or is_live_claim(tally, each, now_ms)):
             named = dict.fromkeys(replaced.get(feed, feed) for feed in each.vote.companions)
             vote = replace(each.vote, companions=tuple(feed for feed in named if feed != own))
             yield Repeat(tally, replace(each, vote=vote), None)
 
 
-def _is_live_claim(tally: Tally, answer: SignedAnswer, now_ms: float) -> bool:
+def is_live_claim(tally: Tally, answer: SignedAnswer, now_ms: float) -> bool:
     """Return whether an answer takes a task that is not done, and has not lapsed."""
     is_taken = rota.slots_of(answer) == {board.STATUSES.index(board.TAKEN)}
     is_recent = now_ms < board.time_of(answer.statement) + board.CLAIM_MS

@@ -121,6 +121,22 @@ def awaited(peer: Peer, tally: Tally) -> Sequence[FeedId]:
     return [feed for feed in queries.electors(tally) if feed not in replaced]
 
 
+def pledged_but_gone(peer: Peer, tally: Tally) -> list[FeedId]:
+    """Return the keys whose pledges count in a continued circle, but that the street has lost.
+
+    A pledge is counted by the old circle's minutes, which record no removal or replacement in the
+    continuation. Pledges that are done are left out.
+    """
+    circle = tally.circle
+    if circle is None or not tally.poll.kind.traits.has_steps or tally.withdrawal:
+        return []
+    if not peer.circles.is_continued(circle):
+        return []
+    community = peer.circles.community(circle)
+    pledgers = (each.author for each in tally.latest.answers if each.vote and not each.is_done)
+    return sorted({key for key in pledgers if not community.is_here(key)})
+
+
 def not_answered_again(peer: Peer, tally: Tally) -> list[FeedId]:
     """Return who has answered only a poll's original, or only with a key that was replaced."""
     community = _community_after_a_move(peer, tally)
@@ -162,7 +178,7 @@ def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
     for new, old in pairwise(street):
         answered |= {_person(each, community) for each in new.messages.answers}
         slots = repeats.shared_slots(old.poll, tally.poll)
-        for each in old.count.answers:
+        for each in (*old.count.answers, *_of_replaced_keys(old, community)):
             person = _person(each, community)
             if person not in answered and _may_come(person[0], community):
                 for slot in sorted(rota.slots_of(each) & slots.keys()):
@@ -171,13 +187,20 @@ def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
 
 
 def _of_replaced_keys(tally: Tally, community: Community) -> list[SignedAnswer]:
-    """Return the last answers of replaced keys, until the member's new key has answered."""
+    """Return the last answers of the keys that a poll's circle has replaced.
+
+    One is left out once the person's new key has answered, or the person is gone.
+    """
     circle = tally.circle
     if circle is None or not circle.replaced:
         return []
     answers = sorted(tally.messages.answers, key=lambda each: each.statement.claimed_ms)
     last = {_person(each, community): each for each in answers}
-    return [e for (feed, _), e in last.items() if feed != e.author and feed in circle.members]
+    return [
+        answer
+        for (person, _), answer in last.items()
+        if answer.author in circle.replaced and _may_come(person, community)
+    ]
 
 
 def earlier_names(peer: Peer, tally: Tally) -> dict[int, list[str]]:

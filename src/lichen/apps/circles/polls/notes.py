@@ -21,7 +21,7 @@ from lichen.apps.circles.membership.results import (
     feed_notes,
     fork_notes,
 )
-from lichen.apps.circles.membership.stewardship import vacancy_notes
+from lichen.apps.circles.membership.stewardship import can_write, vacancy_notes
 from lichen.apps.circles.polls import absences, deadlines, moves, seats
 from lichen.apps.circles.polls.change_results import change_notes
 from lichen.apps.circles.rules import CHECKED, INVALID, MET, OPEN, REPORTED, Tally
@@ -35,10 +35,12 @@ def notes_of(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
     electors = queries.electors(tally) if tally.state != CHECKED else ()
     not_back = moves.not_back(peer, tally) if tally.state == OPEN else ()
     return [
+        *_stranded_notes(peer, tally),
         *change_notes(tally, peer.id),
         *moves.notes(peer, tally),
         *_state_notes(peer, tally, now_ms),
         *_late_notes(tally),
+        *_unreliable_notes(peer, tally),
         *_companion_notes(tally, peer.id),
         *_copy_notes(peer, tally),
         *seats.notes(peer, tally),
@@ -95,6 +97,30 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         slots = zip(poll.numbers, tally.latest.totals, strict=True)
         if any(total > needed for needed, total in slots):
             yield Note("overfull")
+
+
+def _stranded_notes(peer: Peer, tally: Tally) -> list[Note]:
+    """Return that a poll's asker is gone, with the take-over only if the steward can do that."""
+    circle = tally.circle
+    if circle is None or not tally.is_stranded:
+        return []
+    # To the others, the steward of a continued circle is out of office.
+    is_in_office = circle.steward == peer.id or not peer.circles.is_continued(circle)
+    if is_in_office and can_write(peer, circle, circle.steward):
+        return [Note("asker-left", [circle.steward])]
+    return [Note("asker-gone")]
+
+
+def _unreliable_notes(peer: Peer, tally: Tally) -> list[Note]:
+    """Return whose pledge counts in an old circle, although the street no longer has the key."""
+    keys = moves.pledged_but_gone(peer, tally)
+    if tally.circle is None or not keys:
+        return []
+    community = peer.circles.community(tally.circle)
+    renewed = [key for key in keys if community.member(key).standing == "here"]
+    former = [key for key in keys if key not in renewed]
+    notes = Note("counted-former", former), Note("counted-replaced", renewed)
+    return [note for note in notes if note.people]
 
 
 def _vacancy_notes(peer: Peer, tally: Tally) -> list[Note]:

@@ -1,0 +1,145 @@
+"""What a member leaves behind in a street, under the present key and under earlier ones.
+
+Only the key that signed a message can delete or withdraw it. So what an earlier key has left is
+named apart: the owner can only tell the others, or have the steward hide a post. Thread-safe.
+"""
+
+from collections.abc import Collection, Iterator, Sequence
+
+from lichen.appkit.chat_hiding import hidden_in
+from lichen.apps.circles import api, queries, rota, rules
+from lichen.apps.circles.content import SignedAnswer
+from lichen.apps.circles.expiry import STALE_MS
+from lichen.apps.circles.membership.hiding import hiding_circle
+from lichen.apps.circles.own_keys import earlier_keys
+from lichen.apps.circles.polls import moves
+from lichen.apps.circles.polls.keep import is_live_claim
+from lichen.apps.circles.rules import Tally
+from lichen.feed.message import FeedId
+from lichen.feed.posts import TYPE as POST
+from lichen.node.runtime.limits import RUN_BYTES_MAX
+from lichen.sdk import Circle, Community, Opened, Peer
+from lichen.sdk.web import read_entry, title_of
+
+POSTS_MAX = 20
+"""The newest posts of earlier keys that are quoted. The others are counted."""
+
+
+def preview(peer: Peer, circle: Circle, left: Sequence[Circle], now_ms: float) -> api.Leaving:
+    """Return what the owner leaves behind. ``left`` has the circles that go with ``circle``."""
+    community = peer.circles.community(circle)
+    ever_members = {feed for each in community.history for feed in each.ever_members}
+    keys = earlier_keys(peer, circle) & ever_members
+    own_polls = polls_in(peer, left, now_ms)
+    street_polls = polls_in(peer, listed_circles(community), now_ms) if keys else []
+    promises = queries.select(peer, own_polls, "promises", now_ms)
+    posts = _posts_of(peer, keys, circle.group) if keys and circle.group else []
+    hiding = hiding_circle(peer, circle.readers) if posts else None
+    return api.Leaving(
+        circle=circle.id,
+        is_deputy=community.latest.deputy == peer.id,
+        promises=[_matter(tally) for tally in promises if not tally.poll.kind.traits.has_slots],
+        questions=_open_questions(own_polls, [peer.id], now_ms),
+        earlier_keys=sorted(keys),
+        earlier_promises=[
+            _matter(tally) for tally in street_polls if _has_promised(peer, tally, keys, now_ms)
+        ],
+        earlier_questions=_open_questions(street_polls, keys, now_ms),
+        earlier_posts=[
+            api.Matter(post.stored.key, title_of(read_entry(post.stored, post.content)))
+            for post in posts[:POSTS_MAX]
+        ],
+        earlier_post_count=len(posts),
+        hiding_circle=hiding.id if hiding else None,
+        hiding_steward=hiding.steward if hiding else None,
+    )
+
+
+def listed_circles(community: Community) -> list[Circle]:
+    """Return the circles of a community that hold and share its readers, the latest first."""
+    listed_ids = community.ids
+    return [circle for circle in community.history if circle.id in listed_ids]
+
+
+def polls_in(peer: Peer, circles: Sequence[Circle], now_ms: float) -> list[Tally]:
+    """Return the recent polls of some circles, except those that were asked again."""
+    tallies = (tally for circle in circles for tally in queries.in_circle(peer, circle, now_ms))
+    return [tally for tally in tallies if not queries.asked_again(peer, tally)]
+
+
+def held_slots(
+    peer: Peer, tally: Tally, keys: Collection[FeedId], now_ms: float
+) -> dict[str, set[int]]:
+    """Return the coming slots that some keys have, or could still keep, by guest.
+
+    The guest is empty for a person's own slots.
+    """
+    if not tally.poll.kind.traits.has_slots or tally.withdrawal:
+        return {}
+    held = [(answer, slot) for answer in tally.latest.answers for slot in rota.slots_of(answer)]
+    free = queries.free_places(tally)
+    for slot, answers in moves.earlier_holders(peer, tally).items():
+        held += [(answer, slot) for answer in answers if free[slot]]
+    begun = rota.begun(tally.poll, now_ms)
+    slots_by_guest: dict[str, set[int]] = {}
+    for answer, slot in held:
+        if answer.author in keys and slot not in begun:
+            slots_by_guest.setdefault(answer.guest, set()).add(slot)
+    return slots_by_guest
+
+
+def _has_promised(peer: Peer, tally: Tally, keys: Collection[FeedId], now_ms: float) -> bool:
+    """Return whether others may still expect what an earlier key has promised in a poll."""
+    traits = tally.poll.kind.traits
+    if not traits.is_promise or tally.withdrawal:
+        return False
+    if traits.has_slots:
+        return bool(held_slots(peer, tally, keys, now_ms))
+    if queries.own_answer(tally, peer.id) is not None:
+        return False
+    answers = rules.latest_answers(each for each in tally.messages.answers if each.author in keys)
+    return any(_is_expected(tally, answer, now_ms) for answer in answers)
+
+
+def _is_expected(tally: Tally, answer: SignedAnswer, now_ms: float) -> bool:
+    """Return whether an answer to a pledge or a task is still to be carried out."""
+    if answer.vote is None or answer.is_done:
+        return False
+    if tally.poll.kind.traits.is_on_board:
+        return is_live_claim(tally, answer, now_ms)
+    if tally.verdict is None:
+        return tally.state == rules.OPEN and not queries.is_overdue(tally.poll, now_ms - STALE_MS)
+    is_counted = any(each.author == answer.author for each in tally.count.answers)
+    return tally.verdict.name == rules.MET and is_counted
+
+
+def _open_questions(
+    tallies: Sequence[Tally], askers: Collection[FeedId], now_ms: float
+) -> list[api.Matter]:
+    asked = (tally for tally in tallies if tally.poll.asker in askers)
+    return [_matter(tally) for tally in asked if queries.is_open(tally, now_ms)]
+
+
+def _matter(tally: Tally) -> api.Matter:
+    return api.Matter(tally.poll.key, tally.title)
+
+
+def _posts_of(peer: Peer, keys: Collection[FeedId], group: str) -> list[Opened]:
+    """Return the posts of some keys in a group, newest first, except deleted and hidden ones."""
+    hidden = hidden_in(peer, group)
+    posts = [
+        opened
+        for key in keys
+        for opened in _private_messages(peer, key)
+        if opened.group == group and opened.content.get("type") == POST
+        if not opened.is_deleted and opened.stored.key not in hidden
+    ]
+    return sorted(posts, key=lambda post: -post.stored.received_no)
+
+
+def _private_messages(peer: Peer, feed: FeedId) -> Iterator[Opened]:
+    first = 1
+    last = peer.log.received(feed)
+    while run := peer.log.run(feed, first, last, RUN_BYTES_MAX):
+        yield from peer.private.at_numbers([stored.received_no for stored in run])
+        first = run[-1].sequence + 1

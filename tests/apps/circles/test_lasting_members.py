@@ -1,0 +1,300 @@
+"""What a member is told after her key was replaced, her circle continued, or her membership ended.
+
+Ana is the steward and Ben the deputy. Bea has the promises, and ``new`` is her next key.
+"""
+
+import re
+from collections.abc import Iterator
+
+import pytest
+from circle_scenes import answer, ask, found_circle, notes, poll, text_of, until
+
+from lichen.apps.circles import api, app
+from lichen.apps.circles.membership import deputies, news
+from lichen.apps.circles.paths import circle_path, poll_path
+from lichen.sdk import MsgId
+from lichen.sdk.testing import RunningPeer, peers
+from lichen.sdk.web import segment_of
+
+Trio = list[RunningPeer]
+SHIFTS = "2071-01-05 19:00 = 1", "2071-01-12 19:00 = 1"
+MOVING_AWAY = "/circles/moving-away"
+
+
+class Street:
+    """A private circle, and what can happen to it."""
+
+    def __init__(
+        self, ana: RunningPeer, ben: RunningPeer, bea: RunningPeer, new: RunningPeer
+    ) -> None:
+        self.ana, self.ben, self.bea, self.new = ana, ben, bea, new
+        for peer, name in (ana, "Ana"), (ben, "Ben"), (bea, "Bea"):
+            peer.publish({"type": "about", "about": peer.id, "name": name})
+        self.steward = ana
+        self.first = self.circle = found_circle(ana, ben, bea, is_private=True)
+        self.group = ana.call(api.GetCircle(self.circle)).group
+        ana.call(api.NameDeputy(self.circle, ben.id))
+
+    def happen(self, history: str) -> None:
+        for event in history.split():
+            getattr(self, event)()
+
+    def continued(self) -> None:
+        """The deputy continues the circle."""
+        count = self.ben.call(api.GetCircle(self.circle)).remaining_count
+        self.circle = self.ben.call(api.Continue(self.circle)).id
+        self.steward = self.ben
+        until(lambda: self.ben.call(api.GetCircle(self.circle)).member_count == count)
+
+    def refounded(self) -> None:
+        """An ordinary member continues the circle in its group, and everybody joins."""
+        old = self.ana.call(api.GetCircle(self.circle))
+        founder = self.ana if self.steward is self.ben else self.ben
+        if old.deputy:
+            self.steward.call(api.NameDeputy(old.id, None))
+        self.circle = founder.call(api.Create("Mill Road", group=self.group, continues=old.id)).id
+        self.steward = founder
+        for peer in self.ana, self.ben, self.bea, self.new:
+            if peer.id in old.members:
+                peer.call(api.Join(self.circle))
+        until(lambda: founder.call(api.GetCircle(self.circle)).member_count == old.member_count)
+
+    def replaced(self) -> None:
+        self.steward.call(api.Invite(self.circle, [self.new.id]))
+        self.new.call("groups.accept", {"group": self.group})
+        self.new.call(api.Join(self.circle))
+        self.steward.call(api.Replace(self.circle, self.new.id, self.bea.id))
+
+    def removed(self) -> None:
+        self.steward.call(api.Remove(self.circle, [self.bea.id]))
+
+    def left(self) -> None:
+        self.bea.call(api.Leave(self.circle))
+
+
+@pytest.fixture
+def street(monkeypatch: pytest.MonkeyPatch) -> Iterator[Street]:
+    monkeypatch.setattr(app, "PAUSE_S", 0.02)
+    with peers(4) as running:
+        yield Street(*running)
+
+
+def promise_everything(street: Street) -> None:
+    """Let Bea post, ask, and take a shift, a task, an open pledge and one that is met."""
+    ana, ben, bea, circle = street.ana, street.ben, street.bea, street.circle
+    bea.publish({"type": "post", "text": "The door code is 4711", "recps": [street.group]})
+    answer(bea, ask(ana, circle, "sign-up", *SHIFTS, title="Bins"), 0)
+    answer(bea, ask(ana, circle, "task", title="Hedge"), "taken")
+    answer(bea, ask(ben, circle, "pledge", "3", title="Bench"), 0)
+    pond = ask(ben, circle, "pledge", "2", title="Pond")
+    for peer in ana, bea:
+        answer(peer, pond, 0)
+    until(lambda: poll(bea, pond).verdict)
+    ask(bea, circle, "pledge", "3", title="Swing")
+
+
+def farewell(peer: RunningPeer, circle: MsgId) -> str:
+    return text_of(peer.get(f"{MOVING_AWAY}?circle={segment_of(circle)}"))
+
+
+def move_away(peer: RunningPeer, circle: MsgId) -> None:
+    page = peer.get(f"{MOVING_AWAY}?circle={segment_of(circle)}").text
+    (terms,) = re.findall(r'name="sure" value="([^"]+)"', page)
+    peer.post(MOVING_AWAY, {"act": "begin", "circle": segment_of(circle), "sure": terms})
+    until(lambda: "You have left the circle" in text_of(peer.get(f"{MOVING_AWAY}?begun")))
+
+
+@pytest.mark.parametrize(
+    "history",
+    [
+        "replaced",
+        "replaced continued",
+        "continued replaced",
+        "replaced refounded",
+        "refounded replaced",
+        "removed replaced",
+        "left replaced",
+    ],
+)
+def test_moving_away_names_what_an_earlier_key_has_left(street: Street, history: str) -> None:
+    promise_everything(street)
+    street.happen(history)
+    page = farewell(street.new, street.circle).partition("From your old identity")[2]
+    expected = ["door code is 4711", "profile", "Hedge", "Bench", "Pond", "Swing"]
+    if history.split(maxsplit=1)[0] not in ("removed", "left"):  # these free a shift for others
+        expected.append("Bins")
+    name = "Ana" if street.steward is street.ana else "Ben"
+    expected += [f"The steward, {name}", "can hide these messages"]
+    assert [words for words in expected if words not in page] == []
+
+    # The steward can do what the advice says.
+    (post,) = street.new.call(api.PreviewLeave(street.circle)).earlier_posts
+    warnings = street.new.run("circle", "leave", street.circle).stderr
+    assert [words for words in expected if words not in warnings] == []
+    street.steward.call(api.Hide(street.circle, post.message, True))
+    assert street.new.call(api.PreviewLeave(street.circle)).earlier_posts == []
+
+
+@pytest.mark.parametrize("history", ["continued", "refounded", "continued refounded"])
+def test_moving_away_names_and_ends_what_is_in_earlier_circles(
+    street: Street, history: str
+) -> None:
+    promise_everything(street)
+    street.bea.call(api.SetProfile(street.circle, place="No. 77"))
+    street.happen(history)
+    page = farewell(street.bea, street.circle)
+    assert [t for t in ("Bins", "Hedge", "Bench", "Pond", "Swing") if t not in page] == []
+    assert "old identity" not in page
+    move_away(street.bea, street.circle)
+    assert [*street.bea.call(api.ListCircles())] == []
+    first = street.ana._service.peer_for("").circles.get(street.first)
+    assert not getattr(first.profiles.get(street.bea.id), "place", "")
+
+
+def test_moving_away_names_the_office_of_deputy(street: Street) -> None:
+    assert "You are the deputy" not in farewell(street.bea, street.circle)
+    assert "You are the deputy" in farewell(street.ben, street.circle)
+    assert "You are the deputy" in street.ben.run("circle", "leave", street.circle).stderr
+
+
+def test_a_steward_is_led_to_hide_the_posts_of_their_own_old_key(street: Street) -> None:
+    street.bea.publish({"type": "post", "text": "The code is 4711", "recps": [street.group]})
+    street.replaced()
+    street.ana.call(api.HandOver(street.circle, street.new.id))
+    page = street.new.get(MOVING_AWAY)
+    assert "you can hide these messages before you hand over" in text_of(page)
+    (link,) = re.findall(r'href="([^"]+/hide\?[^"]+)"', page.text)
+    assert "4711" in text_of(street.new.get(link.replace("&amp;", "&")))
+
+
+def test_nobody_is_sent_to_a_steward_who_has_moved_away(street: Street) -> None:
+    ana, ben, new = street.ana, street.ben, street.new
+    street.bea.publish({"type": "post", "text": "The code is 4711", "recps": [street.group]})
+    swing = ask(street.bea, street.circle, "pledge", "3")
+    street.replaced()
+    with ana.offline():  # the hand-over crosses the leave
+        ben.call(api.Leave(street.circle))
+        ana.call(api.HandOver(street.circle, ben.id))
+    path = circle_path(street.circle)
+    assert "Ask the steward first" in text_of(new.get(path))
+    assert "asker-left" in notes(new, swing)
+
+    ben.call("groups.leave", {"group": street.group})
+    assert "has left without handing over" in text_of(new.get(path))
+    assert "Ask the steward first" not in text_of(new.get(path))
+    assert "Ask the steward first" not in new.run("circle", "show", street.circle).stderr
+    assert "can take the question over" not in text_of(new.get(poll_path(swing)))
+    assert "Nobody can hide these messages" in farewell(new, street.circle)
+    assert "circle join" not in ben.run("circle", "show", street.circle).stderr
+
+
+def test_an_old_steward_who_has_moved_away_is_not_told_to_undo(street: Street) -> None:
+    street.continued()
+    assert "undo" in {note.code for note in street.ana.call(api.GetCircle(street.first)).notes}
+    move_away(street.ana, street.circle)
+    assert street.ana.call(api.GetCircle(street.first)).notes == []
+
+
+@pytest.mark.parametrize(
+    ("event", "code"), [("removed", "counted-former"), ("replaced", "counted-replaced")]
+)
+def test_a_pledge_in_the_old_circle_warns_of_a_key_that_is_gone(
+    street: Street, event: str, code: str
+) -> None:
+    bench = ask(street.ana, street.circle, "pledge", "3")
+    answer(street.bea, bench, 0)
+    street.continued()
+    assert notes(street.ben, bench) == set()
+    street.happen(event)
+    seen = poll(street.ben, bench)
+    assert (seen.options[0].total, seen.notes) == (1, [api.Note(code, [street.bea.id])])
+    assert "Counted, but" in text_of(street.ben.get(poll_path(bench)))
+
+
+def assert_told(street: Street, words: str, in_activity: str) -> None:
+    """Check what Bea's old key reads about each circle of the street."""
+    bea = street.bea
+    for circle in {street.first, street.circle}:
+        page = text_of(bea.get(circle_path(circle)))
+        assert page.count(words) == 1
+        assert "not admitted" not in page
+        assert words in bea.run("circle", "show", circle).stdout
+        assert "Not admitted" not in bea.get(f"{circle_path(circle)}/minutes.csv").text
+    assert text_of(bea.get("/activity")).count(in_activity) == 1
+    if street.first != street.circle:
+        assert "Ask to join" not in text_of(bea.get(circle_path(street.first)))
+
+
+TOLD = {
+    "removed": ("The steward has removed you.", "removed you from a circle"),
+    "replaced": ("Another identity has your place.", "a new identity in your place"),
+}
+
+
+@pytest.mark.parametrize("event", TOLD)
+@pytest.mark.parametrize("history", ["{}", "{} continued", "continued {}"])
+def test_a_key_is_told_why_it_is_out(street: Street, event: str, history: str) -> None:
+    street.happen(history.format(event))
+    assert_told(street, *TOLD[event])
+
+
+@pytest.mark.parametrize("event", TOLD)
+def test_a_key_that_had_yet_to_follow_is_told_too(street: Street, event: str) -> None:
+    with street.bea.offline():
+        street.circle = street.ben.call(api.Continue(street.circle)).id
+        street.steward = street.ben
+        street.happen(event)
+    assert_told(street, *TOLD[event])
+    if event == "removed":
+        assert "The steward has removed you." in text_of(street.bea.get("/"))
+        assert "The steward has removed you." in text_of(street.bea.get("/circles"))
+
+
+def test_a_leave_before_following_is_news(street: Street, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(deputies, "to_follow", lambda _peer, _old: None)
+    street.ben.call(api.Continue(street.circle))
+    street.left()
+    assert text_of(street.ben.get("/activity")).count("Bea left a circle") == 1
+
+
+def test_the_question_of_an_old_key_is_no_news_to_the_new_one(street: Street) -> None:
+    ask(street.bea, street.circle, "proposal", title="Swing")
+    ask(street.ben, street.circle, "proposal", title="Bench")
+    street.replaced()
+    activity = text_of(street.new.get("/activity"))
+    assert "Bench" in activity
+    assert "Swing" not in activity
+
+
+def test_a_notice_is_news_once_in_a_street(street: Street) -> None:
+    street.ana.call(api.Pin(street.circle, text="Bins on Monday"))
+    street.continued()
+    assert text_of(street.bea.get("/activity")).count("pinned a notice") == 1
+
+
+def test_a_calendar_has_a_kept_shift_once(street: Street) -> None:
+    def event_ids(rota: MsgId) -> list[str]:
+        return re.findall(r"UID:(.*)", street.bea.get(f"{poll_path(rota)}/shifts.ics").text)
+
+    rota = ask(street.ana, street.circle, "sign-up", *SHIFTS)
+    answer(street.bea, rota, 0)
+    before = event_ids(rota)
+    street.continued()
+    street.bea.call(api.KeepAnswers(street.circle))
+    assert event_ids(poll(street.bea, rota).replaced_by) == before != []
+
+
+def test_a_steward_is_asked_once_to_name_a_deputy(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(news, "DEPUTY_MEMBERS_MIN", 3)
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben)
+    assert "Name a deputy" not in text_of(ana.get("/activity"))
+    cy.call(api.Join(circle))
+    ana.call(api.Admit(circle, [cy.id]))
+    ana.call(api.Change(circle, name="Mill Road"))
+    assert text_of(ana.get("/activity")).count("Name a deputy") == 1
+    assert "Name a deputy" not in text_of(ben.get("/activity"))
+    ana.call(api.NameDeputy(circle, ben.id))
+    assert "Name a deputy" not in text_of(ana.get("/activity"))
