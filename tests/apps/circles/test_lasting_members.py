@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 
 import pytest
-from circle_scenes import answer, ask, found_circle, notes, poll, text_of, until
+from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_of, until
 
 from lichen.apps.circles import api, app
 from lichen.apps.circles.membership import deputies, news
@@ -221,6 +221,7 @@ def assert_told(street: Street, words: str, in_activity: str) -> None:
         assert words in bea.run("circle", "show", circle).stdout
         assert "Not admitted" not in bea.get(f"{circle_path(circle)}/minutes.csv").text
     assert text_of(bea.get("/activity")).count(in_activity) == 1
+    assert bea.call(api.GetCircle(street.first)).invited == []
     if street.first != street.circle:
         assert "Ask to join" not in text_of(bea.get(circle_path(street.first)))
 
@@ -298,3 +299,16 @@ def test_a_steward_is_asked_once_to_name_a_deputy(
     assert "Name a deputy" not in text_of(ben.get("/activity"))
     ana.call(api.NameDeputy(circle, ben.id))
     assert "Name a deputy" not in text_of(ana.get("/activity"))
+
+
+def test_a_steward_who_never_followed_is_told_to_continue_the_old_circle(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(deputies, "to_follow", lambda _peer, _old: None)
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy)
+    ana.call(api.NameDeputy(circle, ben.id))
+    ben.call(api.Continue(circle))
+    with refused(f"--continues {circle[:9]}"):
+        ana.call(api.Remove(circle, [ben.id]))
+    ana.call(api.Create("Mill Road", continues=circle))

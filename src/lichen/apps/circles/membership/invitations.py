@@ -13,10 +13,10 @@ _NEEDS_LINK = N_("This person does not follow the founder. Send them a link to t
 def invited_to(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return who was invited and has not asked to join. Declining is private, so they stay.
 
-    The people of a continued circle were invited to that one, and are not listed.
+    The members of the street's earlier and later circles were invited to those, and are not listed.
     """
     answered = {*circle.ever_members, *circle.requests, *circle.refused}
-    answered.update(*(old.ever_members for old in peer.circles.community(circle).before(circle)))
+    answered.update(*(other.ever_members for other in peer.circles.community(circle).line))
     info = peer.groups.get(circle.group) if circle.group else None
     if info is None:
         return sorted(circle.invited - answered)
