@@ -17,12 +17,13 @@ from lichen.apps.circles.polls.keep import is_live_claim
 from lichen.apps.circles.rules import Tally
 from lichen.feed.message import FeedId
 from lichen.feed.posts import TYPE as POST
-from lichen.node.runtime.limits import RUN_BYTES_MAX
 from lichen.sdk import Circle, Community, Opened, Peer
 from lichen.sdk.web import read_entry, title_of
 
 POSTS_MAX = 20
 """The newest posts of earlier keys that are quoted. The others are counted."""
+RUN_BYTES_MAX = 512 * 1024
+"""How much of a feed is read at once."""
 
 
 def preview(peer: Peer, circle: Circle, left: Sequence[Circle], now_ms: float) -> api.Leaving:
