@@ -139,6 +139,9 @@ class MemoryGroups:
     def __init__(self, peer: "MemoryPeer") -> None:
         self._peer = peer
         self.keys = FirstKeys()
+        nobody_removed = SimpleNamespace(rules=SimpleNamespace(removed=frozenset()))
+        access = SimpleNamespace(restrictions=lambda _group: nobody_removed)
+        self.memberships = SimpleNamespace(access=access)
         self._joined: dict[str, GroupInfo] = {}
         self.unread: defaultdict[str, list[Statement]] = defaultdict(list)
 
@@ -368,7 +371,7 @@ class MemoryPeer:
         return {}
 
     def replacements(self, circle: Circle | None) -> dict[FeedId, FeedId]:
-        return {old: circle.newest_key(old) for old in circle.replaced} if circle else {}
+        return {**self.circles.community(circle).replaced} if circle else {}
 
     async def folded(self, *_views: str) -> None:
         pass
