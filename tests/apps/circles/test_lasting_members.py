@@ -59,10 +59,14 @@ class Street:
                 peer.call(api.Join(self.circle))
         until(lambda: founder.call(api.GetCircle(self.circle)).member_count == old.member_count)
 
-    def replaced(self) -> None:
+    def joined_twice(self) -> None:
         self.steward.call(api.Invite(self.circle, [self.new.id]))
         self.new.call("groups.accept", {"group": self.group})
         self.new.call(api.Join(self.circle))
+        until(lambda: self.new.call(api.GetCircle(self.circle)).role == "member")
+
+    def replaced(self) -> None:
+        self.joined_twice()
         self.steward.call(api.Replace(self.circle, self.new.id, self.bea.id))
 
     def removed(self) -> None:
@@ -259,9 +263,10 @@ def test_a_leave_before_following_is_news(street: Street, monkeypatch: pytest.Mo
 
 
 def test_the_question_of_an_old_key_is_no_news_to_the_new_one(street: Street) -> None:
+    street.joined_twice()
     ask(street.bea, street.circle, "proposal", title="Swing")
     ask(street.ben, street.circle, "proposal", title="Bench")
-    street.replaced()
+    street.ana.call(api.Replace(street.circle, street.new.id, street.bea.id))
     activity = text_of(street.new.get("/activity"))
     assert "Bench" in activity
     assert "Swing" not in activity
