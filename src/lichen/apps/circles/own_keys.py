@@ -13,8 +13,8 @@ def earlier_keys(peer: Peer, *circles: Circle | None) -> set[FeedId]:
     """Return the keys from which the owner has moved, or whose place they have in some circles."""
     network = network_of(peer, peer.id)
     found = {old for old in network.successors if network.latest(old) == peer.id}
-    for circle in circles:
-        found.update(old for old, new in peer.replacements(circle).items() if new == peer.id)
+    for circle in filter(None, circles):
+        found.update(peer.circles.community(circle).own_earlier)
     return found.union(peer.private.own_ids) - {peer.id}
 
 
@@ -24,8 +24,7 @@ def check_counted_once(peer: Peer, tally: Tally) -> None:
         return
     earlier = earlier_keys(peer, tally.circle).intersection(tally.circle.members)
     if any(each.author in earlier and each.is_personal for each in tally.latest.answers):
-        raise ApiError(
-            "refused",
-            N_("The answer of your old identity counts here, and each person counts once."),
-            N_("Ask the steward to admit you in place of your old identity."),
-        )
+        words = N_("The answer of your old identity counts here, and each person counts once.")
+        hint = N_("Ask the steward to admit you in place of your old identity.")
+        # A replacement in a deputy's continuation does not reach the old circle.
+        raise ApiError("refused", words, "" if peer.circles.is_continued(tally.circle) else hint)
