@@ -163,7 +163,10 @@ def lists_among_people(street: Street) -> bool:
 
 
 def relies_on_pledge(street: Street) -> bool:
-    return poll(street.ben, street.pledge).options[0].total == 1
+    """The old circle's count cannot change after a continuation, so a note has to warn instead."""
+    pledge = poll(street.ben, street.pledge)
+    is_warned = any(note.code in {"counted-former", "counted-replaced"} for note in pledge.notes)
+    return pledge.options[0].total == 1 and not is_warned
 
 
 def lists_offer(street: Street) -> bool:

@@ -4,7 +4,7 @@ Every member can found a circle in a group, and is its steward. So only the minu
 creator's first circle count, or those of its continuation.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 
 from lichen.appkit.own_circles import followed_community
 from lichen.feed.circles import Circle
@@ -27,18 +27,6 @@ def first_by(circles: Iterable[Circle], founder: FeedId) -> Circle | None:
     """Return the first circle that somebody has founded."""
     founded = (each for each in circles if each.founder == founder)
     return min(founded, key=lambda each: each.minutes[0].statement.sequence, default=None)
-
-
-def current(circle: Circle, circles: Sequence[Circle], member: FeedId) -> Circle:
-    """Follow the continuations of a circle that a deputy has founded, or a member has joined."""
-    while True:
-        joined = (new for new in circles if new.continues == circle.id and new.has_joined(member))
-        new = circle.continuation(circles, member)
-        if new is None or not new.has_joined(member):
-            new = next(joined, new)
-        if new is None:
-            return circle
-        circle = new
 
 
 def moderating_circle(peer: Peer, group: str) -> Circle | None:

@@ -8,7 +8,6 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from lichen.appkit.own_circles import latest_circles
 from lichen.feed.message import FeedId
 from lichen.people.network import network_of
 from lichen.store.errors import StoreError
@@ -60,7 +59,7 @@ def apart_in_circles(peer: "Peer", fellows: Collection[FeedId]) -> Apart:
     with suppress(StoreError):  # the store reports its trouble itself
         if any(apart_among(peer, fellows)):
             # Not ``Community.here``: a steward whose feed has forked may never follow a deputy.
-            members = {feed for circle in latest_circles(peer) for feed in circle.remaining()}
+            members = {feed for circle in peer.circles.latest() for feed in circle.remaining()}
             return apart_among(peer, members)
     return Apart([], [])
 

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Collection, Mapping
 from functools import cache, partial
 
-from lichen.appkit.own_circles import latest_circles, naming_circle
+from lichen.appkit.own_circles import naming_circle
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
@@ -49,7 +49,7 @@ def _circle_in_group(peer: Peer, group: str | None, named: MsgId | None = None) 
         line = peer.circles.community(circle).line
         if circle.group == group and any(listed.id == named for listed in line):
             return circle
-    known = (*latest_circles(peer), *peer.circles._ever_joined())
+    known = (*peer.circles.latest(), *peer.circles._ever_joined())
     in_group = next((circle for circle in known if circle.group == group), None)
     return naming_circle(peer, in_group) if in_group else None
 

@@ -6,35 +6,19 @@ continuation stands for the original if the owner has joined it.
 """
 
 import asyncio
-from typing import TYPE_CHECKING
 
 from lichen.feed.circles import Circle
 from lichen.feed.communities import Community
-from lichen.feed.message import MsgId
-
-if TYPE_CHECKING:  # commands import this through ``forks``, and must not load the peer
-    from lichen.node.interface.peer import Peer
+from lichen.node.interface.peer import Peer
 
 
-async def own_circles(peer: "Peer") -> list[Circle]:
-    """Return the private ones among ``latest_circles``."""
+async def own_circles(peer: Peer) -> list[Circle]:
+    """Return the private ones among ``peer.circles.latest``."""
     await peer.circles.folded()
-    return [circle for circle in await asyncio.to_thread(latest_circles, peer) if circle.group]
+    return [circle for circle in await asyncio.to_thread(peer.circles.latest) if circle.group]
 
 
-def latest_circles(peer: "Peer") -> list[Circle]:
-    """Return the owner's circles, except undone ones and those that another of them continues."""
-    in_force = []
-    origin_ids: set[MsgId] = set()
-    for circle in peer.circles.current():
-        community = peer.circles.community(circle)
-        if circle.id not in (undone.id for undone in community.undone):
-            in_force.append(circle)
-            origin_ids.update(origin.id for origin in community.origins)
-    return [circle for circle in in_force if circle.id not in origin_ids]
-
-
-def followed_community(peer: "Peer", circle: Circle) -> Community:
+def followed_community(peer: Peer, circle: Circle) -> Community:
     """Return a circle's community, or a member's continuation in its group that the owner joined.
 
     A deputy's continuation that the owner has joined too wins over the member's.
@@ -49,7 +33,7 @@ def followed_community(peer: "Peer", circle: Circle) -> Community:
     return followed
 
 
-def naming_circle(peer: "Peer", circle: Circle) -> Circle:
+def naming_circle(peer: Peer, circle: Circle) -> Circle:
     """Return the circle that says who is who in the messages of a circle's group.
 
     Any member can continue a circle and call themselves somebody's new key there. The chat belongs
@@ -69,7 +53,7 @@ def naming_circle(peer: "Peer", circle: Circle) -> Circle:
     return circle
 
 
-def _takes_place_of(offshoot: Community, original: Community, peer: "Peer") -> bool:
+def _takes_place_of(offshoot: Community, original: Community, peer: Peer) -> bool:
     """Return whether an offshoot continues the last circle of a line that the owner has joined."""
     origin_ids = {origin.id for origin in offshoot.origins}
     for circle in original.line:

@@ -1,8 +1,9 @@
 """The owner's posts in a group that are not deleted, for work that deletes many of them."""
 
 import asyncio
+from collections.abc import Iterator
 
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import TYPE as POST
 from lichen.feed.revisions import DELETIONS, original_of
 from lichen.node.errors import ApiError
@@ -26,14 +27,19 @@ def standing_posts(peer: Peer, group: str) -> list[Opened]:
     It reads the own feed, since a view may lack a deletion that was signed before a restart.
     """
     posts: dict[MsgId | None, Opened] = {}
-    first = 1
-    last = peer.log.received(peer.id)
-    while run := peer.log.run(peer.id, first, last, RUN_BYTES_MAX):
-        for each in peer.private.at_numbers([stored.received_no for stored in run]):
-            kind = each.content.get("type") if each.group == group else None
-            if kind == POST:
-                posts[each.stored.key] = each
-            elif kind in DELETIONS:
-                posts.pop(original_of(each.content), None)
-        first = run[-1].sequence + 1
+    for opened in private_messages_of(peer, peer.id):
+        kind = opened.content.get("type") if opened.group == group else None
+        if kind == POST:
+            posts[opened.stored.key] = opened
+        elif kind in DELETIONS:
+            posts.pop(original_of(opened.content), None)
     return [*reversed(posts.values())]
+
+
+def private_messages_of(peer: Peer, feed: FeedId) -> Iterator[Opened]:
+    """Yield the private messages of a feed that the owner can read, oldest first. Blocking."""
+    first = 1
+    last = peer.log.received(feed)
+    while run := peer.log.run(feed, first, last, RUN_BYTES_MAX):
+        yield from peer.private.at_numbers([stored.received_no for stored in run])
+        first = run[-1].sequence + 1

@@ -151,8 +151,15 @@ class Community(Hidden, frozen=True, kw_only=True):
         if key in deciding.members and not deciding.has_left(key):
             return "here", deciding
         # The steward records a notice of leaving with the same entry as a removal.
-        has_left = key in deciding.members or any(circle.notice_of(key) for circle in circles)
+        has_left = key in deciding.members or _last_word_was_to_leave(key, circles)
         return "left" if has_left else "removed", None
+
+
+def _last_word_was_to_leave(key: FeedId, circles: Sequence[Circle]) -> bool:
+    """Return whether somebody's latest request to any of some circles is a notice of leaving."""
+    asked = (circle for circle in circles if key in circle.requests)
+    last = max(asked, key=lambda circle: circle.requests[key].statement.sequence, default=None)
+    return last is not None and last.notice_of(key) is not None
 
 
 def replaced_in(history: Sequence[Circle]) -> dict[FeedId, FeedId]:

@@ -215,6 +215,18 @@ def test_a_pledge_in_the_old_circle_warns_of_a_key_that_is_gone(
     assert "Counted, but" in text_of(street.ben.get(poll_path(bench)))
 
 
+def test_a_pledge_is_not_reached_by_a_key_that_is_gone(street: Street) -> None:
+    bench = ask(street.ana, street.circle, "pledge", "1")
+    with street.ana.offline():
+        answer(street.bea, bench, 0)
+        street.ben.call(api.Continue(street.circle))
+        until(lambda: poll(street.ben, bench).is_reached)
+        new = street.ben.call(api.GetCircle("Mill Lane")).id
+        until(lambda: street.bea.id in street.ben.call(api.GetCircle(new)).members)
+        street.ben.call(api.Remove(new, [street.bea.id]))
+        assert not poll(street.ben, bench).is_reached
+
+
 def assert_told(street: Street, words: str, in_activity: str) -> None:
     """Check what Bea's old key reads about each circle of the street."""
     bea = street.bea

@@ -142,9 +142,6 @@ class MemoryGroups:
     def __init__(self, peer: "MemoryPeer") -> None:
         self._peer = peer
         self.keys = FirstKeys()
-        nobody_removed = SimpleNamespace(rules=SimpleNamespace(removed=frozenset()))
-        access = SimpleNamespace(restrictions=lambda _group: nobody_removed)
-        self.memberships = SimpleNamespace(access=access)
         self._joined: dict[str, GroupInfo] = {}
         self.unread: defaultdict[str, list[Statement]] = defaultdict(list)
 

@@ -277,6 +277,16 @@ class Circles:
                 current.append(circle)
         return current
 
+    def latest(self) -> list[Circle]:
+        """Return those of ``current`` that are not undone, and that no other of them continues.
+
+        A member's continuation thus stands for the original, whose profiles it inherits.
+        """
+        in_force = [circle for circle in self.current() if self.reverted_to(circle) is None]
+        continuations = (circle for circle in in_force if circle.continues)
+        origin_ids = {origin.id for new in continuations for origin in self.community(new).origins}
+        return [circle for circle in in_force if circle.id not in origin_ids]
+
     def homes(self) -> list[Circle]:
         """Return the circle in which the owner writes, for each community in which they are here.
 

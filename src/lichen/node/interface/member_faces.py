@@ -74,7 +74,7 @@ def with_profiles(
     A page outside of a circle ``is_private`` by default while the public network is off.
     """
     try:
-        circles = [circle] if circle else current_circles(peer)
+        circles = [circle] if circle else _private_circles(peer)
         if not circles:
             return found
         if circle:
@@ -198,7 +198,7 @@ def _outside_namesakes(
 
 def given_names(peer: Viewer, among: Collection[FeedId]) -> dict[FeedId, list[str]]:
     """Return each person's names in the private circles that all of ``among`` can read."""
-    return _names_in(peer, [e for e in current_circles(peer) if _can_read(peer, e, among)])
+    return _names_in(peer, [e for e in _private_circles(peer) if _can_read(peer, e, among)])
 
 
 def _can_read(peer: Viewer, circle: Circle, people: Collection[FeedId]) -> bool:
@@ -220,17 +220,8 @@ def _first(given: Mapping[FeedId, Sequence[str]], feed: FeedId) -> str:
     return given[feed][0] if feed in given else ""
 
 
-def current_circles(peer: Viewer) -> list[Circle]:
-    """Return the owner's private circles, one for each set of profiles.
-
-    A member's continuation stands for the circle that it continues, whose profiles it inherits.
-    """
-    circles = peer.circles
-    live = [each for each in circles.current() if each.group and not circles.reverted_to(each)]
-    continued = {
-        origin.id for each in live if each.continues for origin in circles.community(each).origins
-    }
-    return [each for each in live if each.id not in continued]
+def _private_circles(peer: Viewer) -> list[Circle]:
+    return [circle for circle in peer.circles.latest() if circle.group]
 
 
 def _only_circles(

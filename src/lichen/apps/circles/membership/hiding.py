@@ -6,7 +6,7 @@ It is an entry of the minutes, so it is visible, and outlasts its steward. No vo
 import asyncio
 from collections.abc import Sequence
 
-from lichen.appkit.chat_hiding import HIDEABLE, circles_in_force, current, first_by
+from lichen.appkit.chat_hiding import HIDEABLE, moderating_circle
 from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.membership.actions import record, stewarded
@@ -35,7 +35,7 @@ def hidden_with(peer: Peer, circle: Circle, key: MsgId) -> Sequence[MsgId]:
     """Return a message, and the offer that it announces. Raises ApiError if it cannot be hidden."""
     if peer.circles.is_continued(circle):
         raise ApiError("refused", CONTINUED)
-    leading = _circle_of_chat(peer, circle.group) if circle.group else None
+    leading = moderating_circle(peer, circle.group) if circle.group else None
     if circle.group and (leading is None or leading.id != circle.id):
         raise ApiError("refused", N_("This chat belongs to another circle."))
     opened = peer.private.get(key) if circle.group else None
@@ -57,15 +57,7 @@ def hidden_with(peer: Peer, circle: Circle, key: MsgId) -> Sequence[MsgId]:
 
 def hiding_circle(peer: Peer, group: str) -> Circle | None:
     """Return the circle whose steward can hide a group's messages; None if nobody here can."""
-    circle = _circle_of_chat(peer, group)
+    circle = moderating_circle(peer, group)
     if circle is None or peer.circles.is_continued(circle):
         return None
     return circle if circle.steward in present(peer, circle) else None
-
-
-def _circle_of_chat(peer: Peer, group: str) -> Circle | None:
-    """Return the circle whose minutes count for the chat of a group."""
-    circles = circles_in_force(peer, group)
-    info = peer.groups.get(group)
-    first = first_by(circles, info.creator) if info else None
-    return current(first, circles, peer.id) if first else None

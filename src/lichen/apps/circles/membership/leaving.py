@@ -4,9 +4,10 @@ Only the key that signed a message can delete or withdraw it. So what an earlier
 named apart: the owner can only tell the others, or have the steward hide a post. Thread-safe.
 """
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 
 from lichen.appkit.chat_hiding import hidden_in
+from lichen.appkit.own_posts import private_messages_of
 from lichen.apps.circles import api, queries, rota, rules
 from lichen.apps.circles.content import SignedAnswer
 from lichen.apps.circles.expiry import STALE_MS
@@ -22,8 +23,6 @@ from lichen.sdk.web import read_entry, title_of
 
 POSTS_MAX = 20
 """The newest posts of earlier keys that are quoted. The others are counted."""
-RUN_BYTES_MAX = 512 * 1024
-"""How much of a feed is read at once."""
 
 
 def preview(peer: Peer, circle: Circle, left: Sequence[Circle], now_ms: float) -> api.Leaving:
@@ -131,16 +130,8 @@ def _posts_of(peer: Peer, keys: Collection[FeedId], group: str) -> list[Opened]:
     posts = [
         opened
         for key in keys
-        for opened in _private_messages(peer, key)
+        for opened in private_messages_of(peer, key)
         if opened.group == group and opened.content.get("type") == POST
         if not opened.is_deleted and opened.stored.key not in hidden
     ]
     return sorted(posts, key=lambda post: -post.stored.received_no)
-
-
-def _private_messages(peer: Peer, feed: FeedId) -> Iterator[Opened]:
-    first = 1
-    last = peer.log.received(feed)
-    while run := peer.log.run(feed, first, last, RUN_BYTES_MAX):
-        yield from peer.private.at_numbers([stored.received_no for stored in run])
-        first = run[-1].sequence + 1

@@ -48,11 +48,6 @@ def has_steward_left(peer: Peer, circle: Circle) -> bool:
     return bool(members) and circle.steward not in members
 
 
-def continuation(peer: Peer, circle: Circle) -> Circle | None:
-    """Return the deputy's continuation that takes the place of a circle for the owner."""
-    return peer.circles.continuation(circle)
-
-
 def is_undone(peer: Peer, circle: Circle | None) -> bool:
     """Return whether a circle is a continuation that a removal for good has undone."""
     return circle is not None and peer.circles.reverted_to(circle) is not None

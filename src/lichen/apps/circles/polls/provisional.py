@@ -9,6 +9,7 @@ its own: it is reached if the top poll is stored here, has the copy's totals, an
 """
 
 from lichen.apps.circles import copies, pledges, queries, rules
+from lichen.apps.circles.polls import moves
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.sdk import Peer
 
@@ -20,8 +21,11 @@ def is_reached(peer: Peer, tally: Tally) -> bool:
     top = deciding_poll(peer, tally)
     if top is None or not pledges.is_at_top(top.poll, top.count):
         return False
-    # A withdrawal after the deadline does not change the count, but its author will not act.
-    if not pledges.is_at_top(top.poll, top.latest):
+    # Neither a withdrawal after the deadline nor a removal from a continuation changes the count,
+    # but those people will not act.
+    gone = moves.pledged_but_gone(peer, top)
+    standing = [answer for answer in top.latest.answers if answer.author not in gone]
+    if not pledges.is_at_top(top.poll, rules.count_of(top.poll, top.electorate, standing)):
         return False
     return _still_holds(peer, tally) and (top is tally or _still_holds(peer, top))
 

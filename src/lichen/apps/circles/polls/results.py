@@ -27,7 +27,6 @@ from lichen.apps.circles.membership.results import (
     name_of,
     seat_name,
 )
-from lichen.apps.circles.membership.stewardship import continuation
 from lichen.apps.circles.polls import changes, provisional, seats
 from lichen.apps.circles.polls.change_results import correction_row, earlier_rows
 from lichen.apps.circles.polls.notes import compare_report, essence_of, notes_of
@@ -60,7 +59,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         deadline_ms=poll.deadline_ms,
         circle=poll.circle,
         circle_name=name_of(tally.circle),
-        is_in_old_circle=bool(tally.circle and continuation(peer, tally.circle)),
+        is_in_old_circle=bool(tally.circle and peer.circles.is_continued(tally.circle)),
         is_private=bool(poll.statement.readers),
         options=[
             api.Option(

@@ -1,6 +1,6 @@
 """Who has the key of a private repository. The functions are thread-safe."""
 
-from lichen.appkit.own_circles import followed_community, latest_circles
+from lichen.appkit.own_circles import followed_community
 from lichen.appkit.successors import replaced_keys
 from lichen.apps.git.api import Reader, Role
 from lichen.apps.git.content import Repo
@@ -59,7 +59,7 @@ def retired_keys(peer: Peer, group_id: str) -> set[FeedId]:
     group = peer.groups.get(group_id)
     if group is None:
         return set()
-    circles = [circle for circle in latest_circles(peer) if circle.group == group_id]
+    circles = [circle for circle in peer.circles.latest() if circle.group == group_id]
     replaced = replaced_keys(peer, circles)
     # Whoever reads the advice with a replaced key has not lost that key.
     return {*group.former, *group.keyless, *(replaced.keys() - {peer.id})}

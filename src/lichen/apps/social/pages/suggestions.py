@@ -13,7 +13,6 @@ from urllib.parse import quote
 import msgspec
 
 from lichen.appkit.member_names import member_faces
-from lichen.appkit.own_circles import latest_circles
 from lichen.apps.social.queries.channels import shown_channels
 from lichen.apps.social.search.people import channels_beginning, people_called
 from lichen.feed.circles import Circle
@@ -131,7 +130,7 @@ def _chat_of(visit: Visit) -> tuple[set[FeedId], Circle | None]:
     after = dict(pairwise(visit.form.get("chat", "").split("/")))
     for group in peer.groups.all() if "groups" in after else ():
         if segment_of(group.root) == after["groups"]:
-            circles = (circle for circle in latest_circles(peer) if circle.group == group.id)
+            circles = (circle for circle in peer.circles.latest() if circle.group == group.id)
             return {peer.id, *group.readers}, next(circles, None)
     with suppress(KeyError, ValueError):
         return {peer.id, *map(feed_of, after["private"].split("."))}, None
