@@ -1,17 +1,22 @@
-"""What somebody would leave unsettled in a group: accounts and running loans."""
+"""What somebody would leave unsettled in a group: accounts and running loans.
+
+A person's earlier keys count as theirs. That rests on a steward's word, which is enough to warn.
+"""
 
 import asyncio
 import time
+from collections.abc import Collection
 from typing import Self
 
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.rules import Account
-from lichen.apps.market.amounts import phrase_of
+from lichen.apps.market.amounts import Amount, phrase_of
 from lichen.apps.market.app import account_path, offer_path
 from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals import stages
 from lichen.apps.market.deals.api import Case
-from lichen.apps.market.members import names_in
+from lichen.apps.market.members import names_in, own_earlier_keys
+from lichen.apps.market.offers import queries as offers
 from lichen.sdk import FeedId, Peer
 from lichen.words import N_, Phrase
 
@@ -32,24 +37,27 @@ class Matter(Phrase):
 
 
 async def open_in_group(peer: Peer, group: str) -> list[Phrase]:
-    """Return a sentence for each of the owner's open matters."""
-    found: list[Phrase] = [
-        Matter.at(account_path(account.id), sentence)
-        for account in await _accounts_in(peer, group)
-        for sentence in await asyncio.to_thread(open_in_account, peer, account)
-    ]
-    return [*found, *await _loans(peer, group, peer.id)]
+    """Return a sentence for each of the owner's open matters, also under their earlier keys."""
+    await accounts.folded(peer)
+    await deals.folded(peer)
+    own_circles = await asyncio.to_thread(peer.circles.of, peer.id)
+    circles = [circle for circle in own_circles if circle.group == group]
+    earlier = await asyncio.to_thread(own_earlier_keys, peer, circles)
+    matters = await asyncio.to_thread(_own_accounts, peer, group)
+    matters += await _loans(peer, group, peer.id)
+    if earlier:
+        matters += await asyncio.to_thread(_old_accounts, peer, group, earlier)
+        matters += await asyncio.to_thread(_old_deals, peer, group, earlier)
+    return matters
 
 
 async def open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
     """Return a sentence for each open matter of a member, as far as the owner can read it."""
-    found = [
-        N_("This person has not settled the account “{name}”.", name=each.title or N_("Account"))
-        for each in await _accounts_in(peer, group)
-        if bool(each.balances.get(feed))
-        or await asyncio.to_thread(accounts.has_unanswered, peer, each, feed)
-    ]
-    return [*found, *await _loans(peer, group, feed)]
+    await accounts.folded(peer)
+    await deals.folded(peer)
+    earlier = await asyncio.to_thread(_earlier_keys_of, peer, group, feed)
+    matters = await asyncio.to_thread(_unsettled_accounts, peer, group, {feed, *earlier})
+    return [*matters, *await _loans(peer, group, feed, earlier)]
 
 
 def open_in_account(peer: Peer, account: Account) -> list[Phrase]:
@@ -67,23 +75,104 @@ def open_in_account(peer: Peer, account: Account) -> list[Phrase]:
     return found
 
 
-async def _accounts_in(peer: Peer, group: str) -> list[Account]:
-    await accounts.folded(peer)
-    found = await asyncio.to_thread(accounts.accounts_of, peer)
-    return [each for each in found if each.group == group]
+def _own_accounts(peer: Peer, group: str) -> list[Phrase]:
+    return [
+        Matter.at(account_path(account.id), sentence)
+        for account in accounts.accounts_of(peer)
+        if account.group == group
+        for sentence in open_in_account(peer, account)
+    ]
 
 
-async def _loans(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
-    await peer.circles.folded()
-    await deals.folded(peer)
+def _old_accounts(peer: Peer, group: str, earlier: Collection[FeedId]) -> list[Phrase]:
+    """Return what the owner's earlier keys have left open, and the present one has not taken on."""
+    matters: list[Phrase] = []
+    for account in accounts.accounts_in_group(peer, group):
+        name = account.title or N_("Account")
+        path = account_path(account.id)
+        if balance := account.total_of(earlier):
+            matters.append(Matter.at(path, _describe_old_balance(account.amount(balance), name)))
+        if any(accounts.has_unanswered(peer, account, key) for key in earlier):
+            sentence = N_(
+                "The account “{name}” has open entries with your old identity.", name=name
+            )
+            matters.append(Matter.at(path, sentence))
+    return matters
+
+
+def _describe_old_balance(balance: Amount, name: str) -> Phrase:
+    amount = phrase_of(Amount(abs(balance.value), balance.unit))
+    if balance.value < 0:
+        return N_(
+            "Your old identity owes {amount} in the account “{name}”.", amount=amount, name=name
+        )
+    return N_(
+        "Your old identity is owed {amount} in the account “{name}”.", amount=amount, name=name
+    )
+
+
+def _old_deals(peer: Peer, group: str, earlier: Collection[FeedId]) -> list[Phrase]:
+    """Return the loans and other deals that the owner's earlier keys may have left unfinished.
+
+    The deals of a lost key cannot be read. Only the marks on its own offers show that it had any.
+    """
+    readable = {key: deals.deals_of(peer, key) for key in earlier}
+    unfinished = {
+        deal.terms.offer
+        for its_deals in readable.values()
+        for deal in its_deals
+        if stages.is_unfinished(deal)
+    }
+    known_marks = {deal.promise for its_deals in readable.values() for deal in its_deals}
+    # Only the old key could remove a mark. Listing the thing again says that it is back.
+    listed_again = {offer.title for offer in offers.own_offers(peer) if offer.group == group}
+    unfinished.update(
+        offer.id
+        for offer in offers.offers_by(peer, earlier)
+        if offer.state == "open" and offer.title not in listed_again
+        if not known_marks.issuperset(offer.promises)
+    )
+    return [
+        Matter.at(
+            offer_path(offer.id),
+            N_(
+                "“{title}” was on loan or promised under your old identity, and may still be.",
+                title=offer.title or N_("Offer or need"),
+            ),
+        )
+        for offer in offers.read_offers(peer, sorted(unfinished)).values()
+        if offer.group == group
+    ]
+
+
+def _earlier_keys_of(peer: Peer, group: str, feed: FeedId) -> set[FeedId]:
+    """Return the keys whose place a key has in the owner's circles of a group."""
+    circles = (circle for circle in peer.circles.current() if circle.group == group)
+    members = (peer.circles.community(circle).member(feed) for circle in circles)
+    return {key for member in members if member.key == feed for key in member.earlier}
+
+
+def _unsettled_accounts(peer: Peer, group: str, keys: Collection[FeedId]) -> list[Phrase]:
+    """Return a sentence for each account in which a key has a balance or an unanswered entry."""
+    return [
+        N_("This person has not settled the account “{name}”.", name=account.title or N_("Account"))
+        for account in accounts.accounts_in_group(peer, group)
+        if any(account.balances.get(k) or accounts.has_unanswered(peer, account, k) for k in keys)
+    ]
+
+
+async def _loans(
+    peer: Peer, group: str, feed: FeedId, earlier: Collection[FeedId] = ()
+) -> list[Phrase]:
+    """Return the owner's running loans with a key, and their running deals with earlier keys."""
     found: list[Phrase] = []
     for case in await asyncio.to_thread(deals.my_cases, peer, time.time(), has_done=False):
         offer = case.offer
         terms = case.deal.terms
+        other = case.deal.other(peer.id)
         is_running = case.stage in stages.RUNNING and case.section != "past"
-        is_theirs = terms.mode == "lend" and feed in (terms.giver, terms.taker)
+        is_theirs = other in earlier or (terms.mode == "lend" and case.deal.is_party(feed))
         if is_running and is_theirs and offer and offer.group == group:
-            other = case.deal.other(peer.id)
             names = await names_in(peer, offer.circle, [other])
             sentence = _describe_loan(case, names[other], is_giver=terms.giver == peer.id)
             found.append(Matter.at(offer_path(offer.id), sentence))

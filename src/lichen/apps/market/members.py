@@ -1,9 +1,13 @@
-"""What the market says about the members of a circle: their names, and when they left."""
+"""What the market says about the members of a circle: their names, their keys, and when they left.
+
+Most of this rests on a steward's word. It is for showing and warning, and no balance depends on it.
+"""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
-from lichen.sdk import Circle, FeedId, MsgId, Peer
+from lichen.feed.circles import replaced_by
+from lichen.sdk import Circle, Community, FeedId, MsgId, Peer, network_of
 
 
 async def names_in(peer: Peer, key: MsgId | None, feeds: Sequence[FeedId]) -> dict[FeedId, str]:
@@ -13,8 +17,23 @@ async def names_in(peer: Peer, key: MsgId | None, feeds: Sequence[FeedId]) -> di
     return {feed: faces[feed].name or f"{feed[:9]}…" for feed in feeds}
 
 
-def left_ms(circle: Circle, feed: FeedId) -> float:
+def own_earlier_keys(peer: Peer, circles: Iterable[Circle]) -> set[FeedId]:
+    """Return the keys from which the owner has moved, or whose place they have in some circles.
+
+    Blocking.
+    """
+    network = network_of(peer, peer.id)
+    keys = {old for old in network.successors if network.latest(old) == peer.id}
+    keys.update(peer.private.own_ids)
+    for circle in circles:
+        keys |= peer.circles.community(circle).own_earlier
+    return keys - {peer.id}
+
+
+def left_ms(community: Community, feed: FeedId) -> float:
     """Return when a person's notice of leaving arrived, or else the entry that removed them."""
+    ended_in = (c for c in community.history if c.has_left(feed) or feed in c.replaced)
+    circle = next(ended_in, community.latest)
     request = circle.requests.get(feed)
     if request and not request.is_joined:
         return request.statement.received_ms
@@ -23,4 +42,7 @@ def left_ms(circle: Circle, feed: FeedId) -> float:
         if feed in entry.state.members:
             break
         first_without = entry
+        # A continuation can replace a key that it has never listed.
+        if feed in replaced_by(entry) and feed not in circle.ever_members:
+            break
     return first_without.statement.received_ms

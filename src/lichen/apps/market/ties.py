@@ -1,8 +1,10 @@
 """The accounts and deals that the owner has with somebody."""
 
+import time
+
 from lichen.apps.market.accounts.queries import accounts_of
 from lichen.apps.market.app import account_path, deal_path
-from lichen.apps.market.deals.queries import my_deals
+from lichen.apps.market.deals.queries import cases_of, my_deals
 from lichen.apps.market.matters import open_in_account
 from lichen.feed.message import FeedId
 from lichen.sdk import Peer, Tie
@@ -24,6 +26,9 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
         for account in accounts_of(peer, with_requests=True)
         if feed in account.balances
     ]
+    shared = [deal for deal in my_deals(peer) if feed in deal.terms.people]
+    if feed == peer.id and shared:
+        shared = [case.deal for case in cases_of(peer, shared, time.time()) if not case.is_over]
     deals = [
         Tie(
             "deal",
@@ -32,7 +37,6 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
             deal_path(deal.id),
             is_exempt=any(step.author == peer.id and step.act != "cancel" for step in deal.steps),
         )
-        for deal in my_deals(peer)
-        if feed in deal.terms.people and not (feed == peer.id and deal.is_over)
+        for deal in shared
     ]
     return [*accounts, *deals]

@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from msgspec import Struct
 
-from lichen.apps.market.accounts.rules import Account, Gap, Statement
+from lichen.apps.market.accounts.rules import Account, Gap, ReplacedCreditor, Statement
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Request
 
@@ -48,6 +48,8 @@ class Booked(Published, frozen=True, rename="camel"):
     """
     final_balance: ExactAmount | None = None
     """After an entry: the balance once the owner's other entries that can be confirmed are, too."""
+    replaced_creditors: list[ReplacedCreditor] = []
+    """After a repayment: the replacements of the key of the person who got it."""
 
 
 class Correction(Published, frozen=True):

@@ -51,21 +51,11 @@ def repaying(peer: Peer, account: Account) -> Decimal:
     return amount_of(rows[0][0], account.unit).value - stuck
 
 
-def old_debt(peer: Peer, account: Account) -> Decimal:
-    """Return what the owner's earlier keys owe that the owner's balance does not include."""
-    keys = {*peer.private.own_ids[1:], *replaced_keys(peer, account)}
-    return max(-sum((account.balances.get(key, ZERO) for key in keys), ZERO), ZERO)
-
-
-def replaced_keys(peer: Peer, account: Account) -> list[FeedId]:
-    """Return the keys whose place the owner has in an account's circle, or in a continuation."""
-    circle = peer.circles.get(account.circle) if account.circle else None
-    return [old for old, new in peer.replacements(circle).items() if new == peer.id]
-
-
 def repayable(peer: Peer, account: Account) -> dict[FeedId, Decimal]:
     """Return the debts whose repayment the owner can enter."""
-    return {feed: part for feed, part in debts_of(peer, account).items() if account.can_ask(feed)}
+    # A new key is suggested in place of the old one even before it has agreed to the account.
+    can_confirm = set(filter(account.can_ask, account.traders))
+    return {feed: part for feed, part in debts_of(peer, account).items() if feed in can_confirm}
 
 
 def debts_of(peer: Peer, account: Account) -> dict[FeedId, Decimal]:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from lichen.apps.market.accounts import queries
-from lichen.apps.market.accounts.rules import Account, Entry
+from lichen.apps.market.accounts.rules import Account, Entry, added_up
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.amounts import phrase_of
 from lichen.apps.market.app import account_path
@@ -56,11 +56,14 @@ def _leavers(peer: Peer, account: Account) -> Iterator[ActivityItem]:
     """Yield an item for each former member with whom the owner could settle a balance."""
     own = account.balances[peer.id]
     circle = peer.circles.get(account.circle) if account.circle and own else None
-    if circle is None or account.lacks_minutes or peer.id not in circle.remaining():
+    if circle is None or account.lacks_minutes:
         return
-    for feed, balance in account.balances.items():
-        if balance * own < 0 and circle.has_left(feed) and feed not in circle.replaced:
-            at_ms = left_ms(circle, feed)
+    community = peer.circles.community(circle)
+    if not community.is_here(peer.id):
+        return
+    for feed, balance in added_up(account.balances, community.replaced).items():
+        if balance * own < 0 and community.member(feed).standing in {"left", "removed"}:
+            at_ms = left_ms(community, feed)
             yield ActivityItem(
                 id=f"left {account.id} {feed} {at_ms}",
                 message=account.id,

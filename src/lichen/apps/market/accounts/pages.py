@@ -6,7 +6,16 @@ from functools import partial
 from typing import NamedTuple
 
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts import actions, content, debts, gaps, queries, rules, wording
+from lichen.apps.market.accounts import (
+    actions,
+    content,
+    debts,
+    gaps,
+    old_keys,
+    queries,
+    rules,
+    wording,
+)
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.app import account_path, parse_key
 from lichen.apps.market.drafts import Draft, draft_of, keeping_draft
@@ -63,26 +72,11 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
     if circle is None or circle.group is None:
         return None
     listed = await _listed(visit.peer, circle.id)
-    stays_behind = await asyncio.to_thread(_leaves_balances_behind, visit.peer, circle)
+    stays_behind = await asyncio.to_thread(old_keys.leaves_balances_behind, visit.peer, circle)
     if not (listed.accounts or stays_behind):
         return None
     data = {"circle_id": circle.id, "stays_behind": stays_behind}
     return await _render_list(visit, "circle", listed, **data)
-
-
-def _leaves_balances_behind(peer: Peer, circle: Circle) -> bool:
-    """Return whether a key was replaced in the continuation of a circle that has an account."""
-    if not (circle.continues and circle.replaced):
-        return False
-    return queries.has_account(peer, circle.continues)
-
-
-def _has_stranded_balance(peer: Peer, account: rules.Account) -> bool:
-    """Return whether a key with a balance was replaced in a continuation of the circle."""
-    circle = peer.circles.get(account.circle) if account.circle else None
-    later = peer.circles.successors(circle) if circle else []
-    replaced = (old for each in later if each.has_joined(peer.id) for old in each.replaced)
-    return any(map(account.balances.get, replaced))
 
 
 async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
@@ -101,9 +95,9 @@ async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
     )
     members = [feed for each in groups for feed in each.members[: NAMED_MAX + 1]]
     unit = visit.query.get("unit")
-    joined = await asyncio.to_thread(peer.circles.joined)
-    circles = {each.id: each.name for each in joined if each.group and peer.id in each.members}
-    of_circles = {each.group for each in joined if each.id in circles}
+    homes = await asyncio.to_thread(peer.circles.homes)
+    circles = {circle.id: circle.name for circle in homes if circle.group}
+    of_circles = {circle.group for circle in homes}
     data = {
         "chosen": chosen,
         "found": found,
@@ -147,8 +141,12 @@ async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
     typed = "" if limit is None else _as_typed(visit, account.amount(limit))
     after = visit.query.get("after", "")
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
-    data["stays_behind"] = await asyncio.to_thread(_has_stranded_balance, visit.peer, account)
-    data["old_debt"] = await asyncio.to_thread(debts.old_debt, visit.peer, account)
+    data["stays_behind"] = bool(
+        await asyncio.to_thread(old_keys.stranded_keys, visit.peer, account)
+    )
+    old_balance = await asyncio.to_thread(old_keys.own_old_balance, visit.peer, account)
+    data["old_debt"] = max(-old_balance, rules.ZERO)
+    data["old_credit"] = max(old_balance, rules.ZERO)
     data["repayable"] = await asyncio.to_thread(debts.repayable, visit.peer, account)
     data["repaying"] = await asyncio.to_thread(debts.repaying, visit.peer, account)
     data["pending"] = await asyncio.to_thread(queries.expected_change, visit.peer, account)

@@ -195,9 +195,10 @@ def has_any_account(peer: Peer) -> bool:
     return bool(_read(peer, "SELECT 1 FROM market_accounts WHERE author > '' LIMIT 1"))
 
 
-def has_account(peer: Peer, circle: MsgId) -> bool:
-    """Return whether anybody has opened an account for a circle."""
-    return bool(_read(peer, "SELECT 1 FROM market_accounts WHERE circle = ? LIMIT 1", circle))
+def accounts_in_group(peer: Peer, group: str) -> list[Account]:
+    """Return all accounts of a private group, also those that are not proposed to the owner."""
+    sql = "SELECT key FROM market_accounts WHERE author > '' AND readers = ? ORDER BY name, key"
+    return [*filter(None, (read_account(peer, key) for (key,) in _read(peer, sql, group)))]
 
 
 def has_bills(peer: Peer, account: Account) -> bool:

@@ -5,10 +5,11 @@ clock, so nobody could determine afterwards which entry exceeded it.
 """
 
 from collections import Counter
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from decimal import Decimal
+from typing import Literal
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from lichen.apps.market.amounts import Amount
 from lichen.apps.market.units import is_money
@@ -18,6 +19,7 @@ from lichen.feed.message import FeedId, MsgId
 STATES = ("claimed", "disputed", "withdrawn", "confirmed")
 """If several states apply to an entry, the last in this order wins. Tables store the index."""
 ZERO = Decimal(0)
+CreditState = Literal["carried", "waiting", "stranded"]
 
 
 class Account(Struct, frozen=True, rename="camel"):
@@ -68,14 +70,28 @@ class Account(Struct, frozen=True, rename="camel"):
         """Return whether its unit is paid, unlike hours or goods, which are given."""
         return is_money(self.unit)
 
+    def holder_of(self, feed: FeedId) -> FeedId:
+        """Return the key to whose balance the entries of a key are added."""
+        return self.carried.get(feed, feed)
+
     def keys_of(self, feed: FeedId) -> list[FeedId]:
         """Return the keys whose entries make up somebody's balance."""
         keys = (feed, *self.carried)
-        return [each for each in keys if self.carried.get(each, each) == feed]
+        return [key for key in keys if self.holder_of(key) == feed]
 
     def change_by(self, entry: "Entry", feed: FeedId) -> Decimal:
         """Return what an entry adds to somebody's balance, also through their earlier keys."""
         return sum(map(entry.change_for, self.keys_of(feed)), ZERO)
+
+    def total_of(self, keys: Iterable[FeedId]) -> Decimal:
+        """Return the sum of the balances of some keys."""
+        return sum((self.balances.get(key, ZERO) for key in keys), ZERO)
+
+    def balance_to_take_over(self, feed: FeedId) -> Decimal:
+        """Return the balance of earlier keys that somebody can take over by agreeing now."""
+        if feed not in self.people:
+            return ZERO
+        return self.total_of(old for old, new in self.to_carry.items() if new == feed)
 
     def hindrance(self, entry: "Entry", viewer: FeedId) -> "Hindrance | None":
         """Return why a change in the circle keeps an open entry from being confirmed."""
@@ -216,6 +232,22 @@ class Gap(Struct, frozen=True):
         return self.kind in {"left", "outside"}
 
 
+class ReplacedCreditor(Struct, frozen=True, rename="camel"):
+    """Somebody who is owed something, and whose key a steward has replaced.
+
+    Only the steward's word shows that both keys are one person's, so an impostor could be paid.
+    """
+
+    old: FeedId
+    new: FeedId
+    old_name: str
+    """What the old key is called apart from the replacement. It may be empty."""
+    new_name: str
+    state: CreditState
+    """``carried`` into a newer key's balance; ``waiting`` for ``new`` to agree to the account; or
+    ``stranded``, if only ``old`` can confirm a repayment."""
+
+
 class OpenBill(Struct, frozen=True):
     """A bill with shares that can still be confirmed."""
 
@@ -245,6 +277,8 @@ class Statement(Struct, frozen=True):
     gaps: list[Gap] = []
     bills: list[OpenBill] = []
     """The newest bills that somebody has not confirmed."""
+    replaced_creditors: list[ReplacedCreditor] = field(default=[], name="replacedCreditors")
+    """Empty unless the owner has a debt."""
 
     @property
     def named(self) -> list[FeedId]:

@@ -3,12 +3,17 @@
 import asyncio
 from decimal import Decimal
 
-from msgspec.structs import asdict
+from msgspec.structs import asdict, replace
 
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts import actions, api, debts, gaps, queries
+from lichen.apps.market.accounts import actions, api, debts, gaps, old_keys, queries
 from lichen.apps.market.accounts.rules import Account, Statement
-from lichen.apps.market.accounts.wording import JOIN_FIRST, STAYS_BEHIND, describe_old_debt
+from lichen.apps.market.accounts.wording import (
+    JOIN_FIRST,
+    STAYS_BEHIND,
+    describe_old_balance,
+    describe_replaced_creditor,
+)
 from lichen.apps.market.checks import language_or_english
 from lichen.apps.market.members import names_in
 from lichen.feed.message import FeedId, MsgId
@@ -92,8 +97,12 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
         words = words_for(language_or_english(request.language))
         note = request.note or words.translate(debts.NOTE)
         others_open = await asyncio.to_thread(queries.expected_change, peer, account)
+        creditors = await old_keys.replaced_creditors(peer, account)
+        replaced = [creditor for creditor in creditors if person in (creditor.old, creditor.new)]
+        if replaced and person not in account.traders:
+            raise ApiError("refused", describe_replaced_creditor(replaced[-1]))
         key = await actions.repay(peer, account.id, person, amount, note)
-    return _booked(peer, key, account, amount, others_open)
+    return replace(_booked(peer, key, account, amount, others_open), replaced_creditors=replaced)
 
 
 async def _ask_for_person(peer: Peer, account: Account, choices: list[FeedId]) -> ApiError:
@@ -107,12 +116,12 @@ async def _ask_for_person(peer: Peer, account: Account, choices: list[FeedId]) -
 
 def _nothing_to_repay(peer: Peer, account: Account) -> ApiError:
     """Return the refusal of a repayment, with the way out if something is still owed."""
-    if debt := debts.old_debt(peer, account):
-        reason = describe_old_debt(account.amount(debt))
-        if peer.id in account.to_carry.values():
+    if (old_balance := old_keys.own_old_balance(peer, account)) < 0:
+        reason = describe_old_balance(account.amount(old_balance))
+        if account.balance_to_take_over(peer.id):
             return ApiError("refused", reason, JOIN_FIRST)
-        is_continued = bool(debts.replaced_keys(peer, account))
-        return ApiError("refused", reason, STAYS_BEHIND if is_continued else "")
+        is_stranded = peer.id in old_keys.stranded_keys(peer, account).values()
+        return ApiError("refused", reason, STAYS_BEHIND if is_stranded else "")
     reason = N_("You owe nothing here that you have not entered as paid.")
     stuck = (each for each in queries.own_hindered(peer, account) if each.payee == peer.id)
     if entry := next((each for each in stuck if not each.bill), None):

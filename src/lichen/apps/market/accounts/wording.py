@@ -1,7 +1,7 @@
 """The texts about accounts that pages, commands and errors share."""
 
 from lichen.apps.market.accounts.conflicts import DONE, DOUBLE, RIVAL, VOID
-from lichen.apps.market.accounts.rules import Account, Gap, Hindrance
+from lichen.apps.market.accounts.rules import Account, Gap, Hindrance, ReplacedCreditor
 from lichen.apps.market.amounts import Amount, format_amount, phrase_of
 from lichen.words import N_, N_many, Phrase, Words
 
@@ -26,6 +26,7 @@ LOOKALIKE = N_(
     "go to the one in which most take part."
 )
 JOIN_FIRST = N_("Agree to the account first. Your balance then includes that of your old identity.")
+TAKE_OVER = N_("To take that balance over, agree to the account.")
 ASK_AGAIN = N_(
     "To ask for another amount, withdraw the disputed share. "
     "Then split a new bill with that person alone, and without a share of your own."
@@ -73,9 +74,39 @@ def describe_final_balance(balance: Amount, words: Words) -> str:
     return words.translate(text)
 
 
-def describe_old_debt(debt: Amount) -> Phrase:
-    """Return what an earlier key of the owner still owes."""
-    return N_("Your old identity owes {amount} in this account.", amount=phrase_of(debt))
+def describe_old_balance(balance: Amount) -> Phrase:
+    """Return what the earlier keys of the owner owe, or are owed if the balance is positive."""
+    amount = phrase_of(Amount(abs(balance.value), balance.unit))
+    if balance.value < 0:
+        return N_("Your old identity owes {amount} in this account.", amount=amount)
+    return N_("Your old identity is owed {amount} in this account.", amount=amount)
+
+
+def describe_replaced_creditor(creditor: ReplacedCreditor) -> Phrase:
+    """Return the warning beside a repayment to somebody whose key was replaced."""
+    # Both keys usually have the same name, so the old one is told by its id.
+    short_id = f"{creditor.old[:9]}…"
+    old = f"{creditor.old_name} ({short_id})" if creditor.old_name else short_id
+    if creditor.state == "stranded":
+        return N_(
+            "The steward says that {name} is the new identity of {old}. "
+            "In this account, only the old identity can confirm a repayment.",
+            name=creditor.new_name,
+            old=old,
+        )
+    if creditor.state == "waiting":
+        return N_(
+            "The steward says that {name} is the new identity of {old}. "
+            "A repayment to the new identity can be entered once it has agreed to the account.",
+            name=creditor.new_name,
+            old=old,
+        )
+    return N_(
+        "The steward says that {name} is the new identity of {old}. "
+        "Make sure that you pay the right person.",
+        name=creditor.new_name,
+        old=old,
+    )
 
 
 def describe_open_shares(unconfirmed: int, disputed: int, words: Words) -> str:

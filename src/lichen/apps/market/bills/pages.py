@@ -4,7 +4,7 @@ import asyncio
 
 from lichen.appkit.catch_up import needing_circles
 from lichen.apps.market.accounts import actions as entries
-from lichen.apps.market.accounts import debts
+from lichen.apps.market.accounts import debts, old_keys
 from lichen.apps.market.accounts import pages as accounts
 from lichen.apps.market.accounts.queries import folded, open_account, open_entry
 from lichen.apps.market.app import bill_path, parse_key
@@ -83,6 +83,7 @@ async def _read(peer: Peer, key: MsgId | None) -> tuple[cards.Card, dict[str, ob
     return card, {
         "card": card,
         "repayable": await asyncio.to_thread(debts.repayable, peer, card.bill.account),
+        "replaced_creditors": await old_keys.replaced_creditors(peer, card.bill.account),
         "repaying": await asyncio.to_thread(debts.repaying, peer, card.bill.account),
     }
 

@@ -15,12 +15,15 @@ from lichen.apps.market.accounts.wording import (
     ADVICE,
     ASK_AGAIN,
     LOOKALIKE,
+    TAKE_OVER,
     WITHDRAWN_LATE,
     describe_balance,
     describe_final_balance,
     describe_gap,
     describe_hindrance,
+    describe_old_balance,
     describe_open_shares,
+    describe_replaced_creditor,
 )
 from lichen.apps.market.amounts import Amount, format_amount, in_hours, typed
 from lichen.apps.market.commands.bills import split_command
@@ -98,6 +101,8 @@ async def list_command(session: Session) -> None:
         for account in accounts:
             for gap in account.gaps:
                 session.out.warning(f"{short_id(account.id)}  {_gap(account, gap, names)}")
+            if advice := _how_to_take_over(account, own):
+                session.out.info(f"{short_id(account.id)}  {advice}")
         if alike := " ".join(short_id(each.id) for each in lookalikes(accounts)):
             session.out.info(f"{alike}  {WORDS.translate(LOOKALIKE)}")
 
@@ -143,6 +148,8 @@ async def show_command(
         out.info(f"{bill.note} ({_amount(account, bill.total)}): {progress}")
     if any(each.disputed and each.author == identity["id"] for each in statement.bills):
         out.info(WORDS.translate(ASK_AGAIN))
+    if advice := _how_to_take_over(account, identity["id"]):
+        out.info(advice)
     for line in _warnings(statement, names, identity["id"]):
         out.warning(line)
     if statement.older:
@@ -291,6 +298,8 @@ async def _publish(session: Session, request: api.Change[Any]) -> None:
     elif isinstance(published, api.Rejection) and published.state:
         session.out.info(_REJECTIONS[published.state])
     if isinstance(published, api.Booked) and published.balance:
+        for creditor in published.replaced_creditors:
+            session.out.warning(WORDS.translate(describe_replaced_creditor(creditor)))
         exact = published.final_balance or published.balance
         balance = Amount(Decimal(exact.value), exact.unit)
         if exact != published.balance:
@@ -300,7 +309,19 @@ async def _publish(session: Session, request: api.Change[Any]) -> None:
             session.out.info(describe_balance(balance, WORDS, is_confirmed=is_confirmed))
 
 
+def _how_to_take_over(account: Account, own: FeedId) -> str:
+    """Return the balance that the owner can take over, with the command; empty without one."""
+    old_balance = account.balance_to_take_over(own)
+    if not old_balance:
+        return ""
+    sentences = describe_old_balance(account.amount(old_balance)), TAKE_OVER
+    limit = typed(in_hours(account.amount(account.lowest_limit)), WORDS.language)
+    command_line = f'lichen market account agree {account.id[:12]} "{limit}"'
+    return f"{' '.join(map(WORDS.translate, sentences))}\n  {command_line}"
+
+
 def _warnings(statement: Statement, names: Names, own: FeedId) -> Iterator[str]:
+    yield from map(WORDS.translate, map(describe_replaced_creditor, statement.replaced_creditors))
     yield from (_gap(statement.account, gap, names) for gap in statement.gaps)
     for entry in dict.fromkeys([*statement.entries, *statement.waiting]):
         if entry.state == "claimed" and (hindrance := statement.account.hindrance(entry, own)):

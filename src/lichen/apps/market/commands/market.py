@@ -492,6 +492,7 @@ def _status(case: deals.Case) -> str:
         _("request") if case.is_request else "",
         wording.URGENCIES.get(case.urgency),
         wording.WARNINGS.get(case.warning),
+        wording.OTHER_REPLACED if case.is_other_replaced and not case.is_over else "",
     )
     return " · ".join(WORDS.translate(part) for part in parts if part)
 

@@ -87,7 +87,7 @@ async def take_step(
             raise ApiError("usage", N_("Only the extension of a loan takes a day."))
         if any((s.act, s.author, s.due) == (act, peer.id, day) for s in deal.steps):
             return False
-        is_finish = act == stages.FINISH and bool(case.stage)
+        is_finish = act == stages.FINISH and bool(case.stage or case.is_other_replaced)
         acts = stages.closing_acts(deal, peer.id) if is_finish else [act]
         if not acts or (is_finish and case.stage == "done"):
             return False

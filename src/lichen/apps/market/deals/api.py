@@ -39,6 +39,16 @@ class Case(Struct, frozen=True, rename="camel"):
     ``asked``, ``taken`` (by somebody else), ``gone``, ``agreed``, ``reported`` (as finished by the
     taker), ``done`` or ``cancelled``.
     """
+    is_other_replaced: bool = False
+    """It is agreed and ``deal.state`` is not final, but the other party has a new identity.
+
+    Their new key cannot take a step, so the owner's ``finish`` or ``cancel`` ends it for the owner.
+    """
+
+    @property
+    def is_over(self) -> bool:
+        """Return whether the deal is completed or cancelled, or the owner has ended it alone."""
+        return self.deal.is_over or (self.is_other_replaced and self.section == "past")
 
     @property
     def title(self) -> str:
@@ -56,7 +66,7 @@ class Case(Struct, frozen=True, rename="camel"):
     @property
     def is_waiting(self) -> bool:
         """Return whether it needs the owner's attention."""
-        is_endangered = self.warning in {"twice", "forked"} and not self.deal.is_over
+        is_endangered = self.warning in {"twice", "forked"} and not self.is_over
         reasons = (self.is_turn, self.is_new, self.urgency, is_endangered)
         return self.section != "witnessed" and any(reasons)
 
@@ -121,7 +131,8 @@ class TakeStep(Request[StepTaken]):
     act: str
     """The type of the step without ``market/``, or ``release`` or ``restock``.
 
-    Within a circle, ``finish`` says that a loan is back, or that anything else is handed over.
+    Within a circle, ``finish`` says that a loan is back, or that anything else is handed over. It
+    does so in any deal whose other party has a new identity.
     """
     text: str = ""
     """A note of up to 500 characters."""

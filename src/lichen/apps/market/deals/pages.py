@@ -118,7 +118,7 @@ async def show_thing(visit: Visit) -> Answer:
     """Show who has what is offered, how it got there, and the owner's open deals about it."""
     mine, offer = await _cases(visit), await open_offer(visit.peer, _key(visit))
     deals = await asyncio.to_thread(queries.agreed_deals, visit.peer, offer.id, offer.author)
-    cases = [case for case in mine if case.deal.terms.offer == offer.id and not case.deal.is_over]
+    cases = [case for case in mine if case.deal.terms.offer == offer.id and not case.is_over]
     thing = await asyncio.to_thread(things.thing_of, offer, deals)
     people = [feed for deal in (*deals, *(c.deal for c in cases)) for feed in deal.terms.people]
     data = {"offer": offer, "thing": thing, "cases": cases, "version": digest_of(mine)}

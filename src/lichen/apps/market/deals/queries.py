@@ -8,6 +8,8 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
+from lichen.appkit.readers import moved_among
+from lichen.appkit.successors import old_identities
 from lichen.apps.market.deals import stages, things
 from lichen.apps.market.deals.api import Case
 from lichen.apps.market.deals.content import DealTerms, parse_due
@@ -106,6 +108,9 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
     today = day_of(now * 1000)
     known = peer.known()
     scopes = read_scopes(peer) if any(each.group for each in offers.values()) else []
+    partners = {deal.other(peer.id) for deal in deals if _is_running(deal, peer.id)}
+    moved = moved_among(peer, partners) if partners else {}
+    replaced_anywhere = old_identities(peer, partners)
     cases = []
     for deal in deals:
         offer = offers.get(deal.terms.offer)
@@ -124,18 +129,51 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
         is_request = not is_answer and known.isdisjoint(step.author for step in deal.steps)
         marks = is_new, is_request and peer.id in deal.terms.people
         case = Case(deal, offer, section, acts, warning, has_turn, urgency, *marks)
+        other = deal.other(peer.id)
         is_private = bool(offer.group) if offer else is_encrypted(peer, deal.terms.offer)
         if is_private and deal.is_party(peer.id) and not deal.is_public and warning != "unfit":
-            case = _within_circle(case, peer.id, scope_of(scopes, offer), deal.terms.offer in stale)
+            scope = scope_of(scopes, offer)
+            case = _within_circle(case, peer.id, scope, deal.terms.offer in stale)
+            # The steward of another circle has no say about the people of this one.
+            is_replaced = other in moved or bool(scope and other in scope.community.replaced)
+        else:
+            is_replaced = other in replaced_anywhere
+        if is_replaced and _is_running(deal, peer.id):
+            case = _with_replaced_party(case, peer.id)
         cases.append(case)
     return cases
+
+
+def _is_running(deal: Deal, own: FeedId) -> bool:
+    """Return whether the owner is party to a deal that is agreed, and not over."""
+    return deal.is_party(own) and deal.state != "asked" and not deal.is_over
+
+
+def _with_replaced_party(case: Case, own: FeedId) -> Case:
+    """Return a running case that no longer waits for the other party, whose key was replaced.
+
+    The owner signs only their own steps, so the deal's ``state`` stays what both have signed.
+    """
+    deal = case.deal
+    case = replace(case, is_other_replaced=True)
+    if case.stage:  # within a circle, each party can finish anyway
+        is_done = case.stage == "reported" and case.section == "past"
+        return replace(case, stage="done") if is_done else case
+    if deal.state == "disputed":
+        has_ended = "cancel" not in case.acts
+    else:
+        has_ended = not stages.closing_acts(deal, own)
+    if has_ended:
+        return replace(case, section="past", urgency="")
+    return case if deal.state == "disputed" else replace(case, acts=[stages.FINISH, *case.acts])
 
 
 def _within_circle(case: Case, own: FeedId, scope: Scope | None, has_stale_mark: bool) -> Case:
     """Return a party's case with its stage. Activity reports the answers, so it is never new."""
     deal = case.deal
     offer = case.offer
-    is_listed = bool(offer and scope and scope.lists(offer) and deal.other(own) in scope.members)
+    is_other_here = scope is not None and scope.community.is_here(deal.other(own))
+    is_listed = bool(offer and scope and scope.lists(offer) and is_other_here)
     stage = stages.stage_of(deal, offer, is_listed=is_listed)
     section = stages.section_of(deal, stage, own)
     acts = [act for act in case.acts if act not in PUBLIC_ACTS]
@@ -188,6 +226,11 @@ def _my_deals(peer: Peer) -> tuple[Deal, ...]:
         found += _deals(peer, _ASKED, peer.id, *lists, is_wanted, OTHERS_MAX)
     mine = {deal.id: deal for deal in found if peer.id in deal.terms.people}
     return tuple(sorted(mine.values(), key=lambda deal: (-deal.steps[0].at_ms, deal.id)))
+
+
+def deals_of(peer: Peer, feed: FeedId) -> list[Deal]:
+    """Return the readable deals in which a key is a party, and has taken a step."""
+    return [deal for deal in _deals(peer, _JOINED, feed) if deal.is_party(feed)]
 
 
 def agreed_deals(peer: Peer, offer: MsgId, author: FeedId) -> list[Deal]:

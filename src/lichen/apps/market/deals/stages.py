@@ -34,6 +34,11 @@ def closing_acts(deal: Deal, feed: FeedId) -> list[str]:
     return [act for act in needed if not deal.step(act)]
 
 
+def is_unfinished(deal: Deal) -> bool:
+    """Return whether a deal is agreed, and neither party has finished or cancelled it."""
+    return stage_of(deal, None, is_listed=False) == "agreed"
+
+
 def is_turn(deal: Deal, stage: str, feed: FeedId) -> bool:
     """Return whether the other party waits for this person."""
     return feed == {"asked": deal.owner, "reported": deal.terms.giver}.get(stage)

@@ -52,6 +52,9 @@ WARNINGS = {
     "twice": N_("This was promised twice. Ask about it before you give or pay anything."),
     "unmarked": N_("This is not publicly marked as promised, so others can still ask for it."),
 }
+OTHER_REPLACED = N_(
+    "The other person has a new identity, which cannot take a step here. You can end this alone."
+)
 URGENCIES = {"soon": N_("Due soon"), "overdue": N_("Overdue")}
 PAYMENTS = {
     "claimed": N_("Payment not confirmed yet"),
@@ -69,6 +72,8 @@ MOVES = {
 
 def describe_state(case: Case) -> Phrase:
     """Return how far a deal has come. Within a circle, nobody confirms the start of a loan."""
+    if case.is_over and not (case.stage or case.deal.is_over):  # the owner has ended it alone
+        return STATES["cancelled" if case.deal.state == "disputed" else "done"]
     if case.stage == "reported" and case.deal.step("return"):
         return STATES["returning"]
     return STAGES.get(case.stage) or STATES[case.deal.state]

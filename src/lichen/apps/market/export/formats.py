@@ -4,6 +4,7 @@ Numbers use the reader's decimal separator.
 """
 
 import asyncio
+import time
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
 from decimal import Decimal
@@ -94,7 +95,7 @@ def encode_entries(records: Records) -> Iterator[str]:
     for account in records.accounts:
         for each in all_entries(peer, account):
             people = (each.payer, each.payee)
-            change = each.change_for(peer.id) if each.state == "confirmed" else None
+            change = account.change_by(each, peer.id) if each.state == "confirmed" else None
             cells: list[Cell] = [_day(each.at_ms), account.name, *map(records.name, people)]
             cells += [each.amount, each.unit, each.state, change, each.note, each.reason]
             cells += _uris(each.id, account.id, *people, each.corrects, each.deal)
@@ -155,10 +156,12 @@ def encode_due_dates(records: Records) -> Iterator[str]:
 
 def _calendar_lines(records: Records) -> Iterator[str]:
     yield from ("BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Lichen//Market//EN")
-    for deal in records.deals:
+    dated = [deal for deal in records.deals if deal.due]
+    for case in deals.cases_of(records.peer, dated, time.time()):
+        deal = case.deal
         terms = deal.terms
         agree = deal.step("agree")
-        if terms.due is None or deal.due is None or agree is None or deal.is_over:
+        if terms.due is None or deal.due is None or agree is None or case.is_over:
             continue
         people = (terms.taker, terms.giver) if terms.mode == "lend" else (terms.giver, terms.taker)
         giver, taker = map(records.name, people)

@@ -162,7 +162,8 @@ class _Graph:
         for entry in all_entries(self._records.peer, account):
             if entry.state == "confirmed":
                 for feed in (entry.payer, entry.payee):
-                    balances[feed] = balances.get(feed, 0) + entry.change_for(feed)
+                    holder = account.holder_of(feed)
+                    balances[holder] = balances.get(holder, 0) + entry.change_for(feed)
                 first = self._first_of(entry)
                 yield self._payment(account, entry, first)
                 if first.bill:
@@ -202,8 +203,8 @@ class _Graph:
             note=entry.note,
             hasPointInTime=self._time(entry.at_ms),
             resourceConformsTo=to_uri(account.id),
-            resourceInventoriedAs=_balance_uri(account, first.payer),
-            toResourceInventoriedAs=_balance_uri(account, first.payee),
+            resourceInventoriedAs=_balance_uri(account, account.holder_of(first.payer)),
+            toResourceInventoriedAs=_balance_uri(account, account.holder_of(first.payee)),
             corrects=None if first.id == entry.id else to_uri(first.id),
         )
         deal = self._agreed.get(first.deal) if first.deal else None

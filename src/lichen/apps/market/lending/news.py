@@ -62,12 +62,12 @@ def hidden_offers(peer: Peer, scope: Scope) -> Iterator[ActivityItem]:
 
 
 def _cause(peer: Peer, case: Case, offer: Offer, scope: Scope) -> tuple[Phrase, float] | None:
-    circle = scope.circle
+    community = scope.community
     other = case.deal.other(peer.id)
-    if case.stage in stages.RUNNING and case.section != "past" and other in circle.replaced:
-        return _REPLACED, left_ms(circle, other)
-    if case.stage == "agreed" and other not in scope.members:
-        return _LEFT, left_ms(circle, other)
+    if case.stage in stages.RUNNING and case.section != "past" and other in community.replaced:
+        return _REPLACED, left_ms(community, other)
+    if case.stage == "agreed" and not community.is_here(other):
+        return _LEFT, left_ms(community, other)
     was_given_away = case.warning == "taken" and not offer.comes_back
     if case.stage != "gone" or offer.author == peer.id or was_given_away:
         return None
@@ -75,7 +75,7 @@ def _cause(peer: Peer, case: Case, offer: Offer, scope: Scope) -> tuple[Phrase, 
         is_changed = offer.latest and not offer.is_deleted
         return _CHANGED if is_changed else _WITHDRAWN, closed_ms(peer, offer)
     key = scope.hidden_version(offer)
-    return _UNLISTED, _hidden_ms(circle, key) if key else left_ms(circle, other)
+    return _UNLISTED, _hidden_ms(scope.circle, key) if key else left_ms(community, other)
 
 
 def _hidden_ms(circle: Circle, key: MsgId) -> float:

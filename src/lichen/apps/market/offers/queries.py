@@ -24,7 +24,7 @@ import msgspec
 
 from lichen.apps.market.amounts import amount_of
 from lichen.apps.market.offers.content import DAY_MS, Offer
-from lichen.apps.market.offers.scopes import Scope, read_scopes
+from lichen.apps.market.offers.scopes import Scope, read_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
@@ -164,7 +164,12 @@ def read_offers(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Offer]:
 
 def own_offers(peer: Peer, before: int = sys.maxsize) -> Iterator[Offer]:
     """Yield all offers of the owner before a ``received_no``, the newest first."""
-    rows = read_both(peer, _OWN, peer.id, before)
+    return offers_by(peer, [peer.id], before)
+
+
+def offers_by(peer: Peer, authors: Iterable[FeedId], before: int = sys.maxsize) -> Iterator[Offer]:
+    """Yield the undeleted offers of some keys before a ``received_no``, the newest first."""
+    rows = [row for author in authors for row in read_both(peer, _OWN, author, before)]
     found = _in_order(peer, sorted(rows, key=itemgetter(1), reverse=True))
     return (each for each in found if not each.is_deleted)
 
@@ -172,18 +177,20 @@ def own_offers(peer: Peer, before: int = sys.maxsize) -> Iterator[Offer]:
 def earlier_offers(peer: Peer, now_ms: float) -> list[Offer]:
     """Return the current offers of the owner's replaced keys, except those made again."""
     found: list[Offer] = []
-    for scope in read_scopes(peer):
-        if not (keys := scope.circle.earlier_keys(peer.id)):
+    scopes = read_scopes(peer)
+    for scope in scopes:
+        if not (keys := scope.community.own_earlier):
             continue
         rows = [row for key in (peer.id, *keys) for row in read_both(peer, _OWN, key, sys.maxsize)]
         rows.sort(key=itemgetter(1), reverse=True)
-        offers = [*filter(scope.has, _in_order(peer, rows))]
-        made = {each.title for each in offers if each.author == peer.id}
-        for each in offers:
-            is_current = each.status(now_ms) in {"open", "promised"}
-            if is_current and each.title not in made and not scope.hidden_version(each):
-                made.add(each.title)
-                found.append(each)
+        # Two continuations of one circle both have its offers, which are made again in the first.
+        offers = [offer for offer in _in_order(peer, rows) if scope_of(scopes, offer) is scope]
+        made = {offer.title for offer in offers if offer.author == peer.id}
+        for offer in offers:
+            is_current = offer.status(now_ms) in {"open", "promised"}
+            if is_current and offer.title not in made and not scope.hidden_version(offer):
+                made.add(offer.title)
+                found.append(offer)
     return found[:AUTHOR_OFFERS_MAX]
 
 

@@ -1,7 +1,7 @@
 """Which offers belong to which private circle. Call the synchronous functions in a thread.
 
 An offer names its circle and is encrypted to that circle's group. It stays listed when the circle
-is continued in the same group, for as long as its author is a member.
+is continued in the same group, for as long as its author is here, as ``Community`` defines that.
 """
 
 import asyncio
@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from lichen.apps.market.offers.content import Offer
 from lichen.feed.boxes.hidden import Hidden
-from lichen.sdk import ApiError, Circle, FeedId, MsgId, Peer
+from lichen.sdk import ApiError, Circle, Community, MsgId, Peer
 from lichen.words import N_
 
 
@@ -17,9 +17,10 @@ class Scope(Hidden, frozen=True):
     """A private circle of which the owner is a member."""
 
     circle: Circle
+    """The circle in which the owner writes."""
+    community: Community
     ids: frozenset[MsgId]
-    """Its own id, and those of the circles whose offers it has taken over."""
-    members: frozenset[FeedId]
+    """``community.ids``, which every offer of a list is looked up in."""
 
     @property
     def label(self) -> dict[str, str]:
@@ -33,7 +34,7 @@ class Scope(Hidden, frozen=True):
     def lists(self, offer: Offer) -> bool:
         """Return whether an offer is this circle's, is by a member, and is current and visible."""
         is_gone = offer.is_deleted or offer.latest or self.hidden_version(offer)
-        return self.has(offer) and offer.author in self.members and not is_gone
+        return self.has(offer) and self.community.is_here(offer.author) and not is_gone
 
     def hidden_version(self, offer: Offer) -> MsgId | None:
         """Return the id by which the steward has hidden an offer. Its card names the first."""
@@ -43,11 +44,14 @@ class Scope(Hidden, frozen=True):
 
 def read_scopes(peer: Peer) -> list[Scope]:
     """Return the owner's private circles, oldest first. A continued one is in its continuation."""
-    circles = peer.circles
-    live = (each for each in circles.joined() if each.group and not circles.reverted_to(each))
-    found = [_scope(peer, each) for each in live if peer.id in each.remaining()]
-    continued = {key for each in found for key in each.ids if key != each.circle.id}
-    return [each for each in found if each.circle.id not in continued]
+    scopes = []
+    for circle in peer.circles.homes():
+        if circle.group:
+            community = peer.circles.community(circle)
+            scopes.append(Scope(circle, community, community.ids))
+    # A member's continuation is a home beside its original, but takes over that one's offers.
+    taken_over = {key for scope in scopes for key in scope.ids if key != scope.circle.id}
+    return [scope for scope in scopes if scope.circle.id not in taken_over]
 
 
 def scope_of(scopes: Iterable[Scope], offer: Offer | None) -> Scope | None:
@@ -64,17 +68,3 @@ async def open_scope(peer: Peer, text: str) -> Scope:
         if circle.id in each.ids:
             return each
     raise ApiError("refused", N_("Only members can lend and borrow in this circle."))
-
-
-def _scope(peer: Peer, circle: Circle) -> Scope:
-    circles = peer.circles
-    line = [circle]
-    while (key := line[-1].continues) and (old := circles.get(key)):
-        if old.group != circle.group or line[-1].founder not in old.ever_members:
-            break
-        line.append(old)
-    ids = {each.id for each in line}
-    if any(each.ever_deputies for each in line):
-        others = circles.in_group(circle.readers)
-        ids |= {each.id for each in others if (to := circles.reverted_to(each)) and to.id in ids}
-    return Scope(circle, frozenset(ids), frozenset(circle.remaining()))

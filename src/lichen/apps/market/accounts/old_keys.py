@@ -1,0 +1,80 @@
+"""What is said about the balances of replaced keys. Call the synchronous functions in a thread.
+
+A balance is *carried* once the minutes of the account's own circle have replaced its key, and the
+new key has agreed to the account. ``rules.carriers`` decides that, and nothing here changes it.
+A key that only a continuation has replaced leaves its balance *stranded*: a continuation can be
+undone, so it moves no balance.
+"""
+
+import asyncio
+from decimal import Decimal
+
+from lichen.apps.market.accounts import queries
+from lichen.apps.market.accounts.rules import Account, CreditState, ReplacedCreditor
+from lichen.apps.market.members import names_in, own_earlier_keys
+from lichen.sdk import Circle, FeedId, Peer
+
+
+def own_old_balance(peer: Peer, account: Account) -> Decimal:
+    """Return the total of the owner's earlier keys that the owner's balance does not include."""
+    circle = peer.circles.get(account.circle) if account.circle else None
+    return account.total_of(own_earlier_keys(peer, [circle] if circle else []))
+
+
+def stranded_keys(peer: Peer, account: Account) -> dict[FeedId, FeedId]:
+    """Return the keys whose balance is stranded, each with the person's newest key."""
+    if account.circle is None:
+        return {}
+    replaced: dict[FeedId, FeedId] = {}
+    # The account's own community learns nothing from a member's continuation.
+    for community in map(peer.circles.community, peer.circles.current()):
+        if any(circle.id == account.circle for circle in community.history):
+            replaced |= community.replaced
+    return {
+        feed: newest
+        for feed, balance in account.balances.items()
+        if balance and (newest := replaced.get(account.replaced.get(feed, feed)))
+    }
+
+
+def leaves_balances_behind(peer: Peer, circle: Circle) -> bool:
+    """Return whether a circle continues one in whose account a balance is stranded."""
+    community = peer.circles.community(circle)
+    if not community.replaced:
+        return False
+    earlier = (*community.before(circle), *community.origins)
+    accounts = (
+        account
+        for old in earlier
+        for account in queries.accounts_in_group(peer, old.readers)
+        if account.circle == old.id
+    )
+    return any(stranded_keys(peer, account) for account in accounts)
+
+
+async def replaced_creditors(peer: Peer, account: Account) -> list[ReplacedCreditor]:
+    """Return the replaced keys of those whom the owner could pay back; none without a debt."""
+    if account.circle is None or account.balances.get(peer.id, 0) >= 0:
+        return []
+    stranded = await asyncio.to_thread(stranded_keys, peer, account)
+    creditors = [
+        (old, new)
+        for old, new in (account.carried | account.to_carry | stranded).items()
+        if account.balances[account.holder_of(old)] > 0 and peer.id not in (old, new)
+    ]
+    if not creditors:
+        return []
+    old_keys, new_keys = zip(*creditors, strict=True)
+    new_names = await names_in(peer, account.circle, new_keys)
+    # Within the circle, an old key has the name of the new one, which an impostor would choose.
+    old_faces = await peer.faces(old_keys, unpictured=old_keys, is_private=True)
+
+    def state_of(old: FeedId, new: FeedId) -> CreditState:
+        if old in account.carried:
+            return "carried"
+        return "waiting" if old not in stranded and new in account.people else "stranded"
+
+    return [
+        ReplacedCreditor(old, new, old_faces[old].name or "", new_names[new], state_of(old, new))
+        for old, new in creditors
+    ]
