@@ -27,7 +27,7 @@ from lichen.apps.market.export.api import ExportMarket
 from lichen.apps.market.offers.api import AddOffer, ListOffers
 from lichen.features.recovery.api.move import Move, PreviewMove
 from lichen.feed.uris import to_uri
-from lichen.sdk import Circle
+from lichen.sdk import ApiError, Circle
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
@@ -149,9 +149,7 @@ def own_matters(street: Street) -> str:
     """Return what Bea is told before she moves away or, if she is gone, leaves the chat."""
     if street.is_here:
         return text_of(street.bea.get(f"/circles/moving-away?circle={segment_of(street.circle)}"))
-    with pytest.raises(Exception, match="account") as refusal:
-        street.bea.call("groups.leave", {"group": street.group})
-    return str(refusal.value)
+    return " ".join(street.bea._network.step(lambda: street.bea._service.unsettled(street.group)))
 
 
 def check_own_matters(street: Street) -> None:
@@ -258,9 +256,17 @@ def test_the_list_of_accounts_has_the_command_that_takes_a_balance_over() -> Non
         assert "identity owes" not in own_matters(street)
 
 
+def test_a_debt_is_named_after_a_move_that_the_steward_has_not_recorded() -> None:
+    with street_after("") as street:
+        lost, new = street.bea.id, street.ana
+        new.call(Move(lost=lost, digest=new.call(PreviewMove(lost=lost)).digest))
+        matters = new._network.step(lambda: new._service.unsettled(street.group))
+        assert "Your old identity owes 30 EUR" in " ".join(matters)
+
+
 def test_a_key_that_cannot_agree_is_not_told_to() -> None:
     with street_after("replaced removed") as street:
-        with pytest.raises(Exception, match="old identity owes") as refusal:
+        with pytest.raises(ApiError, match="old identity owes") as refusal:
             street.bea.call(accounts.Repay(street.money))
         assert not refusal.value.hint
         page = text_of(street.ben.get(account_path(street.hours)))
@@ -322,6 +328,8 @@ def test_a_deal_about_a_public_offer_can_be_ended_alone() -> None:
         ana.call(circles.Replace(lane, new.id, old.id, for_good=True, anyway=True))
 
         assert "You can end this alone" in text_of(ana.get(deal_path(borrowed)))
+        assert 'value="finish"' in ana.get(deal_path(borrowed)).text
+        assert " finish " in ana.run("market", "deal", lent).stderr
         page = text_of(ana.post(deal_path(borrowed), {"act": "finish"}))
         assert "Completed" in page
         assert "Waiting for" not in page

@@ -295,7 +295,8 @@ def test_offers_outlast_a_new_key_and_a_continuation(street: Street) -> None:
 
     ana.call(circles.NameDeputy(club, bea.id))
     new = bea.call(circles.Continue(club)).id
-    until(lambda: titles(bea, new) == ["Bat", "Net"])
+    until(lambda: ana.id in bea.call(circles.GetCircle(new)).members)
+    assert titles(bea, new) == ["Bat", "Net"]
     bea.call(AcceptOffer(net))
     assert "Lent to" in press(ana, f"/circles/{segment_of(new)}", "Lend")
 

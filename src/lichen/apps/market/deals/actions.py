@@ -93,7 +93,7 @@ async def take_step(
             return False
         if act == "agree" and case.stage == "gone":
             raise ApiError("refused", GONE)
-        if act not in case.acts:
+        if act not in case.offered_acts:
             raise ApiError("refused", N_("You cannot do this now."), STATES[deal.state])
         day = _extension(deal, peer.id, day) if act == "extend" else None
         steps = [content.encode_step(each, deal.id) for each in acts[:-1]]

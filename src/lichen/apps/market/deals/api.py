@@ -8,6 +8,7 @@ from msgspec import Struct
 from lichen.apps.market.accounts.api import Published
 from lichen.apps.market.accounts.rules import Advice, Entry
 from lichen.apps.market.deals.rules import Deal
+from lichen.apps.market.deals.stages import FINISH
 from lichen.apps.market.deals.things import Thing
 from lichen.apps.market.offers.content import Offer
 from lichen.feed.message import FeedId, MsgId
@@ -49,6 +50,17 @@ class Case(Struct, frozen=True, rename="camel"):
     def is_over(self) -> bool:
         """Return whether the deal is completed or cancelled, or the owner has ended it alone."""
         return self.deal.is_over or (self.is_other_replaced and self.section == "past")
+
+    @property
+    def offered_acts(self) -> list[str]:
+        """Return ``acts``, after ``finish`` if the owner can end a deal outside circles alone.
+
+        Released programs know ``finish`` in ``acts`` only together with a ``stage``.
+        """
+        is_left_alone = self.is_other_replaced and not (self.stage or self.is_over)
+        # A dispute ends with ``cancel``.
+        may_finish = is_left_alone and self.deal.state != "disputed"
+        return [FINISH, *self.acts] if may_finish else self.acts
 
     @property
     def title(self) -> str:
@@ -132,7 +144,7 @@ class TakeStep(Request[StepTaken]):
     """The type of the step without ``market/``, or ``release`` or ``restock``.
 
     Within a circle, ``finish`` says that a loan is back, or that anything else is handed over. It
-    does so in any deal whose other party has a new identity.
+    also ends any other undisputed deal that has ``isOtherReplaced``, though ``acts`` omits it.
     """
     text: str = ""
     """A note of up to 500 characters."""

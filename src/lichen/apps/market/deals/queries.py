@@ -163,9 +163,7 @@ def _with_replaced_party(case: Case, own: FeedId) -> Case:
         has_ended = "cancel" not in case.acts
     else:
         has_ended = not stages.closing_acts(deal, own)
-    if has_ended:
-        return replace(case, section="past", urgency="")
-    return case if deal.state == "disputed" else replace(case, acts=[stages.FINISH, *case.acts])
+    return replace(case, section="past", urgency="") if has_ended else case
 
 
 def _within_circle(case: Case, own: FeedId, scope: Scope | None, has_stale_mark: bool) -> Case:
