@@ -314,6 +314,26 @@ def test_offers_of_somebody_who_has_yet_to_follow_the_deputy_stay_listed() -> No
         assert not [sentence for sentence in news if "no longer in the circle" in sentence]
 
 
+def test_the_original_of_a_members_continuation_keeps_its_offers() -> None:
+    with street_after("") as street:
+        ana, ben, lane = street.ana, street.ben, street.circle
+        rival = ben.call(circles.Create("Rival", group=street.group, continues=lane)).id
+        ana.call(AddOffer(title="Rake", way="lend", circle=lane))
+        ana.call(circles.Join(rival))
+        until(lambda: ana.id in circle_of(ben, rival).members)
+
+        def titles(circle: str | None) -> list[str]:
+            return [offer.title for offer in ben.call(ListOffers(circle=circle))]
+
+        assert titles(None) == titles(rival) == ["Rake", "Saw"]
+        assert titles(lane) == ["Rake", "Ladder", "Saw", "Hose"]
+        assert ben.call(GetDeal(ben.call(AcceptOffer(street.ladder)).id)).stage == "asked"
+        rake = ben.call(ListOffers(circle=rival))[0].id
+        ben.call(circles.Hide(rival, rake))
+        with refused("No longer available"):
+            ben.call(AcceptOffer(rake))
+
+
 def test_a_deal_about_a_public_offer_can_be_ended_alone() -> None:
     with peers(3) as (ana, old, new):
         lane = found_circle(ana, old, new, is_private=True)

@@ -23,7 +23,7 @@ from lichen.apps.market.deals.rules import Deal, Step, settle
 from lichen.apps.market.deals.wording import STATES, WARNINGS
 from lichen.apps.market.offers.content import Content, Offer, encode_promise, encode_state
 from lichen.apps.market.offers.queries import open_offer
-from lichen.apps.market.offers.scopes import open_scope, read_scopes, scope_of
+from lichen.apps.market.offers.scopes import all_scopes, open_scope, read_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.apps.market.offers.wording import GONE, day_of
 from lichen.feed.message import FeedId, MsgId
@@ -41,8 +41,10 @@ async def accept(peer: Peer, request: AcceptOffer, now: float) -> MsgId:
         check_open(peer, offer, now)
         if offer.circle and request.public:
             raise ApiError("refused", N_("This is offered in a circle, so the deal stays private."))
-        if offer.circle and not (await open_scope(peer, offer.circle)).lists(offer):
-            raise ApiError("refused", GONE)
+        if offer.circle:
+            await open_scope(peer, offer.circle)
+            if not any(scope.lists(offer) for scope in await asyncio.to_thread(all_scopes, peer)):
+                raise ApiError("refused", GONE)
         if await asyncio.to_thread(open_request, peer, offer):
             raise ApiError("refused", N_("You have already asked. Cancel that deal to change it."))
         terms = _terms(peer.id, offer, request, _day(request.due, now))

@@ -17,7 +17,7 @@ from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
 from lichen.apps.market.deals.view import sql_for
 from lichen.apps.market.mutes import unheard
 from lichen.apps.market.offers.queries import is_encrypted, read_both, read_offers
-from lichen.apps.market.offers.scopes import Scope, read_scopes, scope_of
+from lichen.apps.market.offers.scopes import Scope, all_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import FeedId, MsgId
@@ -107,7 +107,7 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
     }
     today = day_of(now * 1000)
     known = peer.known()
-    scopes = read_scopes(peer) if any(each.group for each in offers.values()) else []
+    scopes = all_scopes(peer) if any(each.group for each in offers.values()) else []
     partners = {deal.other(peer.id) for deal in deals if _is_running(deal, peer.id)}
     moved = moved_among(peer, partners) if partners else {}
     replaced_anywhere = old_identities(peer, partners)
@@ -133,7 +133,7 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
         is_private = bool(offer.group) if offer else is_encrypted(peer, deal.terms.offer)
         if is_private and deal.is_party(peer.id) and not deal.is_public and warning != "unfit":
             scope = scope_of(scopes, offer)
-            case = _within_circle(case, peer.id, scope, deal.terms.offer in stale)
+            case = _within_circle(case, peer.id, scopes, deal.terms.offer in stale)
             # The steward of another circle has no say about the people of this one.
             is_replaced = other in moved or bool(scope and other in scope.community.replaced)
         else:
@@ -166,12 +166,13 @@ def _with_replaced_party(case: Case, own: FeedId) -> Case:
     return replace(case, section="past", urgency="") if has_ended else case
 
 
-def _within_circle(case: Case, own: FeedId, scope: Scope | None, has_stale_mark: bool) -> Case:
+def _within_circle(case: Case, own: FeedId, scopes: Sequence[Scope], has_stale_mark: bool) -> Case:
     """Return a party's case with its stage. Activity reports the answers, so it is never new."""
     deal = case.deal
     offer = case.offer
-    is_other_here = scope is not None and scope.community.is_here(deal.other(own))
-    is_listed = bool(offer and scope and scope.lists(offer) and is_other_here)
+    scope = scope_of(scopes, offer)
+    shared = (home for home in scopes if home.community.is_here(deal.other(own)))
+    is_listed = offer is not None and any(home.lists(offer) for home in shared)
     stage = stages.stage_of(deal, offer, is_listed=is_listed)
     section = stages.section_of(deal, stage, own)
     acts = [act for act in case.acts if act not in PUBLIC_ACTS]

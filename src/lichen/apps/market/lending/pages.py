@@ -15,7 +15,7 @@ from lichen.apps.market.lending import form, queries
 from lichen.apps.market.lending.queries import Item
 from lichen.apps.market.offers import queries as offers
 from lichen.apps.market.offers.content import LINE_CHARACTERS_MAX
-from lichen.apps.market.offers.scopes import Scope, open_scope, read_scopes, scope_of
+from lichen.apps.market.offers.scopes import Scope, all_scopes, open_scope, read_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView
 from lichen.apps.market.offers.wording import describe_offer
 from lichen.sdk import BLOCKS, ApiError, Circle, FeedId, JsonValue, Peer, network_of
@@ -52,7 +52,7 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
     if circle is None or circle.group is None or visit.is_twin:
         return books
     await deals.folded(peer)
-    scopes = await asyncio.to_thread(read_scopes, peer)
+    scopes = await asyncio.to_thread(all_scopes, peer)
     scope = next((each for each in scopes if each.circle.id == circle.id), None)
     if scope is None:
         return books
@@ -80,7 +80,7 @@ def _section(peer: Peer, scope: Scope, now: float) -> tuple[list[Case], list[Ite
     shown = {each.deal.terms.offer for each in cases}
     found = offers.circle_offers(peer, scope, now * 1000)
     newest = [each for each in found if each.id not in shown][:SECTION_ROWS]
-    return cases, queries.items_of(peer, newest, now), len(found)
+    return cases, queries.items_of(peer, newest, now, scope), len(found)
 
 
 async def default_path(visit: Visit, suffix: str = "") -> str:
@@ -100,7 +100,7 @@ async def show_all(visit: Visit) -> Answer:
     found = await asyncio.to_thread(lambda: [each for each in listed if wanted.admits(each)])
     start = query_number(visit, "from") or 0
     end = start + PAGE_ROWS
-    items = await asyncio.to_thread(queries.items_of, peer, found[start:end], visit.now)
+    items = await asyncio.to_thread(queries.items_of, peer, found[start:end], visit.now, scope)
     data = {
         "circle": scope.label,
         "circles": [each.label for each in await asyncio.to_thread(read_scopes, peer)],
@@ -124,7 +124,7 @@ async def show_offer(visit: Visit, key: str, error: ApiError | None = None) -> A
     about = [each for each in loans if each.offer and each.offer.newest == offer.id]
     cases = [each for each in about if each.is_turn or each.section != "past"] or about[:1]
     hidden_key = scope.hidden_version(offer) if scope else None
-    hider = scope.circle.hidden[hidden_key] if scope and hidden_key else None
+    hider = scope.hidden[hidden_key] if scope and hidden_key else None
     cause = offers.cause_of(network_of(peer, peer.id), offer)
     data = {
         "circle": scope.label if scope else None,

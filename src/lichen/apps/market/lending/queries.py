@@ -42,9 +42,11 @@ class Item(Hidden, frozen=True):
         return describe_item(self.offer, "expired" if self.has_expired else self.status, words)
 
 
-def items_of(peer: Peer, found: Iterable[Offer], now: float) -> list[Item]:
-    """Return offers of circles with their status."""
-    scopes = read_scopes(peer)
+def items_of(
+    peer: Peer, found: Iterable[Offer], now: float, within: Scope | None = None
+) -> list[Item]:
+    """Return offers of circles with their status, which can differ ``within`` one circle."""
+    scopes = [within] if within else read_scopes(peer)
     requests = (each for each in deals.my_deals(peer) if each.state == "asked")
     asked = {each.terms.offer for each in requests if each.steps[0].author == peer.id}
     items = []

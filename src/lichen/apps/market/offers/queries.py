@@ -194,13 +194,16 @@ def earlier_offers(peer: Peer, now_ms: float) -> list[Offer]:
     return found[:AUTHOR_OFFERS_MAX]
 
 
-def current_offers(peer: Peer, now_ms: float, before: int = sys.maxsize) -> Iterator[Offer]:
-    """Yield the open, unexpired, unhidden offers of replicated feeds, newest first."""
+def current_offers(
+    peer: Peer, now_ms: float, before: int = sys.maxsize, scope: Scope | None = None
+) -> Iterator[Offer]:
+    """Yield the open, unexpired, unhidden offers of replicated feeds or a circle, newest first."""
     network = network_of(peer, peer.id)
     rows = read_both(peer, _CURRENT, now_ms, AUTHOR_OFFERS_MAX, before)
     rows.sort(key=itemgetter(1), reverse=True)
     near = _in_order(peer, (row for row in rows if _is_near(peer, row[2])))
-    return (offer for offer in _listed(peer, near) if cause_of(network, offer) is None)
+    listed = filter(scope.lists, near) if scope else _listed(peer, near)
+    return (offer for offer in listed if cause_of(network, offer) is None)
 
 
 def circle_offers(peer: Peer, scope: Scope, now_ms: float) -> list[Offer]:
@@ -320,7 +323,7 @@ def list_offers(
     last = peer.log.get(after) if after else None
     before = last.received_no if last else sys.maxsize
     is_own = wanted.list == "own"
-    offers = own_offers(peer, before) if is_own else current_offers(peer, now_ms, before)
+    offers = own_offers(peer, before) if is_own else current_offers(peer, now_ms, before, scope)
     if scope:
         offers = filter(scope.has, offers)
     return list(islice(filter(wanted.admits, offers), limit))
