@@ -392,7 +392,7 @@ async def deal_command(
         case = await deals.GetDeal(key).call(client)
         await names.learn(case.deal.terms.people)
     session.out.value(case, "\n".join(_deal_lines(case, names)))
-    for each in case.acts:
+    for each in case.offered_acts:
         label = WORDS.translate(wording.STEP_LABELS[each])
         more = " --due DATE" if each == "extend" else ""
         session.out.info(f"lichen market deal {key[:12]} {each + more:8}  # {label}")
@@ -492,6 +492,7 @@ def _status(case: deals.Case) -> str:
         _("request") if case.is_request else "",
         wording.URGENCIES.get(case.urgency),
         wording.WARNINGS.get(case.warning),
+        wording.OTHER_REPLACED if case.is_other_replaced and not case.is_over else "",
     )
     return " · ".join(WORDS.translate(part) for part in parts if part)
 

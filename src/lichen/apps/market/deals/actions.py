@@ -23,7 +23,7 @@ from lichen.apps.market.deals.rules import Deal, Step, settle
 from lichen.apps.market.deals.wording import STATES, WARNINGS
 from lichen.apps.market.offers.content import Content, Offer, encode_promise, encode_state
 from lichen.apps.market.offers.queries import open_offer
-from lichen.apps.market.offers.scopes import open_scope, read_scopes, scope_of
+from lichen.apps.market.offers.scopes import all_scopes, open_scope, read_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.apps.market.offers.wording import GONE, day_of
 from lichen.feed.message import FeedId, MsgId
@@ -41,8 +41,10 @@ async def accept(peer: Peer, request: AcceptOffer, now: float) -> MsgId:
         check_open(peer, offer, now)
         if offer.circle and request.public:
             raise ApiError("refused", N_("This is offered in a circle, so the deal stays private."))
-        if offer.circle and not (await open_scope(peer, offer.circle)).lists(offer):
-            raise ApiError("refused", GONE)
+        if offer.circle:
+            await open_scope(peer, offer.circle)
+            if not any(scope.lists(offer) for scope in await asyncio.to_thread(all_scopes, peer)):
+                raise ApiError("refused", GONE)
         if await asyncio.to_thread(open_request, peer, offer):
             raise ApiError("refused", N_("You have already asked. Cancel that deal to change it."))
         terms = _terms(peer.id, offer, request, _day(request.due, now))
@@ -87,13 +89,13 @@ async def take_step(
             raise ApiError("usage", N_("Only the extension of a loan takes a day."))
         if any((s.act, s.author, s.due) == (act, peer.id, day) for s in deal.steps):
             return False
-        is_finish = act == stages.FINISH and bool(case.stage)
+        is_finish = act == stages.FINISH and bool(case.stage or case.is_other_replaced)
         acts = stages.closing_acts(deal, peer.id) if is_finish else [act]
         if not acts or (is_finish and case.stage == "done"):
             return False
         if act == "agree" and case.stage == "gone":
             raise ApiError("refused", GONE)
-        if act not in case.acts:
+        if act not in case.offered_acts:
             raise ApiError("refused", N_("You cannot do this now."), STATES[deal.state])
         day = _extension(deal, peer.id, day) if act == "extend" else None
         steps = [content.encode_step(each, deal.id) for each in acts[:-1]]
