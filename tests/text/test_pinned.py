@@ -20,8 +20,10 @@ from statement_log import ANA, BEN, DATES, StatementLog, message_id
 
 import lichen
 from lichen.apps.circles import content as polls
+from lichen.apps.circles.input import parse_line
 from lichen.apps.git.content import is_ref_name
 from lichen.apps.git.issues.content import label_of
+from lichen.apps.git.stand_ins import parse_stand_ins
 from lichen.apps.market.deals.content import parse_terms
 from lichen.apps.market.offers.content import parse_offer
 from lichen.text import pinned
@@ -37,6 +39,8 @@ DECIDING = [
     "apps/circles/slot_names.py",
     "apps/circles/versions.py",
     "apps/gatherings/cancelling.py",
+    "apps/git/repos/checks.py",
+    "apps/git/stand_ins.py",
     "apps/market/*/view.py",
     "feed/circles.py",
     "feed/group_access.py",
@@ -219,3 +223,14 @@ def test_refs_and_labels_have_no_new_characters() -> None:
     assert not is_ref_name(f"refs/heads/{PINK}")
     # Unicode 16 has added a capital for an old letter.
     assert label_of(f"Bug\ua7cb{PINK}") == "bug"
+
+
+def test_a_typed_line_is_signed_as_it_will_be_read() -> None:
+    assert parse_line(f"Team {PINK}") == "Team"
+
+
+@pytest.mark.parametrize(("levels", "is_read"), [(800, True), (901, False), (5000, False)])
+def test_stand_ins_have_a_fixed_limit_of_nesting(levels: int, is_read: bool) -> None:
+    head = f'"key":"{message_id(1)}","author":"{ANA}","sequence":1,"timestamp":1'
+    data = f'[{{{head},"content":{{"more":{"[" * levels}{"]" * levels}}}}}]'
+    assert (parse_stand_ins([data.encode()]) is not None) == is_read

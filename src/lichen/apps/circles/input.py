@@ -39,6 +39,7 @@ from lichen.sdk import (
     span_s,
 )
 from lichen.text.lines import match_key, split_commas
+from lichen.text.pinned import pinned_line
 from lichen.words import N_
 
 HOUR_MS = DAY_MS // 24
@@ -233,9 +234,9 @@ def parse_amount(text: str, unit: str) -> int:
     raise ApiError("usage", N_("“{text}” is not a number of people.", text=shown))
 
 
-def parse_line(text: str, most: int = LINE_CHARACTERS_MAX) -> str:
-    """Return a text as one line, unless it is too long."""
-    line = clean_line(text, most + 1)
+def parse_line(text: str, most: int = LINE_CHARACTERS_MAX, *, is_pinned: bool = True) -> str:
+    """Return a text as one line, unless it is too long. Pinned, it is what a poll's readers get."""
+    line = (pinned_line if is_pinned else clean_line)(text, most + 1)
     if len(line) > most:
         shown = clean_line(line, 30)
         raise ApiError(
@@ -541,7 +542,7 @@ def _matches(poll: Poll, text: str, now_ms: float) -> list[int]:
     if poll.kind.traits.has_steps:
         step = parse_amount(text, poll.unit)
         return [poll.numbers.index(step)] if step in poll.numbers else []
-    line = clean_line(text, LINE_CHARACTERS_MAX)
+    line = pinned_line(text, LINE_CHARACTERS_MAX)
     if line in poll.options:
         return [poll.options.index(line)]
     word = match_key(line)

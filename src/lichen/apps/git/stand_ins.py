@@ -27,6 +27,7 @@ from lichen.apps.git.limits import STAND_INS_PER_FILE_MAX
 from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.text.pinned import nests_too_deeply
 
 
 class _Entry(msgspec.Struct, frozen=True):
@@ -122,6 +123,8 @@ def parse_stand_ins(files: Iterable[bytes]) -> list[Update] | None:
     """Return the stand-ins in the files of a republication; None if a file is malformed."""
     stand_ins: list[Update] = []
     for data in files:
+        if nests_too_deeply(data):
+            return None
         try:
             entries = msgspec.json.decode(data, type=list[_Entry])
         except (msgspec.DecodeError, UnicodeError, RecursionError):

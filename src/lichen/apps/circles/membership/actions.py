@@ -391,7 +391,7 @@ def _admissible(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[Fe
 
 
 def _name(text: str) -> str:
-    if not (name := parse_line(text, NAME_CHARACTERS_MAX)):
+    if not (name := parse_line(text, NAME_CHARACTERS_MAX, is_pinned=False)):
         raise ApiError("usage", N_("A circle needs a name."), N_("You can change it later."))
     return name
 

@@ -6,7 +6,6 @@ small pushes cost one process, and a chain of deltas is stored once.
 
 import asyncio
 import hashlib
-from base64 import b64decode
 from collections.abc import Collection, Sequence
 from functools import partial
 from itertools import pairwise
@@ -20,6 +19,7 @@ from lichen.apps.git.repos.bare import scratch
 from lichen.feed.boxes.blobs import unbox_blob
 from lichen.sdk import ApiError, Peer, ProcessResult
 from lichen.system.files import flush_folder
+from lichen.text.pinned import decode_base64
 from lichen.words import N_
 
 PACK_MARK = b"PACK\0\0\0\2"
@@ -41,7 +41,7 @@ async def read_file(peer: Peer, file: File) -> bytes:
     if not file.key:
         return data
     try:
-        return await asyncio.to_thread(unbox_blob, data, b64decode(file.key)) or b""
+        return await asyncio.to_thread(unbox_blob, data, decode_base64(file.key)) or b""
     except ValueError:
         return b""
 

@@ -28,7 +28,7 @@ def sql_for(sql: str, is_public: bool) -> str:
 class DealsView:
     """Indexes the terms and people of each deal, and each author's effective step of each kind."""
 
-    version = 2
+    version = 3
     types = frozenset(TYPES)
     _schema = """
     CREATE TABLE market_deals(

@@ -116,7 +116,7 @@ def _terms(peer: Peer, request: AddOffer, now_ms: float, *, is_private: bool) ->
         )
         for text in (request.title, request.area)
     )
-    if not title:
+    if not content.is_title(title):
         raise ApiError("usage", N_("Say in one line what you have or need."))
     way = one_of(request.way.strip(), content.WAYS, "give")
     language = request.language

@@ -58,7 +58,7 @@ class OffersView:
 
     name = "market_offers"
     title = N_("Offers and needs")
-    version = 4
+    version = 5
     types = frozenset({OFFER, STATE, PROMISED})
     schema = """
     CREATE TABLE market_offers(
