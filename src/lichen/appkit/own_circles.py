@@ -6,16 +6,29 @@ continuation stands for the original if the owner has joined it.
 """
 
 import asyncio
+from collections.abc import Iterable
 
 from lichen.feed.circles import Circle
 from lichen.feed.communities import Community
+from lichen.feed.message import FeedId
 from lichen.node.interface.peer import Peer
+from lichen.people.network import network_of
 
 
 async def own_circles(peer: Peer) -> list[Circle]:
     """Return the private ones among ``peer.circles.latest``."""
     await peer.circles.folded()
     return [circle for circle in await asyncio.to_thread(peer.circles.latest) if circle.group]
+
+
+def own_earlier_keys(peer: Peer, circles: Iterable[Circle | None]) -> set[FeedId]:
+    """Return the keys from which the owner has moved, or whose place they have in some circles."""
+    network = network_of(peer, peer.id)
+    keys = {old for old in network.successors if network.latest(old) == peer.id}
+    keys.update(peer.private.own_ids)
+    for circle in filter(None, circles):
+        keys |= peer.circles.community(circle).own_earlier
+    return keys - {peer.id}
 
 
 def followed_community(peer: Peer, circle: Circle) -> Community:

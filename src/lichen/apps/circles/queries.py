@@ -8,6 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from lichen.appkit.own_circles import own_earlier_keys
 from lichen.apps.circles import board, copies, current, repeats, rota, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.codes import Refusal
@@ -20,7 +21,6 @@ from lichen.apps.circles.content import (
 from lichen.apps.circles.current import poll_keys
 from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.stewardship import continued_circles, is_undone
-from lichen.apps.circles.own_keys import earlier_keys
 from lichen.apps.circles.rules import MET, OPEN, Tally
 from lichen.apps.circles.tallies import Versions, versions_of
 from lichen.apps.circles.view import POLLS, contacts_of, folded, reused
@@ -294,7 +294,7 @@ def answered_elsewhere(peer: Peer, tally: Tally) -> Refusal | None:
     for other in copies_of(peer, poll) if poll.origin or poll.counts_people else ():
         if other.poll.circle == poll.circle or other.circle is None or is_void(peer, other):
             continue
-        earlier = earlier_keys(peer, tally.circle, other.circle)
+        earlier = own_earlier_keys(peer, [tally.circle, other.circle])
         if any(copies.may_count(other, feed) for feed in earlier):
             return ELSEWHERE
         if copies.may_count(other, own):

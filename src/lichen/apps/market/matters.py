@@ -8,6 +8,7 @@ import time
 from collections.abc import Collection
 from typing import Self
 
+from lichen.appkit.own_circles import own_earlier_keys
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.rules import Account
 from lichen.apps.market.amounts import Amount, phrase_of
@@ -15,7 +16,7 @@ from lichen.apps.market.app import account_path, offer_path
 from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals import stages
 from lichen.apps.market.deals.api import Case
-from lichen.apps.market.members import names_in, own_earlier_keys
+from lichen.apps.market.members import names_in
 from lichen.apps.market.offers import queries as offers
 from lichen.sdk import FeedId, Peer
 from lichen.words import N_, Phrase

@@ -4,10 +4,10 @@ Most of this rests on a steward's word. It is for showing and warning, and no ba
 """
 
 import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 from lichen.feed.circles import replaced_by
-from lichen.sdk import Circle, Community, FeedId, MsgId, Peer, network_of
+from lichen.sdk import Community, FeedId, MsgId, Peer
 
 
 async def names_in(peer: Peer, key: MsgId | None, feeds: Sequence[FeedId]) -> dict[FeedId, str]:
@@ -15,19 +15,6 @@ async def names_in(peer: Peer, key: MsgId | None, feeds: Sequence[FeedId]) -> di
     circle = await asyncio.to_thread(peer.circles.get, key) if key else None
     faces = await peer.faces(feeds, unpictured=feeds, circle=circle, is_private=True)
     return {feed: faces[feed].name or f"{feed[:9]}…" for feed in feeds}
-
-
-def own_earlier_keys(peer: Peer, circles: Iterable[Circle]) -> set[FeedId]:
-    """Return the keys from which the owner has moved, or whose place they have in some circles.
-
-    Blocking.
-    """
-    network = network_of(peer, peer.id)
-    keys = {old for old in network.successors if network.latest(old) == peer.id}
-    keys.update(peer.private.own_ids)
-    for circle in circles:
-        keys |= peer.circles.community(circle).own_earlier
-    return keys - {peer.id}
 
 
 def left_ms(community: Community, feed: FeedId) -> float:

@@ -7,12 +7,12 @@ named apart: the owner can only tell the others, or have the steward hide a post
 from collections.abc import Collection, Sequence
 
 from lichen.appkit.chat_hiding import hidden_in
+from lichen.appkit.own_circles import own_earlier_keys
 from lichen.appkit.own_posts import private_messages_of
 from lichen.apps.circles import api, queries, rota, rules
 from lichen.apps.circles.content import SignedAnswer
 from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.hiding import hiding_circle
-from lichen.apps.circles.own_keys import earlier_keys
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls.keep import is_live_claim
 from lichen.apps.circles.rules import Tally
@@ -29,7 +29,7 @@ def preview(peer: Peer, circle: Circle, left: Sequence[Circle], now_ms: float) -
     """Return what the owner leaves behind. ``left`` has the circles that go with ``circle``."""
     community = peer.circles.community(circle)
     ever_members = {feed for each in community.history for feed in each.ever_members}
-    keys = earlier_keys(peer, circle) & ever_members
+    keys = own_earlier_keys(peer, [circle]) & ever_members
     own_polls = polls_in(peer, left, now_ms)
     street_polls = polls_in(peer, listed_circles(community), now_ms) if keys else []
     promises = queries.select(peer, own_polls, "promises", now_ms)

@@ -99,10 +99,15 @@ async def unsettled(
     staying = {*circle.members, *people} if are_replaced else {*circle.members} - {*people}
     losing = [f for f in dict.fromkeys((*people, *others)) if circle.newest_key(f) not in staying]
     faces = await peer.faces(losing, circle=circle)
-    matters = [
-        Phrase("{name}: {matter}", {"name": faces[feed].name or f"{feed[:9]}…", "matter": each})
+    # The matters of a newest key include those of the keys that it has replaced.
+    by_person = {
+        (circle.newest_key(feed), matter): faces[feed].name or f"{feed[:9]}…"
         for feed in losing
-        for each in await peer.groups.unsettled_of(circle.readers, feed)
+        for matter in await peer.groups.unsettled_of(circle.readers, feed)
+    }
+    matters = [
+        Phrase("{name}: {matter}", {"name": name, "matter": matter})
+        for (_person, matter), name in by_person.items()
     ]
     if any(feed in circle.ever_members and not peer.log.received(feed) for feed in people):
         matters.append(_FEED_MISSING)

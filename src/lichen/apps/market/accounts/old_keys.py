@@ -9,9 +9,10 @@ undone, so it moves no balance.
 import asyncio
 from decimal import Decimal
 
+from lichen.appkit.own_circles import own_earlier_keys
 from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, CreditState, ReplacedCreditor
-from lichen.apps.market.members import names_in, own_earlier_keys
+from lichen.apps.market.members import names_in
 from lichen.sdk import Circle, FeedId, Peer
 
 
