@@ -2,6 +2,7 @@
 
 import asyncio
 
+from lichen.appkit.own_circles import own_earlier_keys
 from lichen.apps.git.repos import queries
 from lichen.apps.git.team.readers import retired_keys
 from lichen.sdk import FeedId, Peer
@@ -49,11 +50,8 @@ def _needs_hand_over(name: str) -> Phrase:
 
 def _own_earlier_keys(peer: Peer, group: str) -> list[FeedId]:
     """Return the keys from which the owner has moved, or whose place a circle has given them."""
-    keys = {*peer.private.own_ids}
-    for circle in peer.circles.current():
-        if circle.group == group:
-            keys.update(peer.circles.community(circle).own_earlier)
-    return sorted(keys - {peer.id})
+    circles = (circle for circle in peer.circles.current() if circle.group == group)
+    return sorted(own_earlier_keys(peer, circles))
 
 
 async def _owned_names(peer: Peer, group: str, feed: FeedId) -> list[str]:
