@@ -26,15 +26,20 @@ def test_a_slip_is_corrected_before_it_is_sent(
     expect(page.get_by_role("heading", level=1)).to_contain_text(QUESTION)
     assert peer.call("polls.get", key)["answers"] == []
 
-    page.get_by_label("Or correct the amount").fill("25")
-    page.get_by_label("Or correct the amount").press("Enter")
+    page.get_by_label("How much you give").fill("25")
+    page.get_by_role("button", name="Send this amount").click()
     expect(page.locator(".poll-card")).to_contain_text("25 of 200")
     expect(page.locator(".outbox-list li")).to_have_count(0)
 
     window.go(f"/questions/{segment_of(key)}")
+    page.get_by_label("How much you give").fill("2000")
+    page.locator(".poll-row").click()
+    page.get_by_role("link", name="Cancel").click()
+    expect(page.locator(".poll-card")).to_contain_text("25 of 200")
+
     page.get_by_label("How much you give").fill("200")
     page.get_by_label("How much you give").press("Enter")
-    page.get_by_role("button", name="Yes, I give").click()
+    page.get_by_role("button", name="Send this amount").click()
     expect(page.locator(".poll-card")).to_contain_text("200 of 200")
 
 
@@ -57,6 +62,6 @@ def test_an_amount_from_the_outbox_is_asked_about_after_a_reload(
     assert peer.call("polls.get", key)["answers"] == []
 
     page.get_by_role("button", name="Send again").click()
-    page.get_by_role("button", name="Yes, I give").click()
+    page.get_by_role("button", name="Send this amount").click()
     expect(page.locator(".poll-card")).to_contain_text("250 of 200")
     expect(page.locator(".outbox-list li")).to_have_count(0)

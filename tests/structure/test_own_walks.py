@@ -16,6 +16,7 @@ REASONS = {
         "apps/circles/polls/absences.py",
         "apps/circles/polls/moves.py",
         "apps/circles/polls/news.py",
+        "apps/circles/polls/notes.py",
         "apps/circles/polls/results.py",
         "apps/gatherings/cancelling.py",
         "apps/market/accounts/queries.py",

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until, verdict
+from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_of, until, verdict
 from commanding import run_command
 
 from lichen.apps.circles import api
@@ -30,10 +30,10 @@ def pledge_news(peer: RunningPeer) -> list[tuple[str, bool]]:
     return [(item["detail"], item["isUnread"]) for item in items if "in it" in item["detail"]]
 
 
-def form_in(question: Response, index: int) -> dict[str, str]:
-    """Return the fields of one of the two forms on the page that asks back."""
+def form_in(question: Response) -> dict[str, str]:
+    """Return the fields of the form on the page that asks back."""
     forms = re.findall(r"<form.*?</form>", question.text.partition('id="consent"')[2], re.DOTALL)
-    fields = re.findall(r'name="([^"]+)" value="([^"]*)"', forms[index])
+    fields = re.findall(r'name="([^"]+)" value="([^"]*)"', forms[0])
     return {name: html.unescape(value) for name, value in fields}
 
 
@@ -169,14 +169,14 @@ def test_each_form_asks_back_before_an_amount_completes_a_pledge(
             "[\u2066-\u2069]", "", question.text
         )
         assert amounts(ben, key) == []
-        correction = form_in(question, 1)
+        correction = form_in(question)
         assert ben.post(path, correction | {"amount": "180"}).status == 403
         ben.post(path, correction | {"amount": "25"})
         assert amounts(ben, key) == [2500]
 
         question = ben.post(path + suffix, typed)
         assert amounts(ben, key) == [2500]
-        ben.post(path, form_in(question, 0))
+        ben.post(path, form_in(question))
         assert amounts(ben, key) == [25000]
         assert poll(ben, key).answers[-1].reason == 'A "roof"'
 
@@ -245,3 +245,22 @@ def test_a_closed_pledge_shows_what_was_counted_apart_from_what_has_changed(trio
         assert re.findall(r": (\d+) \W?EUR", changed) == ["25"]
     option = poll(cy, key).options[0]
     assert (option.total, option.latest) == (27000, 4500)
+    for peer in ana, cy:
+        assert "A pledge that was met has fallen short" in text_of(peer.get("/activity"))
+
+
+def test_a_new_key_can_keep_its_promise_in_a_met_pledge(trio: Trio) -> None:
+    ana, old, new = trio
+    circle = found_circle(ana, old, new, is_private=True)
+    key = ask(ana, circle, "pledge", "30", unit="EUR", title="Hedge")
+    answer(ana, key, 0, amount="20")
+    answer(old, key, 0, amount="10")
+    assert verdict(new, key) == ("met", (0,))
+    ana.call(api.Replace(circle, new.id, old.id))
+    assert notes(ana, key) == {"counted-replaced", "broken"}
+    offered = re.sub("[\u2066-\u2069]", "", text_of(new.get(circle_path(circle))))
+    assert "Hedge: 10 EUR · if it reaches 30 EUR" in offered
+
+    assert len(new.call(api.KeepAnswers(circle)).messages) == 1
+    assert notes(ana, key) == set()
+    assert new.call(api.KeepAnswers(circle)).messages == []

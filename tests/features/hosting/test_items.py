@@ -164,7 +164,7 @@ async def test_an_amount_that_completes_a_pledge_waits_for_its_confirmation(stre
     await street.until(has_card)
     slip = await phone.tap(card, choice="0", amount="250")
     assert (await phone.send(slip)).startswith("refused This amount completes the pledge.")
-    meant = await phone.tap(card, choice="0", amount="250", confirmed="yes")
+    meant = await phone.tap(card, choice="0", amount="250", confirmed="250")
     assert await phone.send(meant) == "done"
 
 

@@ -114,23 +114,29 @@ def has_fallen_short(tally: Tally) -> bool:
 def shortfall_causes(tally: Tally) -> Iterator[Statement]:
     """Yield the messages by which people have dropped out of a met pledge before doing their part.
 
-    That is a later answer, or the end of their membership.
+    That is a later answer, also one with a lower amount, or the end of their membership.
     """
     step = _step(tally.verdict)
     if step is None or not has_fallen_short(tally):
         return
-    staying = {each.author for each in rules.pledgers(tally.latest.answers, step)}
+    amounts_now = {
+        answer.author: _amount_of(answer) for answer in rules.pledgers(tally.latest.answers, step)
+    }
     last = {each.author: each for each in tally.messages.answers}
     circle = tally.circle
     ends = last_ends(circle) if circle else {}
     for counted in rules.pledgers(tally.count.answers, step):
         answer = last.get(counted.author, counted)
-        if counted.author in staying or answer.is_done:
+        if amounts_now.get(counted.author, -1) >= _amount_of(counted) or answer.is_done:
             continue
         if answer.statement.key != counted.statement.key:
             yield answer.statement
         elif circle and counted.author in ends:
             yield cause_of(circle, counted.author, ends[counted.author])
+
+
+def _amount_of(answer: SignedAnswer) -> int:
+    return answer.vote.amount if answer.vote else 0
 
 
 def _needs(tally: Tally, step: int) -> Iterator[Need]:

@@ -59,8 +59,8 @@ CANNOT_ANSWER = {
     "late": N_("The deadline has passed."),
 }
 ASKER_LEFT = N_(
-    "The person who asked is no longer a member. The steward can take the question over, "
-    "with its answers."
+    "The person who asked is no longer a member, or has a new identity. The steward can take the "
+    "question over, with its answers."
 )
 DATES_CHANGED = N_("The dates have changed. Please look at them again.")
 CHANGED = N_("Not sent: this question has changed.")
@@ -319,10 +319,7 @@ class Wording:
         if row.report is not None:
             parts = [self.totals(poll, row.totals or ()), self.report(row.report)]
         elif poll.kind.traits.has_steps:
-            parts = [
-                self.amount(poll, row.amount) if row.amount else "",
-                self._say(N_("if it reaches {step}", step=self.options(poll, row.choices))),
-            ]
+            parts = self.pledge_parts(poll, row.amount, row.choices)
             if row.companions:
                 parts.append(
                     self._say(N_("only with {people}", people=self.people(row.companions)))
@@ -334,6 +331,13 @@ class Wording:
                 unseen = N_("not answered: {dates}", dates=self.options(poll, row.unseen))
                 parts.append(self._say(unseen))
         return " · ".join(filter(None, parts)) or self._say(N_("None of these"))
+
+    def pledge_parts(
+        self, poll: api.PollSummary, amount: int | None, choices: Sequence[int]
+    ) -> list[str]:
+        """Return the amount of a pledge, if it has one, and its condition."""
+        condition = self._say(N_("if it reaches {step}", step=self.options(poll, choices)))
+        return [self.amount(poll, amount), condition] if amount else [condition]
 
     def answer_groups(
         self, poll: api.PollSummary, rows: Sequence[api.AnswerRow]
@@ -440,12 +444,12 @@ class Wording:
 
     def progress(self, poll: api.PollSummary) -> str:
         """Return how near the next step of an open pledge is."""
+        if poll.is_reached:
+            return self._say(N_("Answers can still change until the question is closed."))
         parts = []
         if poll.so_far and poll.so_far.choices:
             step = self.options(poll, poll.so_far.choices)
             parts.append(N_("Enough so far for {step}.", step=step))
-        if poll.is_reached:
-            parts.append(N_("Answers can still change until the question is closed."))
         if poll.need is not None:
             parts.append(self._need(poll, poll.need))
         return " ".join(map(self._say, parts))

@@ -106,7 +106,7 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "whether it still holds: {people}",
             people=who,
         ),
-        "asker-gone": N_("The person who asked is no longer a member."),
+        "asker-gone": N_("The person who asked is no longer a member, or has a new identity."),
         "overdue-answer": N_(
             "{people} answered a question whose deadline has passed. That answer counts only if "
             "the question is closed before the removal.",

@@ -189,4 +189,8 @@ def _describe(visit: Visit, repeat: keep.Repeat) -> str:
     title = visit.words.gettext("Question") if is_blocked else say.title(poll)
     vote = repeat.answer.vote
     chosen = say.options(poll, sorted({*vote.choices, *vote.maybe})) if vote else ""
+    if vote and poll.kind.traits.has_steps:
+        chosen = " · ".join(
+            say.pledge_parts(poll, vote.amount if poll.unit else None, vote.choices)
+        )
     return f"{title}: {chosen or visit.words.gettext('None of these')}"

@@ -65,8 +65,8 @@ async def tap(visit: Visit) -> None:
 
 
 def is_confirmed(form: Mapping[str, str]) -> bool:
-    """Return whether a form has the yes to the question of ``ask_back``."""
-    return form.get("confirmed") == "yes"
+    """Return whether a form sends the very amount about which ``ask_back`` has asked."""
+    return form.get("confirmed") == form.get("amount", "")
 
 
 async def ask_back(visit: Visit, error: CompletingError) -> Answer:

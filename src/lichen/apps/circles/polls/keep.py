@@ -16,7 +16,7 @@ from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.stewardship import continued_circles
 from lichen.apps.circles.polls import actions, seats
 from lichen.apps.circles.repeats import shared_slots
-from lichen.apps.circles.rules import OPEN, Tally
+from lichen.apps.circles.rules import MET, OPEN, Tally
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Circle, Peer, Statement
@@ -84,7 +84,10 @@ def lost_slots(peer: Peer, circle: Circle, now_ms: float) -> Iterator[tuple[Tall
 def _earlier_answers(
     peer: Peer, circle: Circle, now_ms: float
 ) -> Iterator[tuple[Tally, list[SignedAnswer]]]:
-    """Yield the open polls that the owner has answered with another key or in an earlier circle."""
+    """Yield the open polls that the owner has answered with another key or in an earlier circle.
+
+    A met pledge is among them while an earlier key's promise is yet to be carried out.
+    """
     if peer.id not in circle.members or not (circle.replaced or circle.continues):
         return
     owner = peer.circles.community(circle).member(peer.id)
@@ -98,6 +101,21 @@ def _earlier_answers(
             given |= _last_answers([tally], earlier, tally.poll)
             if personal := [each for each in given.values() if each.is_personal]:
                 yield tally, personal
+        elif earlier and (promises := _promises_in_met(peer, tally, earlier, now_ms)):
+            yield tally, promises
+
+
+def _promises_in_met(
+    peer: Peer, tally: Tally, keys: Sequence[FeedId], now_ms: float
+) -> list[SignedAnswer]:
+    """Return the unfulfilled answer of some keys to a met pledge, if the owner can repeat it."""
+    if tally.verdict is None or tally.verdict.name != MET:
+        return []
+    if not any(answer.author in keys for answer in tally.count.answers):
+        return []
+    last_answers = _last_answers([tally], keys, tally.poll).values()
+    promises = [answer for answer in last_answers if answer.is_personal and not answer.is_done]
+    return promises if seats.refusal_of(peer, tally, now_ms) is None else []
 
 
 def _earlier_polls(

@@ -158,8 +158,15 @@ def _late_notes(tally: Tally) -> Iterator[Note]:
     former = [feed for feed in gone if corrections.has_left(feed, tally.circle)]
     if withdrawn := [feed for feed in gone if feed not in former]:
         yield Note("withdrawn", withdrawn)
-    if former:
-        yield Note("counted-former", former)
+    newest_keys = {feed: tally.circle.newest_key(feed) for feed in former if tally.circle}
+    # Somebody who has answered again with their new key is still in it.
+    missing = [feed for feed in former if newest_keys[feed] not in present]
+    is_pledge = tally.poll.kind.traits.has_steps
+    staying = tally.circle.remaining() if is_pledge and missing and tally.circle else ()
+    if without_key := [feed for feed in missing if newest_keys[feed] not in staying]:
+        yield Note("counted-former", without_key)
+    if with_new_key := [feed for feed in missing if newest_keys[feed] in staying]:
+        yield Note("counted-replaced", with_new_key)
     if tally.poll.kind.traits.has_steps and verdict is not None and verdict.name == MET:
         if pledges.has_fallen_short(tally):
             yield Note("broken")
