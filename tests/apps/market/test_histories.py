@@ -4,17 +4,20 @@ Ana founds the circle. Bea owes Ben money, is owed hours by him, has lent him a 
 his saw, and offers a ladder.
 """
 
+import asyncio
 import csv
 import json
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from decimal import Decimal
+from functools import partial
 from itertools import product
 from typing import Any
 
 import pytest
 from circle_scenes import found_circle, refused, text_of, until
+from command_line import lichen as lichen  # noqa: PLC0414 (a fixture)
 
 from lichen.apps.activity.api import ListActivity
 from lichen.apps.circles import api as circles
@@ -25,6 +28,7 @@ from lichen.apps.market.bills.api import SplitBill
 from lichen.apps.market.deals.api import AcceptOffer, GetDeal, ListDeals, TakeStep
 from lichen.apps.market.export.api import ExportMarket
 from lichen.apps.market.offers.api import AddOffer, ListOffers
+from lichen.cli.output import Output
 from lichen.features.recovery.api.move import Move, PreviewMove
 from lichen.feed.uris import to_uri
 from lichen.sdk import ApiError, Circle
@@ -359,3 +363,88 @@ def test_a_deal_about_a_public_offer_can_be_ended_alone() -> None:
         assert "VEVENT" not in "".join(ana.call(ExportMarket("due")))
         assert ana.call(GetDeal(borrowed)).deal.state == "returning"  # as the signatures have it
         assert [task for task in ana.call(PreviewMove()).tasks if task.kind == "deal"] == []
+
+
+def test_a_new_key_is_told_only_what_it_can_do_about_its_old_entries() -> None:
+    with peers(4) as running:
+        street = Street(running)
+        old, ben = street.bea, street.ben
+        repayment = old.call(accounts.Repay(street.money)).id
+        charge = old.call(accounts.Charge(street.hours, "1", person=ben.id)).id
+        street.happen("replaced")
+        bea = street.bea
+        with refused("with your old identity, so you cannot"):
+            bea.call(accounts.DisputeEntry(repayment))
+        with refused("The other person can dispute it"):
+            bea.call(accounts.DisputeEntry(charge))
+        ben.call(accounts.DisputeEntry(charge))
+
+        assert "still use Lichen" not in bea.run("market", "account", "list").stderr
+        warnings = bea.run("market", "account", "show", street.money).stderr
+        assert "still use Lichen" not in warnings
+        assert "has not answered an entry" in warnings
+        assert "another member" not in warnings
+
+
+def test_a_balance_that_stays_behind_is_listed_with_its_old_circle() -> None:
+    with peers(4) as running:
+        street = Street(running)
+        street.happen("deputy")
+        ben, path = street.ben, f"/circles/{segment_of(street.circle)}"
+        ben.call(SplitBill("9 EUR", "Pie", street.circle))
+        assert "(EUR) old circle" in text_of(street.bea.get(path))
+        assert "You owe 30 EUR" in text_of(street.bea.get(path))
+        assert "(EUR) (old circle)”" in own_matters(street)
+
+        street.happen("replaced")
+        debt = "Your old identity owes 30 EUR in this account."
+        listing = street.bea.run("market", "account", "list")
+        assert listing.stdout.count("(old circle)") == 2
+        assert debt in listing.stderr
+        assert "not agreed yet" not in listing.stdout.splitlines()[-1]
+        for page in (path, "/market/accounts"):
+            assert debt in text_of(street.bea.get(page))
+        assert all(street.bea.id in a.balances for a in street.bea.call(accounts.ListAccounts()))
+
+
+def test_asking_a_replaced_key_is_warned_of_first(
+    lichen: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with street_after("deputy replaced") as street:
+        ben = street.ben
+        warning = "only the old identity can confirm a"
+        assert warning in text_of(ben.get(f"{account_path(street.money)}/split"))
+        split = ("split", "12", "Pie", "--account", street.money)
+        home = str(ben._service.home.directory)
+        monkeypatch.setattr(Output, "can_ask", lambda _out: True)
+        monkeypatch.setattr(Output, "confirm", lambda _out, _question: False)
+        for command in (split, ("repay", street.hours)):
+            run = partial(lichen, "market", "account", *command, "--home", home)
+            result = ben._network.step(partial(asyncio.to_thread, run))
+            assert warning in result.err
+            assert "Nothing was published" in result.err
+        for key in (street.money, street.hours):
+            assert ben.call(accounts.GetStatement(key)).waiting == []
+
+        script = ben.run("market", "account", *split)
+        assert (script.returncode, warning in script.stderr) == (0, True)
+
+
+def test_a_name_in_a_bill_means_the_only_member_who_has_it() -> None:
+    with street_after("replaced") as street:
+        for key in (street.first_key, street.bea):
+            key.call("publish", {"type": "about", "about": key.id, "name": "Bea"})
+        for place in (("--circle", street.circle), ("--account", street.money)):
+            result = street.ben.run(
+                "market", "account", "split", "8", "Tea", "Bea", *place, "--json"
+            )
+            assert [s["person"] for s in json.loads(result.stdout)["shares"]] == [street.bea.id]
+
+
+def test_a_loan_that_was_ended_alone_is_not_offered_for_cancelling() -> None:
+    with street_after("replaced") as street:
+        assert " cancel " not in street.ben.run("market", "deal", street.hose, "finish").stderr
+        assert 'value="cancel"' not in street.ben.get(deal_path(street.hose)).text
+        page = text_of(street.bea.get(LOANS_PATH))
+        assert "Hose May still be on loan It is back, list it" in page
+        assert "your old identity has borrowed is missing" in page

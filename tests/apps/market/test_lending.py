@@ -313,7 +313,7 @@ def test_a_loan_can_be_ended_after_the_lender_was_replaced(street: Street) -> No
     assert "has a new identity" in news(ana, lent)[0]
     assert "Completed" in press(ana, offer_path(lent), "I gave it back")
     page = text_of(bea.get(LOANS_PATH))
-    assert "Spade To borrow · Yard List it again Hose On loan" in page
+    assert "Spade To borrow · Yard List it again Hose May still be on loan" in page
     assert "Only your old identity can read to whom" in page
     for each in (bea, bea, ana):
         each.post(f"{offer_path(asked)}/again", {})

@@ -10,7 +10,9 @@ from typing import Self
 
 from lichen.appkit.own_circles import own_earlier_keys
 from lichen.apps.market.accounts import queries as accounts
+from lichen.apps.market.accounts.old_keys import is_of_old_circle
 from lichen.apps.market.accounts.rules import Account
+from lichen.apps.market.accounts.wording import old_circle_title
 from lichen.apps.market.amounts import Amount, phrase_of
 from lichen.apps.market.app import account_path, offer_path
 from lichen.apps.market.deals import queries as deals
@@ -65,7 +67,7 @@ def open_in_account(peer: Peer, account: Account) -> list[Phrase]:
     """Return what the owner has not settled in an account. Blocking."""
     found = []
     balance = account.balances[peer.id]
-    name = account.title or N_("Account")
+    name = _title_of(peer, account)
     amount = phrase_of(account.amount(abs(balance)))
     if balance < 0:
         found.append(N_("You owe {amount} in the account “{name}”.", amount=amount, name=name))
@@ -74,6 +76,12 @@ def open_in_account(peer: Peer, account: Account) -> list[Phrase]:
     if accounts.statement_of(peer, account, count=1).waiting:
         found.append(N_("The account “{name}” has open entries with you.", name=name))
     return found
+
+
+def _title_of(peer: Peer, account: Account) -> str:
+    """Return an account's name, marked if a continuation may have an account of the same name."""
+    title = account.title or N_("Account")
+    return old_circle_title(title) if is_of_old_circle(peer, account) else title
 
 
 def _own_accounts(peer: Peer, group: str) -> list[Phrase]:
@@ -89,7 +97,7 @@ def _old_accounts(peer: Peer, group: str, earlier: Collection[FeedId]) -> list[P
     """Return what the owner's earlier keys have left open, and the present one has not taken on."""
     matters: list[Phrase] = []
     for account in accounts.accounts_in_group(peer, group):
-        name = account.title or N_("Account")
+        name = _title_of(peer, account)
         path = account_path(account.id)
         if balance := account.total_of(earlier):
             matters.append(Matter.at(path, _describe_old_balance(account.amount(balance), name)))
@@ -156,7 +164,7 @@ def _earlier_keys_of(peer: Peer, group: str, feed: FeedId) -> set[FeedId]:
 def _unsettled_accounts(peer: Peer, group: str, keys: Collection[FeedId]) -> list[Phrase]:
     """Return a sentence for each account in which a key has a balance or an unanswered entry."""
     return [
-        N_("This person has not settled the account “{name}”.", name=account.title or N_("Account"))
+        N_("This person has not settled the account “{name}”.", name=_title_of(peer, account))
         for account in accounts.accounts_in_group(peer, group)
         if any(account.balances.get(k) or accounts.has_unanswered(peer, account, k) for k in keys)
     ]

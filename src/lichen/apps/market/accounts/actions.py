@@ -226,6 +226,8 @@ async def _own_entry(peer: Peer, key: MsgId) -> tuple[Entry, Account]:
     people = (entry.payer, entry.payee)
     if peer.id not in people and peer.id in map(account.replaced.get, people):
         _refuse_hindered(peer, account, entry)
+        reason = N_("This entry is with your old identity, so you cannot answer or correct it.")
+        raise ApiError("refused", reason)
     if entry.bill and not entry.change_for(peer.id):
         raise ApiError("refused", N_("You have no share in this bill."))
     _refuse_others(peer, entry.payer, entry.payee)

@@ -5,9 +5,10 @@ refused with all of them.
 """
 
 from collections.abc import Sequence
+from decimal import Decimal
 from typing import TypeVar
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from lichen.apps.market.accounts.rules import Account, Gap, ReplacedCreditor, Statement
 from lichen.feed.message import FeedId, MsgId
@@ -30,6 +31,10 @@ class ListedAccount(Account, frozen=True, kw_only=True):
 
     gaps: list[Gap]
     """Why its members may see different balances."""
+    old_balance: Decimal = field(default=Decimal(0), name="oldBalance")
+    """The total of the owner's earlier keys that the owner's balance does not include."""
+    is_of_old_circle: bool = field(default=False, name="isOfOldCircle")
+    """A deputy has continued ``circle``, and the account has stayed behind."""
 
 
 class Published(Struct, frozen=True):
@@ -80,6 +85,8 @@ class ListAccounts(_Private[list[ListedAccount]]):
     """List the accounts that are proposed to the owner, those in use, those left, and requests."""
 
     METHOD = "market.accounts.list"
+    with_old: bool = False
+    """Also list, last, the accounts in which only an earlier key of the owner has a balance."""
 
 
 class GetStatement(_Private[Statement]):

@@ -22,8 +22,26 @@ def own_old_balance(peer: Peer, account: Account) -> Decimal:
     return account.total_of(own_earlier_keys(peer, [circle] if circle else []))
 
 
-def stranded_keys(peer: Peer, account: Account) -> dict[FeedId, FeedId]:
-    """Return the keys whose balance is stranded, each with the person's newest key."""
+def with_accounts_of_old_keys(peer: Peer, accounts: list[Account]) -> list[Account]:
+    """Return some accounts, and then the others in which only an earlier own key has a balance."""
+    circles = peer.circles.current()
+    if not own_earlier_keys(peer, circles):
+        return accounts
+    listed_ids = {account.id for account in accounts}
+    groups = dict.fromkeys(circle.group for circle in circles if circle.group)
+    in_groups = (account for group in groups for account in queries.accounts_in_group(peer, group))
+    others = (account for account in in_groups if account.id not in listed_ids)
+    return [*accounts, *(account for account in others if own_old_balance(peer, account))]
+
+
+def is_of_old_circle(peer: Peer, account: Account) -> bool:
+    """Return whether a deputy's continuation has taken the place of an account's circle."""
+    circle = peer.circles.get(account.circle) if account.circle else None
+    return circle is not None and peer.circles.is_continued(circle)
+
+
+def replaced_in_continuations(peer: Peer, account: Account) -> dict[FeedId, FeedId]:
+    """Return an account's keys that a continuation has replaced, each with the newest key."""
     if account.circle is None:
         return {}
     replaced: dict[FeedId, FeedId] = {}
@@ -33,20 +51,30 @@ def stranded_keys(peer: Peer, account: Account) -> dict[FeedId, FeedId]:
             replaced |= community.replaced
     return {
         feed: newest
-        for feed, balance in account.balances.items()
-        if balance and (newest := replaced.get(account.replaced.get(feed, feed)))
+        for feed in account.balances
+        if (newest := replaced.get(account.replaced.get(feed, feed)))
     }
+
+
+def stranded_keys(peer: Peer, account: Account) -> dict[FeedId, FeedId]:
+    """Return the keys whose balance is stranded, each with the person's newest key."""
+    replaced = replaced_in_continuations(peer, account)
+    return {old: newest for old, newest in replaced.items() if account.balances[old]}
+
+
+def circles_before(peer: Peer, circle: Circle) -> tuple[Circle, ...]:
+    """Return the circles that a circle continues, by a deputy's word or a member's."""
+    community = peer.circles.community(circle)
+    return (*community.before(circle), *community.origins)
 
 
 def leaves_balances_behind(peer: Peer, circle: Circle) -> bool:
     """Return whether a circle continues one in whose account a balance is stranded."""
-    community = peer.circles.community(circle)
-    if not community.replaced:
+    if not peer.circles.community(circle).replaced:
         return False
-    earlier = (*community.before(circle), *community.origins)
     accounts = (
         account
-        for old in earlier
+        for old in circles_before(peer, circle)
         for account in queries.accounts_in_group(peer, old.readers)
         if account.circle == old.id
     )

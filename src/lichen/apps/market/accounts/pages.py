@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Container, Iterable
+from decimal import Decimal
 from functools import partial
 from typing import NamedTuple
 
@@ -53,6 +54,10 @@ class _Listed(NamedTuple):
     """Those that the owner uses, and whose balances may be wrong."""
     joinable: list[MsgId]
     """Those of circles that the owner has not answered, and that ask for no payment."""
+    old_balances: dict[MsgId, Decimal]
+    """The total of the owner's earlier keys in each, as far as the owner has not taken it over."""
+    of_old_circles: list[MsgId]
+    """Those whose circle a deputy has continued."""
 
 
 def path_of_message(_peer: Peer, opened: Opened) -> str | None:
@@ -249,12 +254,12 @@ async def watch_version(visit: Visit) -> JsonValue:
 
 
 async def _listed(peer: Peer, circle: MsgId | None = None) -> _Listed:
-    """Return all of the owner's accounts, or those of one circle."""
+    """Return all of the owner's accounts, or those that the page of one circle shows."""
 
     def read() -> _Listed:
-        accounts = queries.accounts_of(peer)
+        accounts = old_keys.with_accounts_of_old_keys(peer, queries.accounts_of(peer))
         if circle:
-            accounts = [a for a in accounts if a.circle == circle and not a.lacks_minutes]
+            accounts = _on_page_of(peer, circle, accounts)
         waiting = {each.id: queries.waiting_in(peer, each) for each in accounts}
         warned = [each.id for each in accounts if _may_be_wrong(peer, each)]
         joinable = [
@@ -263,10 +268,26 @@ async def _listed(peer: Peer, circle: MsgId | None = None) -> _Listed:
             if each.circle and waiting[each.id] and peer.id not in each.traders
             if not queries.to_confirm(peer, each)
         ]
-        return _Listed(accounts, waiting, warned, joinable)
+        old_balances = {each.id: old_keys.own_old_balance(peer, each) for each in accounts}
+        of_old_circles = [each.id for each in accounts if old_keys.is_of_old_circle(peer, each)]
+        return _Listed(accounts, waiting, warned, joinable, old_balances, of_old_circles)
 
     await gaps.folded(peer)
     return await asyncio.to_thread(read)
+
+
+def _on_page_of(peer: Peer, circle_id: MsgId, accounts: list[rules.Account]) -> list[rules.Account]:
+    """Return a circle's accounts, then those of circles before it that the owner has to settle."""
+    circle = peer.circles.get(circle_id)
+    earlier_ids = {old.id for old in old_keys.circles_before(peer, circle)} if circle else set()
+    with_minutes = [account for account in accounts if not account.lacks_minutes]
+    unsettled = [
+        account
+        for account in with_minutes
+        if account.circle in earlier_ids
+        if account.balances.get(peer.id) or old_keys.own_old_balance(peer, account)
+    ]
+    return [*(account for account in with_minutes if account.circle == circle_id), *unsettled]
 
 
 def _may_be_wrong(peer: Peer, account: rules.Account) -> bool:

@@ -349,7 +349,7 @@ def has_unanswered(peer: Peer, account: Account, feed: FeedId) -> bool:
 def waiting_in(peer: Peer, account: Account) -> int:
     """Count what needs the owner's answer: a proposal, others' entries, own disputed ones."""
     if peer.id not in account.traders:
-        return int(peer.id in account.people and peer.id not in account.limits)
+        return int(account.has_yet_to_answer(peer.id))
     sql = "SELECT sum(state) FROM market_entries WHERE book = ? AND author = ? AND state < 2"
     return len(to_confirm(peer, account)) + int(_read(peer, sql, account.book, peer.id)[0][0] or 0)
 

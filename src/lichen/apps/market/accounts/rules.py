@@ -93,6 +93,14 @@ class Account(Struct, frozen=True, rename="camel"):
             return ZERO
         return self.total_of(old for old, new in self.to_carry.items() if new == feed)
 
+    def gaps_to_show(self, gaps: Iterable["Gap"]) -> list["Gap"]:
+        """Return gaps without the absence of any key whose balance a member can take over."""
+        return [
+            gap
+            for gap in gaps
+            if not (gap.is_absence and self.to_carry.get(gap.person) in self.people)
+        ]
+
     def hindrance(self, entry: "Entry", viewer: FeedId) -> "Hindrance | None":
         """Return why a change in the circle keeps an open entry from being confirmed."""
         if not entry.is_open or self.lacks_minutes:
@@ -120,6 +128,10 @@ class Account(Struct, frozen=True, rename="camel"):
     def has(self, feed: FeedId) -> bool:
         """Return whether a person takes part."""
         return self.limits.get(feed) is not None
+
+    def has_yet_to_answer(self, feed: FeedId) -> bool:
+        """Return whether a person may take part, and has neither agreed nor declined."""
+        return feed in self.people and feed not in self.limits
 
     @property
     def lowest_limit(self) -> Decimal:

@@ -25,12 +25,21 @@ CHOICES_MAX = 10
 """How many people a refusal suggests."""
 
 
-async def _list(peer: Peer, _request: api.ListAccounts) -> list[api.ListedAccount]:
+async def _list(peer: Peer, request: api.ListAccounts) -> list[api.ListedAccount]:
     await gaps.folded(peer)
-    return [
-        api.ListedAccount(**asdict(each), gaps=await asyncio.to_thread(gaps.gaps_of, peer, each))
-        for each in await asyncio.to_thread(queries.accounts_of, peer, with_requests=True)
-    ]
+    accounts = await asyncio.to_thread(queries.accounts_of, peer, with_requests=True)
+    if request.with_old:
+        accounts = await asyncio.to_thread(old_keys.with_accounts_of_old_keys, peer, accounts)
+    return [await asyncio.to_thread(_listed, peer, account) for account in accounts]
+
+
+def _listed(peer: Peer, account: Account) -> api.ListedAccount:
+    return api.ListedAccount(
+        **asdict(account),
+        gaps=gaps.gaps_of(peer, account),
+        old_balance=old_keys.own_old_balance(peer, account),
+        is_of_old_circle=old_keys.is_of_old_circle(peer, account),
+    )
 
 
 async def _statement(peer: Peer, request: api.GetStatement) -> Statement:

@@ -82,6 +82,11 @@ def describe_old_balance(balance: Amount) -> Phrase:
     return N_("Your old identity is owed {amount} in this account.", amount=amount)
 
 
+def old_circle_title(title: str) -> Phrase:
+    """Return the name of an account whose circle a deputy has continued."""
+    return N_("{name} (old circle)", name=title)
+
+
 def describe_replaced_creditor(creditor: ReplacedCreditor) -> Phrase:
     """Return the warning beside a repayment to somebody whose key was replaced."""
     # Both keys usually have the same name, so the old one is told by its id.
@@ -128,7 +133,7 @@ def describe_hindrance(hindrance: Hindrance, name: str = "") -> Phrase:
     if hindrance.kind == "author replaced":
         return N_(
             "This entry is from an identity that was replaced, so it cannot be confirmed. "
-            "It can be disputed, and entered again with the new identity."
+            "The other person can dispute it, and the new identity can enter it again."
         )
     if hindrance.kind == "keyless":
         return N_(
@@ -168,8 +173,8 @@ def describe_gap(account: Account, gap: Gap, name: str, other: str) -> Phrase:
             name=name,
         ),
         "unanswered": N_(
-            "No answer of {name} to an entry of another member has reached you. "
-            "If there is one, the others see different balances.",
+            "As far as you know, {name} has not answered an entry, "
+            "so the balances here do not include it.",
             name=name,
         ),
         "left": N_(

@@ -39,6 +39,8 @@ class Split(Struct, frozen=True, rename="camel"):
     """Some or all of the shares had been entered before."""
     reserved: dict[FeedId, Decimal] = {}
     """What the owner's unconfirmed entries ask of those left out. It counts towards the limit."""
+    replaced: list[FeedId] = []
+    """Those asked now whose key a continuation has replaced. Only that key can confirm a share."""
 
 
 class SplitBill(Request[Split]):

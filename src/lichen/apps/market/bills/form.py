@@ -1,10 +1,12 @@
 """The form that splits a bill, in a circle or in an account."""
 
+import asyncio
 from functools import partial
 
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts.actions import find_circle
 from lichen.apps.market.accounts.content import LINE_CHARACTERS_MAX
+from lichen.apps.market.accounts.old_keys import replaced_in_continuations
 from lichen.apps.market.app import account_path, bill_path, circle_offers_path
 from lichen.apps.market.bills import actions, plans, rules, wording
 from lichen.apps.market.bills.api import Split, SplitBill
@@ -36,6 +38,7 @@ async def show(
     usual = place.usual
     chosen = [peer.id, *rules.usual_people(usual)] if usual else place.people
     faces = await peer.faces(place.people, circle=place.circle)
+    replaced = await asyncio.to_thread(replaced_in_continuations, peer, usual) if usual else {}
     data = {
         "circle": place.circle,
         "account": usual,
@@ -51,6 +54,8 @@ async def show(
     is_taken = isinstance(error, plans.IdTakenError)
     only = {
         "bill_id": plans.new_id() if is_taken else typed.get("bill") or plans.new_id(),
+        "replaced": [feed for feed in place.people if feed in replaced and feed != peer.id],
+        "describe_replaced": wording.describe_replaced,
         "twin": twin,
         "twin_id": twin.terms.id if twin else visit.form.get("twin", ""),
         "draft": draft,

@@ -4,7 +4,7 @@ import secrets
 from collections.abc import Mapping
 from decimal import Decimal
 
-from lichen.apps.market.accounts import actions, content
+from lichen.apps.market.accounts import actions, content, old_keys
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.rules import ZERO, Account, BillTerms
 from lichen.apps.market.accounts.service import as_typed
@@ -43,6 +43,8 @@ class Plan(Hidden, frozen=True):
     left_out: dict[FeedId, str]
     reserved: dict[FeedId, Decimal]
     """What the owner's open entries already ask of each person."""
+    replaced: list[FeedId]
+    """Those of ``asked`` whose key a continuation of the account's circle has replaced."""
 
     def result(self, made: Mapping[FeedId, MsgId]) -> Split:
         """Return the bill, given the entries that were published for ``asked``."""
@@ -60,6 +62,7 @@ class Plan(Hidden, frozen=True):
             left_out=self.left_out,
             is_repeated=self.earlier is not None,
             reserved={f: each for f, each in self.reserved.items() if f in self.left_out},
+            replaced=self.replaced,
         )
 
 
@@ -94,8 +97,18 @@ def plan_for(peer: Peer, place: Place, request: SplitBill, now_ms: float) -> Pla
     reserved = accounts.reserved_in(peer, account)
     left_out = _left_out(peer, account, missing, share, reserved) if missing else {}
     asked = [feed for feed in missing if feed not in left_out]
+    replaced = old_keys.replaced_in_continuations(peer, account)
     return Plan(
-        account, terms, note, share, earlier, None if earlier else equal, asked, left_out, reserved
+        account=account,
+        terms=terms,
+        note=note,
+        share=share,
+        earlier=earlier,
+        twin=None if earlier else equal,
+        asked=asked,
+        left_out=left_out,
+        reserved=reserved,
+        replaced=[feed for feed in asked if feed in replaced],
     )
 
 

@@ -28,6 +28,15 @@ def caption(entry: Mapping[str, JsonValue], _post: Mapping[str, JsonValue]) -> s
     return announcement(amount_of(bill[1], str(share["unit"])), content.parse_line(share, "note"))
 
 
+def describe_replaced(name: str) -> Phrase:
+    """Return the warning about asking a share of a key that a continuation has replaced."""
+    return N_(
+        "The steward says that {name} has a new identity. "
+        "In this account, only the old identity can confirm a share.",
+        name=name,
+    )
+
+
 def describe_left_out(split: Split, feed: FeedId, name: str) -> Phrase:
     """Return why somebody's share is not entered."""
     if split.left_out[feed] == DECLINED:

@@ -1,6 +1,6 @@
 """The ``market account`` commands."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from decimal import Decimal
 from typing import Any
 
@@ -10,11 +10,19 @@ from msgspec.structs import replace
 from lichen.appkit.commands.groups import resolve_group
 from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.market.accounts import api
-from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement, lookalikes
+from lichen.apps.market.accounts.rules import (
+    Account,
+    Entry,
+    Gap,
+    ReplacedCreditor,
+    Statement,
+    lookalikes,
+)
 from lichen.apps.market.accounts.wording import (
     ADVICE,
     ASK_AGAIN,
     LOOKALIKE,
+    STAYS_BEHIND,
     TAKE_OVER,
     WITHDRAWN_LATE,
     describe_balance,
@@ -24,9 +32,10 @@ from lichen.apps.market.accounts.wording import (
     describe_old_balance,
     describe_open_shares,
     describe_replaced_creditor,
+    old_circle_title,
 )
 from lichen.apps.market.amounts import Amount, format_amount, in_hours, typed
-from lichen.apps.market.commands.bills import split_command
+from lichen.apps.market.commands.bills import confirm_despite, split_command
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk.cli import (
     DATA_EXITS,
@@ -76,7 +85,8 @@ _person = click.option(
 async def list_command(session: Session) -> None:
     """List your accounts and those proposed to you."""
     async with session.client() as client:
-        accounts = await api.ListAccounts().call(client)
+        # Scripts may rely on finding the owner's balance in every row.
+        accounts = await api.ListAccounts(with_old=not session.out.is_json).call(client)
         identity: Any = await client.call("whoami")
         own = identity["id"]
         names = Names(client)
@@ -93,15 +103,15 @@ async def list_command(session: Session) -> None:
                 short_id(each.id),
                 _amount(each, each.balances.get(own)),
                 _standing(each, own),
-                each.name or ", ".join(names.name(feed) for feed in each.people if feed != own),
+                _name_of(each, names, own),
             )
             for each in accounts
         ]
         session.out.table(("ID", _("Your balance"), _("Limit"), _("Name")), rows)
         for account in accounts:
-            for gap in account.gaps:
+            for gap in account.gaps_to_show(account.gaps):
                 session.out.warning(f"{short_id(account.id)}  {_gap(account, gap, names)}")
-            if advice := _how_to_take_over(account, own):
+            if advice := _how_to_take_over(account, own) or _old_balance_note(account):
                 session.out.info(f"{short_id(account.id)}  {advice}")
         if alike := " ".join(short_id(each.id) for each in lookalikes(accounts)):
             session.out.info(f"{alike}  {WORDS.translate(LOOKALIKE)}")
@@ -244,7 +254,22 @@ async def charge_command(session: Session, key: MsgId, amount: str, note: str, p
 @_person
 async def repay_command(session: Session, key: MsgId, amount: str, note: str, person: str) -> None:
     """Enter that you have paid a debt back, by default all of it. Your balance goes up."""
-    await _publish(session, api.Repay(key, amount, note, person, WORDS.language))
+    request = api.Repay(key, amount, note, person, WORDS.language)
+    creditors = await _replaced_creditors(session, request) if session.out.can_ask() else []
+    confirm_despite(session.out, [*map(describe_replaced_creditor, creditors)])
+    await _publish(session, request, warned_of=creditors)
+
+
+async def _replaced_creditors(session: Session, request: api.Repay) -> list[ReplacedCreditor]:
+    """Return the replaced keys that a repayment may go to, given the ids as they were typed."""
+    statement = await session.ask(api.GetStatement(request.id, limit=1), id=MESSAGE)
+    creditors = statement.replaced_creditors
+    if not (creditors and request.person):
+        # By default a repayment goes to the new key, and is refused while that has yet to agree.
+        return [creditor for creditor in creditors if creditor.state != "waiting"]
+    async with session.client() as client:
+        person = await resolve_id(client, request.person, FEED)
+    return [creditor for creditor in creditors if person in (creditor.old, creditor.new)]
 
 
 @command(
@@ -285,7 +310,9 @@ async def correct_command(session: Session, key: MsgId, amount: str, note: str) 
     await _publish(session, api.CorrectEntry(key, amount, note, WORDS.language))
 
 
-async def _publish(session: Session, request: api.Change[Any]) -> None:
+async def _publish(
+    session: Session, request: api.Change[Any], warned_of: Collection[ReplacedCreditor] = ()
+) -> None:
     """Send a request whose ids are still as they were typed, and print the result."""
     has_person = isinstance(request, api.EntryRequest | api.Repay) and bool(request.person)
     kinds = {"id": MESSAGE, "person": FEED} if has_person else {"id": MESSAGE}
@@ -299,7 +326,8 @@ async def _publish(session: Session, request: api.Change[Any]) -> None:
         session.out.info(_REJECTIONS[published.state])
     if isinstance(published, api.Booked) and published.balance:
         for creditor in published.replaced_creditors:
-            session.out.warning(WORDS.translate(describe_replaced_creditor(creditor)))
+            if creditor not in warned_of:
+                session.out.warning(WORDS.translate(describe_replaced_creditor(creditor)))
         exact = published.final_balance or published.balance
         balance = Amount(Decimal(exact.value), exact.unit)
         if exact != published.balance:
@@ -307,6 +335,19 @@ async def _publish(session: Session, request: api.Change[Any]) -> None:
         else:
             is_confirmed = isinstance(request, api.ConfirmEntry)
             session.out.info(describe_balance(balance, WORDS, is_confirmed=is_confirmed))
+
+
+def _name_of(account: api.ListedAccount, names: Names, own: FeedId) -> str:
+    name = account.name or ", ".join(names.name(feed) for feed in account.people if feed != own)
+    return WORDS.translate(old_circle_title(name)) if account.is_of_old_circle else name
+
+
+def _old_balance_note(account: api.ListedAccount) -> str:
+    """Return what the owner's earlier keys owe or are owed; empty if they have no balance."""
+    if not account.old_balance:
+        return ""
+    note = WORDS.translate(describe_old_balance(account.amount(account.old_balance)))
+    return f"{note} {WORDS.translate(STAYS_BEHIND)}" if account.is_of_old_circle else note
 
 
 def _how_to_take_over(account: Account, own: FeedId) -> str:
@@ -322,7 +363,10 @@ def _how_to_take_over(account: Account, own: FeedId) -> str:
 
 def _warnings(statement: Statement, names: Names, own: FeedId) -> Iterator[str]:
     yield from map(WORDS.translate, map(describe_replaced_creditor, statement.replaced_creditors))
-    yield from (_gap(statement.account, gap, names) for gap in statement.gaps)
+    yield from (
+        _gap(statement.account, gap, names)
+        for gap in statement.account.gaps_to_show(statement.gaps)
+    )
     for entry in dict.fromkeys([*statement.entries, *statement.waiting]):
         if entry.state == "claimed" and (hindrance := statement.account.hindrance(entry, own)):
             text = describe_hindrance(hindrance, names.name(hindrance.person))
@@ -374,7 +418,7 @@ def _standing(account: Account, own: FeedId) -> str:
 def _limit_of(account: Account, feed: FeedId) -> str:
     if account.has(feed):
         return _amount(account, account.limits[feed])
-    return _("not taking part") if feed in account.limits else _("not agreed yet")
+    return _("not agreed yet") if account.has_yet_to_answer(feed) else _("not taking part")
 
 
 def _amount(account: Account, value: Decimal | None) -> str:

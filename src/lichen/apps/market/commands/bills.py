@@ -1,14 +1,26 @@
 """The command ``market account split``."""
 
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
 import click
+from msgspec.structs import replace
 
 from lichen.appkit.commands.readers import anyway_option
+from lichen.apps.market.accounts.api import GetStatement
 from lichen.apps.market.amounts import Amount, format_amount
 from lichen.apps.market.bills import wording
 from lichen.apps.market.bills.api import Split, SplitBill
 from lichen.feed.message import FeedId
-from lichen.sdk import cli
-from lichen.sdk.cli import WORDS, Exit, Names, Session, _
+from lichen.sdk import ApiError, cli
+from lichen.sdk.cli import WORDS, AmbiguousId, Exit, Names, Output, Session, _
+from lichen.words import Phrase
+
+if TYPE_CHECKING:
+    from lichen.sdk.cli import Client
+
+NAMESAKES_MAX = 9
+"""The most candidates among which a member is chosen. ``AmbiguousId`` cuts longer lists short."""
 
 
 @cli.command(
@@ -59,17 +71,65 @@ async def split_command(
             note=note,
             circle=circle,
             account=await cli.resolve_id(client, account, cli.MESSAGE) if account else "",
-            people=[FeedId(await cli.resolve_id(client, each, cli.PERSON)) for each in people],
             without_owner=without_me,
             id=id_,
             limit=limit,
             language=WORDS.language,
             dry_run=is_dry_run,
         )
-        split = await request.call(client)
+        request.people = [await _resolve_member(client, typed, request) for typed in people]
         names = Names(client)
+        is_asked_first = session.out.can_ask() and not is_dry_run
+        if is_asked_first:
+            planned = await replace(request, dry_run=True).call(client)
+            confirm_despite(session.out, await _replacements(planned, names))
+        split = await request.call(client)
         await names.learn([*(each.person for each in split.shares), *split.left_out])
+        warnings = [] if is_asked_first else await _replacements(split, names)
     _report(session, split, names, is_dry_run)
+    for warning in warnings:
+        session.out.warning(WORDS.translate(warning))
+
+
+def confirm_despite(out: Output, warnings: Sequence[Phrase]) -> None:
+    """Print warnings, if any, and ask whether to go on. Raises ApiError unless the user says yes.
+
+    Pass none unless ``out.can_ask()``, since a script cannot answer.
+    """
+    for warning in warnings:
+        out.warning(WORDS.translate(warning))
+    if warnings and not out.confirm(_("Go ahead?")):
+        raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
+
+
+async def _replacements(split: Split, names: Names) -> list[Phrase]:
+    await names.learn(split.replaced)
+    return [wording.describe_replaced(names.name(feed)) for feed in split.replaced]
+
+
+async def _resolve_member(client: "Client", typed: str, request: SplitBill) -> FeedId:
+    """Return the person whom a text means. Of several, that is the only one who can share the bill.
+
+    Raises ApiError, also if several of them can.
+    """
+    try:
+        return FeedId(await cli.resolve_id(client, typed, cli.PERSON))
+    except AmbiguousId as error:
+        people = await _people_of(client, request)
+        members = [FeedId(feed) for feed in error.candidates if feed in people]
+        if len(members) != 1 or len(error.candidates) > NAMESAKES_MAX:
+            raise
+        return members[0]
+
+
+async def _people_of(client: "Client", request: SplitBill) -> Sequence[str]:
+    """Return the people of the account or circle that a request names; none if it names neither."""
+    if request.account:
+        return (await GetStatement(request.account, limit=1).call(client)).account.people
+    if not request.circle:
+        return []
+    circle: Any = await client.call("circles.get", {"circle": request.circle})
+    return [*circle["members"]]
 
 
 def _report(session: Session, split: Split, names: Names, is_dry_run: bool) -> None:

@@ -392,7 +392,7 @@ async def deal_command(
         case = await deals.GetDeal(key).call(client)
         await names.learn(case.deal.terms.people)
     session.out.value(case, "\n".join(_deal_lines(case, names)))
-    for each in case.offered_acts:
+    for each in case.shown_acts:
         label = WORDS.translate(wording.STEP_LABELS[each])
         more = " --due DATE" if each == "extend" else ""
         session.out.info(f"lichen market deal {key[:12]} {each + more:8}  # {label}")

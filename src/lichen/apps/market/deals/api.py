@@ -63,6 +63,12 @@ class Case(Struct, frozen=True, rename="camel"):
         return [FINISH, *self.acts] if may_finish else self.acts
 
     @property
+    def shown_acts(self) -> list[str]:
+        """Return ``offered_acts``, without cancelling or extending what the owner has ended."""
+        pointless = {"cancel", "extend"} if self.is_over else set()
+        return [act for act in self.offered_acts if act not in pointless]
+
+    @property
     def title(self) -> str:
         """Return the title of its offer, or its own if the offer is missing or deleted."""
         return (self.offer.title if self.offer else "") or self.deal.terms.title

@@ -163,6 +163,7 @@ async def show_loans(visit: Visit, error: ApiError | None = None) -> Answer:
     data = {
         "lists": lists,
         "earlier": [Item(each, each.status(visit.now * 1000)) for each in earlier],
+        "has_earlier_keys": any(scope.community.own_earlier for scope in scopes),
         "listed": items,
         "circles": [each.label for each in scopes],
         "circle_names": {key: each.name for key, each in circle_of.items() if has_several},
