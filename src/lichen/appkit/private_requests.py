@@ -36,6 +36,11 @@ class PublishedPrivately(Hidden, frozen=True, kw_only=True, omit_defaults=True):
     """The readers from whom the owner's public block keeps it; absent if there are none."""
     unreachable: dict[FeedId, Obstacle] | None = None
     """The readers to whom no route is known, each with the reason; absent if there are none."""
+    replaced: dict[FeedId, FeedId] | None = None
+    """In a conversation: the readers in whose place a circle of the owner has admitted a key that
+    cannot read it, each with that key; absent if there are none."""
+    reader_count: int | None = msgspec.field(default=None, name="readerCount")
+    """In a group: how many people can read it, with the owner, as its chat counts them."""
 
 
 class PrivatePostRequest(Request[PublishedPrivately], kw_only=True):

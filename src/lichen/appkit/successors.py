@@ -49,6 +49,31 @@ def replaced_keys(peer: Peer, circles: Iterable[Circle] | None = None) -> dict[F
     return newest_keys
 
 
+def unreached_new_keys(peer: Peer, recipients: Collection[FeedId]) -> dict[FeedId, FeedId]:
+    """Return the new key of each replaced recipient, unless the message reaches that key too.
+
+    A replacement is a steward's word, so mention it and refuse nothing.
+    """
+    readers = {peer.id, *recipients}
+    return {
+        old: new
+        for old, new in replaced_keys(peer).items()
+        if old in recipients and old != peer.id and new not in readers
+    }
+
+
+def second_keys(peer: Peer, readers: Collection[FeedId], circle: Circle) -> dict[FeedId, FeedId]:
+    """Return the replaced keys among a chat's readers whose new key reads too, with that key.
+
+    Both keys are shown as one person, unless the owner has accepted the move: then somebody else
+    may have the old key.
+    """
+    replaced = replaced_keys(peer, [circle])
+    new_keys = {old: new for old, new in replaced.items() if old in readers and new in readers}
+    moved = moved_among(peer, new_keys)
+    return {old: new for old, new in new_keys.items() if old not in moved}
+
+
 def claimed_predecessor(peer: Peer, circle: Circle, feed: FeedId) -> FeedId | None:
     """Return the member whose new identity somebody claims to be, unless that is dismissed.
 

@@ -6,9 +6,10 @@ from functools import partial
 
 from lichen.appkit.blocks import withheld_from
 from lichen.appkit.forks import apart_among, fork_warnings
-from lichen.appkit.member_names import member_faces
+from lichen.appkit.member_names import member_faces, private_circle_of
+from lichen.appkit.successors import second_keys
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.node.interface.delivery_state import Delivery
 from lichen.node.interface.page import OwnVisit, Visit
@@ -38,12 +39,13 @@ def broadcast_of(service: Service) -> Broadcast:
 class DeliveryTexts:
     """The texts for one page, or for one round of a watch."""
 
-    __slots__ = ("_broadcast", "_hosts", "_names", "_peer", "_words")
+    __slots__ = ("_broadcast", "_hosts", "_names", "_peer", "_second_keys", "_words")
 
     def __init__(self, visit: Visit) -> None:
         self._peer = visit.peer
         self._words = visit.words
         self._names: dict[FeedId, str] = {}
+        self._second_keys: dict[str, dict[FeedId, FeedId]] = {}
         self._hosts: Mapping[FeedId, FeedId] | None = None
         self._broadcast = (
             broadcast_of(visit.service) if isinstance(visit, OwnVisit) else Broadcast()
@@ -73,6 +75,7 @@ class DeliveryTexts:
         if not isinstance(decode_value(stored.signed.data).get("content"), str):
             return {"text": self.copies(stored.sequence), "mayChange": True}
         delivery = self._peer.delivery(stored.key)
+        delivery = delivery and self._by_person(delivery, stored.key)
         if delivery is None:
             return None
         hosted = self._hosted(delivery.reached)
@@ -87,6 +90,26 @@ class DeliveryTexts:
             "mayChange": bool(delivery.pending),
         }
         return {**told, "mark": "on-its-way"} if hosted else told
+
+    def _by_person(self, delivery: Delivery, key: MsgId) -> Delivery | None:
+        """Leave out the old keys of a circle's members; return None if no other reader remains."""
+        peer = self._peer
+        opened = peer.private.get(key)
+        if opened is None or opened.group is None:
+            return delivery
+        if opened.group not in self._second_keys:
+            circle = private_circle_of(peer, opened.group)
+            readers = {peer.id, *delivery.reached, *delivery.pending}
+            self._second_keys[opened.group] = second_keys(peer, readers, circle) if circle else {}
+        new_keys = self._second_keys[opened.group]
+        pending = tuple(feed for feed in delivery.pending if feed not in new_keys)
+        # An old key that has the message is still named while the new key lacks it.
+        reached = tuple(
+            feed for feed in delivery.reached if feed not in new_keys or new_keys[feed] in pending
+        )
+        if not (reached or pending):
+            return None
+        return Delivery(delivery.state if pending else "delivered", reached, pending)
 
     def _hosted(self, readers: Sequence[FeedId]) -> list[FeedId]:
         if readers and self._hosts is None:

@@ -66,6 +66,12 @@ async def write_to_people(
             out.info(_("Readable by you and: {people}").format(people=readers))
         else:
             out.info(_("Readable by you alone."))
+        for old, new in (sent.replaced or {}).items():
+            words = _(
+                "Your circle has admitted a new identity in place of {name}. "
+                "This message does not reach it. Its id is: {id}"
+            )
+            out.warning(words.format(name=names.name(old), id=new))
 
 
 async def write_to_group(
@@ -89,7 +95,8 @@ async def write_to_group(
         )
         sent = await publish_text(session, client, request, typed)
         await names.learn(sent.people)
-    count = len(sent.people) + 1  # with the owner
+    # A peer that has run since before an update sends no count.
+    count = sent.reader_count or len(sent.people) + 1
     people = (
         WORDS.ngettext("at least {n} person", "at least {n} people", count)
         if sent.may_have_more

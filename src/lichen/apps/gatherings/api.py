@@ -92,6 +92,8 @@ class GatheringWithAttendees(Gathering, frozen=True, kw_only=True):
     host_version: Gathering
     """The gathering without the changes of anybody but its host."""
     attendees: list[FeedId]
+    old_identities: list[FeedId] = []
+    """Those of the people named here in whose place its circle has admitted another key."""
 
 
 class Published(msgspec.Struct, frozen=True):

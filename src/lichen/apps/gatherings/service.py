@@ -29,10 +29,14 @@ async def _list(peer: Peer, request: api.List) -> AsyncIterator[api.Gathering]:
 
 async def _get(peer: Peer, request: api.Get) -> api.GatheringWithAttendees:
     gathering = await queries.open_gathering(peer, request.id)
+    attendees = await asyncio.to_thread(queries.attendees_of, peer, gathering)
+    community = await asyncio.to_thread(queries.community_of, peer, gathering.circle)
+    named = {gathering.host, *gathering.editors, *attendees, *gathering.said_yes}
     return api.GatheringWithAttendees(
         **msgspec.structs.asdict(gathering),
         host_version=await asyncio.to_thread(queries.host_version, peer, gathering),
-        attendees=await asyncio.to_thread(queries.attendees_of, peer, gathering),
+        attendees=attendees,
+        old_identities=sorted(named.intersection(community.replaced)) if community else [],
     )
 
 

@@ -9,8 +9,7 @@ from collections.abc import Sequence
 from lichen.appkit.chat_hiding import circles_in_force, first_by
 from lichen.appkit.own_circles import followed_community
 from lichen.appkit.private_posts import blocked
-from lichen.appkit.readers import moved_among
-from lichen.appkit.successors import replaced_keys
+from lichen.appkit.successors import second_keys
 from lichen.apps.groups.content import parse_name
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.sdk import Circle, CircleState, FeedId, GroupInfo, MsgId, Peer, clean_line
@@ -44,15 +43,9 @@ def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
 
 
 def count_readers(peer: Peer, info: GroupInfo, circle: Circle | None) -> int:
-    """Count those who can read a group. ``circle`` is the result of ``circle_of``.
-
-    A replaced key and its successor are one person, unless the owner has accepted the move: then
-    somebody else may have the old key.
-    """
-    circles = [circle] if circle else peer.circles.in_group(info.id)
+    """Count the people who can read a group. ``circle`` is the result of ``circle_of``."""
     readers = {*info.readers}
-    replaced = {old for old, new in replaced_keys(peer, circles).items() if new in readers}
-    return len(readers - replaced.difference(moved_among(peer, replaced)))
+    return len(readers.difference(second_keys(peer, readers, circle) if circle else ()))
 
 
 def former_members(peer: Peer, info: GroupInfo, circle: Circle | None) -> list[FeedId]:

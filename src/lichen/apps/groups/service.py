@@ -16,7 +16,7 @@ from lichen.appkit.private_requests import (
     WriteToGroup,
 )
 from lichen.apps.groups import actions, api, consents, queries
-from lichen.apps.groups.circles import circle_of, former_members, name_of
+from lichen.apps.groups.circles import circle_of, count_readers, former_members, name_of
 from lichen.apps.groups.invitations import InvitedCircle, invited_circles
 from lichen.apps.groups.queries import Group, Summary
 from lichen.feed.message import FeedId
@@ -189,9 +189,11 @@ async def _write_anyway(peer: Peer, request: api.WriteAnyway) -> list[FeedId]:
 async def _write(peer: Peer, request: WriteToGroup) -> PublishedPrivately:
     group = await _group(peer, request.group)
     prepared = await actions.prepare(peer, group, request)
-    sent, info = await prepared.answer(peer, request), group.info
+    info = group.info
+    reader_count = await asyncio.to_thread(lambda: count_readers(peer, info, circle_of(peer, info)))
+    sent = await prepared.answer(peer, request)
     people = [feed for feed in (*sent.people, *info.former) if feed not in info.keyless]
-    return replace(sent, people=people, may_have_more=info.may_have_more)
+    return replace(sent, people=people, may_have_more=info.may_have_more, reader_count=reader_count)
 
 
 async def _group(peer: Peer, text: str) -> Group:

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from lichen.appkit.checks import fits
 from lichen.appkit.private_posts import Prepared, compose
 from lichen.appkit.private_requests import LIMIT_MAX, PublishedPrivately, WritePrivately
+from lichen.appkit.successors import unreached_new_keys
 from lichen.apps.private import api, queries
 from lichen.apps.private.queries import folded, place_in
 from lichen.apps.private.rules import OTHERS_MAX
@@ -65,7 +66,9 @@ async def _messages(peer: Peer, request: api.ReadConversation) -> AsyncIterator[
 
 async def _write(peer: Peer, request: WritePrivately) -> PublishedPrivately:
     _check_people(request.people)
-    return await (await prepare(peer, request)).answer(peer, request)
+    prepared = await prepare(peer, request)
+    replaced = await asyncio.to_thread(unreached_new_keys, peer, prepared.people)
+    return replace(await prepared.answer(peer, request), replaced=replaced or None)
 
 
 async def prepare(peer: Peer, request: WritePrivately) -> Prepared:

@@ -6,6 +6,7 @@ from unicodedata import normalize
 
 from msgspec.structs import replace
 
+from lichen.appkit.successors import old_identities
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, delegation, deputies, invitations, pins, results
 from lichen.apps.circles.membership.blocks import blocked_members
@@ -48,6 +49,7 @@ async def create(visit: Visit) -> Answer:
         "group": form.get("group"),
         "typed": {"name": results.name_of(old), "readers": "private", **form},
         "offered": await by_name(peer, offered),
+        "old_identities": sorted(await asyncio.to_thread(old_identities, peer, offered)),
         "chosen": chosen_in(form) if error else suggested,
         "fault": error,
     }
@@ -166,6 +168,7 @@ async def show_invite(visit: Visit) -> Answer:
         "uri": to_uri(circle.id),
         "invited": await asyncio.to_thread(invitations.invited_to, peer, circle),
         "offered": await by_name(peer, [feed for feed in reasons if not reasons[feed]]),
+        "old_identities": sorted(await asyncio.to_thread(old_identities, peer, reasons)),
         "reasons": {feed: reason for feed, reason in reasons.items() if reason},
     }
     page = await shown(visit, "invite", data, reasons)

@@ -91,6 +91,11 @@ async def show_command(session: Session, gathering: str) -> None:
         times.format_span(WORDS, one.start_ms, one.end_ms, zone)
         for zone in (one.zone, times.local_zone())
     )
+
+    def name(feed: str) -> str:
+        mark = f" [{_('their old identity')}]" if feed in one.old_identities else ""
+        return names.name(feed) + mark
+
     facts = {
         _("Cancelled"): one.cancelled.reason if one.cancelled else "",
         _("When"): span,
@@ -98,12 +103,12 @@ async def show_command(session: Session, gathering: str) -> None:
         _("Where"): one.location,
         _("Circle"): one.circle_name or one.circle,
         _("Question"): one.poll,
-        _("Organised by"): names.name(one.host),
-        _("Changed by"): ", ".join(map(names.name, one.editors)),
+        _("Organised by"): name(one.host),
+        _("Changed by"): ", ".join(map(name, one.editors)),
         **_overridden(one),
         _("Sent to"): ", ".join(map(names.name, one.recipients)),
-        _("Going"): ", ".join(map(names.name, [*one.attendees, *one.said_yes])),
-        _("Not confirmed yet"): ", ".join(map(names.name, one.said_yes)),
+        _("Going"): ", ".join(map(name, [*one.attendees, *one.said_yes])),
+        _("Not confirmed yet"): ", ".join(map(name, one.said_yes)),
         _("Picture"): one.image,
     }
     lines = [session.out.style(_title(one), "bold"), one.id]

@@ -11,7 +11,7 @@ from lichen.appkit.chat import Chat, Form, FormDraft, Window, saved_drafts, vers
 from lichen.appkit.own_circles import own_circles
 from lichen.appkit.private_posts import Prepared
 from lichen.appkit.private_requests import PrivatePostRequest, WritePrivately
-from lichen.appkit.successors import replaced_keys
+from lichen.appkit.successors import unreached_new_keys
 from lichen.apps.private import queries
 from lichen.apps.private.pages.paths import path_of, people_at
 from lichen.apps.private.rules import OTHERS_MAX
@@ -87,7 +87,7 @@ async def _show(chat: Chat, form: Form) -> Answer:
 
     shown = await chat.show(form, read, lambda _newest_no: queries.mark_read(peer, found))
     moved = cast("dict[FeedId, FeedId]", shown.data["moved"])
-    replaced = await asyncio.to_thread(_replaced_among, peer, others)
+    replaced = await asyncio.to_thread(unreached_new_keys, peer, others)
     circles = await own_circles(peer)
     data = {
         **asdict(form),
@@ -101,15 +101,6 @@ async def _show(chat: Chat, form: Form) -> Answer:
         "composers": peer.composers("conversation") if len(chat.readers) > 1 else [],
     }
     return replace(shown, template="private/one.html", data=data)
-
-
-def _replaced_among(peer: Peer, feeds: Collection[FeedId]) -> dict[FeedId, FeedId]:
-    """Return the new keys that the owner's circles have admitted in place of some people's.
-
-    That rests on a steward's word, so the chat only mentions it.
-    """
-    replacements = replaced_keys(peer).items()
-    return {old: new for old, new in replacements if old in feeds and peer.id not in (old, new)}
 
 
 def _departed_among(

@@ -106,7 +106,7 @@ async def names_command(session: Session, who: str) -> int:
         for each in found:
             session.out.text(f"{safe_line(each.name)}: {_users(each, names)}")
         for twin in answer.lookalikes:
-            words = _("Somebody else has almost the same name: {name}")
+            words = _("Another identity has almost the same name: {name}")
             session.out.info(words.format(name=names.name(twin)))
         if not found:
             session.out.info(_("Nobody has given a name yet."))

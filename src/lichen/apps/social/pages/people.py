@@ -10,6 +10,7 @@ import msgspec
 
 from lichen.appkit.blocks import block_contents, cut_off_by_block, own_contacts, unblock_contents
 from lichen.appkit.mutes import set_mute
+from lichen.appkit.successors import replaced_keys
 from lichen.apps.social.api import (
     PEOPLE_KINDS,
     Block,
@@ -117,6 +118,9 @@ async def show_profile(visit: Visit) -> Answer:
     named.update((twin.feed for twin in twins), profile.face.namers, profile.in_common.feeds)
     named.update([feed], movers, profile.followed_by.feeds, profile.blocked_by.feeds)
     named.update(who for other in profile.other_names for who in other.feeds)
+    # What a private circle knows about a key must not reach a script through the faces.
+    replaced = {} if visit.is_twin else await asyncio.to_thread(_replaced_keys_of, store, feed)
+    named.update(replaced, replaced.values())
     is_blocked_privately = profiles.is_blocked_privately(store, network, feed)
     is_measured = "measure" in visit.query or profiles.is_quick(store, feed)
     used = await asyncio.to_thread(profiles.storage_of, store, feed) if is_measured else None
@@ -137,7 +141,18 @@ async def show_profile(visit: Visit) -> Answer:
             "is_first": before is None,
             "faces": await visit.peer.faces(named, is_private=False),
         },
+        template_only={"replaced": replaced, "old_identities": replaced.keys()},
     )
+
+
+def _replaced_keys_of(peer: Peer, feed: FeedId) -> dict[FeedId, FeedId]:
+    """Map a person's keys that the owner's circles have replaced to the person's newest key."""
+    try:
+        replaced = replaced_keys(peer)
+    except StoreError:  # public pages must work while private.db is rebuilt
+        return {}
+    newest = replaced.get(feed, feed)
+    return {old: new for old, new in replaced.items() if new == newest}
 
 
 def _person(visit: Visit, feed: FeedId) -> tuple[SocialNetwork, profiles.Profile, list[Lookalike]]:

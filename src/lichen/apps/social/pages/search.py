@@ -9,6 +9,7 @@ import msgspec
 
 from lichen.appkit.chat_list import chat_items
 from lichen.appkit.member_names import private_faces
+from lichen.appkit.successors import old_identities
 from lichen.apps.social.queries.entries import named_by
 from lichen.apps.social.search.chats import SearchedChat, chat_at
 from lichen.apps.social.search.people import (
@@ -39,7 +40,7 @@ from lichen.feed.refs import (
     normalize_channel,
 )
 from lichen.feed.uris import from_uri
-from lichen.sdk import ChatItem, Peer, feeds_named, network_of
+from lichen.sdk import ChatItem, Peer, StoreError, feeds_named, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, segment_of
 
 FOUND_MAX = 50
@@ -106,13 +107,19 @@ async def show_search(visit: Visit) -> Answer:
             # Id prefixes can be matched only once the contacts are indexed; do not wait long.
             with suppress(TimeoutError):
                 data |= await asyncio.wait_for(_prefix_matches(visit, query), SLOW_S_MAX)
-    data |= await _about_people(visit, data, chat)
+    named = _named_in(data, chat)
+    data |= await _about_people(visit, named, data["asked"], chat)
+    old: set[FeedId] = set()
+    with suppress(StoreError):  # public pages must work while private.db is rebuilt
+        old = await asyncio.to_thread(old_identities, visit.peer, named)
     if chat is None:
         asked = data["asked"]
         entries = [e.entry for e in asked.answer.found] if isinstance(asked, SearchResult) else []
         seen = await private_faces(visit.peer, {e.key: e.author for e in entries if e.is_private})
-        return Shown("social/search.html", data, template_only={"private_faces": seen})
-    return Shown("social/search.html", data, is_private=True, template_only={"chat": chat})
+        template_only: dict[str, object] = {"private_faces": seen, "old_identities": old}
+        return Shown("social/search.html", data, template_only=template_only)
+    template_only = {"chat": chat, "old_identities": old}
+    return Shown("social/search.html", data, is_private=True, template_only=template_only)
 
 
 def direct_path(query: str) -> str | None:
@@ -275,16 +282,21 @@ async def _ids_with_prefix(visit: Visit, query: str, kind: str) -> list[str]:
     return (await visit.peer.ids_with_prefix(query, kind))[:FOUND_MAX]
 
 
-async def _about_people(
-    visit: Visit, data: dict[str, object], chat: SearchedChat | None
-) -> dict[str, object]:
-    """Return the faces of the people in the results, and why some of them are hidden."""
+def _named_in(data: dict[str, object], chat: SearchedChat | None) -> set[FeedId]:
+    """Return the people who were found, the authors of the matches, and those of the chat."""
     people = data["people"]
     assert isinstance(people, dict), "people are listed by id"
     named = {*people, *(chat.people if chat else ())}
     asked = data["asked"]
     if isinstance(asked, SearchResult):
         named |= {found.entry.author for found in asked.answer.found}
+    return named
+
+
+async def _about_people(
+    visit: Visit, named: set[FeedId], asked: object, chat: SearchedChat | None
+) -> dict[str, object]:
+    """Return the faces of the people in the results, and why some of them are hidden."""
     network = network_of(visit.peer, visit.peer.id)
     causes = {feed: why for feed in named if (why := network.cause_of(feed))}
     return {
