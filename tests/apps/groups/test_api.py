@@ -43,9 +43,9 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
         members = {"group": 1984, "text": 7, "root": None, "recps": [group["id"]]}
         preview = await site.call("groups.write", {**members, "dryRun": 1})
         content = {"type": "post", "text": "7", "recps": [group["id"]]}
-        assert preview == {"content": content, "group": group["id"], "people": []}
+        assert preview == {"content": content, "group": group["id"], "people": [], "readerCount": 1}
         sent = await site.call("groups.write", {**members, "dryRun": 0})
-        assert list(sent) == ["message", "group", "people"]
+        assert list(sent) == ["message", "group", "people", "readerCount"]
         assert sent["message"]["value"]["content"].endswith(".box2")
 
     visit(scene)
