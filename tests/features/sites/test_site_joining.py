@@ -155,4 +155,6 @@ async def test_a_removed_computer_whose_request_waits_is_told_so(laptops: Laptop
     assert (await dan.call("poster.waiting"))[0]["is_removed"]
     async with dan.browser() as browser:
         waiting = await browser.get(f"/network/connect?circle={segment_of(ana.circle)}")
+        circles_page = await browser.get("/circles")
     assert "has removed you" in text_of(waiting)
+    assert "has removed you" in text_of(circles_page)

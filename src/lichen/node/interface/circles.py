@@ -35,6 +35,7 @@ from lichen.node.invites.pending_circles import (
     admissions,
     applications,
     pending_circles,
+    with_removal,
 )
 from lichen.node.private.groups import Groups
 from lichen.node.runtime.context import Context
@@ -494,7 +495,8 @@ class Circles:
 
     def pending(self) -> list[PendingCircle]:
         """Return the circles of links and posters that the owner has used, and still waits for."""
-        asked = (each.circle for each in applications(self._context) if not each.has_joined)
+        waiting = (each.circle for each in applications(self._context) if not each.has_joined)
+        asked = (with_removal(self._context, circle) for circle in waiting)
         admitted = (each.circle for each in admissions(self._context))
         return [*pending_circles(self._context), *asked, *admitted]
 

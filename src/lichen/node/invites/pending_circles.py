@@ -58,8 +58,8 @@ class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
     awaits: Literal["follows", "key", "circle", "door", "steward"] = "follows"
     code: str = ""
     """The six digits of a request that was made with a poster; empty for a link."""
-    refusal: Refusal | None = None
-    """Why such a request has failed."""
+    refusal: Refusal | Literal["removed"] | None = None
+    """Why such a request has failed. ``removed`` is never saved; see ``with_removal``."""
     place: str = ""
     """The house number for the owner's profile."""
     is_nearby: bool = False
@@ -142,6 +142,12 @@ def pending_circles(context: Context) -> list[PendingCircle]:
     with suppress(msgspec.ValidationError):  # never set
         return msgspec.convert(context.store.local.setting(SETTING), list[PendingCircle])
     return []
+
+
+def with_removal(context: Context, circle: PendingCircle) -> PendingCircle:
+    """Return a saved circle, with ``removed`` as its refusal if that is why it was declined."""
+    is_removed = circle.refusal == "declined" and circle.id in context.removed_from
+    return msgspec.structs.replace(circle, refusal="removed") if is_removed else circle
 
 
 def applications(context: Context) -> list[Application]:

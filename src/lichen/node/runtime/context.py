@@ -93,6 +93,11 @@ class Context:
         """The peer listens for one command only."""
         self.port = 0
         """The port on which it listens for peers, or 0."""
+        self.removed_from: set[str] = set()
+        """The circles whose helper has declined a request because the owner was removed.
+
+        It is not saved: a declined request is repeated after a restart.
+        """
         self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     @cached_property

@@ -18,7 +18,7 @@ from lichen.feed.invites import LinkedCircle
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
 from lichen.node.interface.paths import segment_of
-from lichen.node.invites.pending_circles import STATES, PendingCircle
+from lichen.node.invites.pending_circles import PendingCircle, with_removal
 from lichen.sdk.forms import message_in
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -64,7 +64,8 @@ async def show_wait(visit: OwnVisit, circle: MsgId) -> Answer:
 def _editable(visit: OwnVisit, wait: Wait) -> api.ApplicationRow | None:
     """Return the request that was made with a poster, while correcting it can help."""
     found = Applications.of(visit.service).get(wait.circle.id)
-    row = application_row(found) if found and found.circle == wait.circle else None
+    is_awaited = found and with_removal(visit.service.context, found.circle) == wait.circle
+    row = application_row(found) if found and is_awaited else None
     return (
         row if row and not row.is_nearby and row.state in {"door", "steward", "declined"} else None
     )
@@ -116,11 +117,9 @@ def _confirmation(visit: OwnVisit, circle: MsgId) -> list[Wait]:
 
 
 def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
-    if Applications.of(visit.service).is_removed(pending):
-        return Wait(pending, STATES["removed"], "", has_failed=True)
     if pending.refusal:
         ask_again = _OPEN_AGAIN if pending.is_nearby else ASK_AGAIN
-        advice = "" if pending.refusal == "declined" else ask_again
+        advice = "" if pending.refusal in ("declined", "removed") else ask_again
         return Wait(pending, pending.status, advice, has_failed=True)
     part = Applications.of(visit.service) if pending.code else CircleLinks.of(visit.service)
     code = pending.code if pending.awaits == "steward" else ""

@@ -46,6 +46,7 @@ from lichen.node.invites.pending_circles import (
     Refusal,
     applications,
     state_text,
+    with_removal,
 )
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
@@ -125,11 +126,6 @@ class Applications(Part):
         self._tasks: dict[MsgId, list[asyncio.Task[None]]] = {}
         self.faults: dict[str, ApiError] = {}
         """Why the last step failed, by the id of the circle."""
-        self._removed_from: set[MsgId] = set()
-        """The circles whose helper has declined a request because the owner was removed.
-
-        It is not saved: a declined request is repeated after a restart.
-        """
 
     async def start(self) -> None:
         """Resume the applications of an earlier run."""
@@ -275,19 +271,20 @@ class Applications(Part):
     def _note_removal(self, key: MsgId, replies: Replies) -> None:
         declines = [reply for reply in replies.values() if reply.state == "declined"]
         if any(reply.is_removed for reply in declines):
-            self._removed_from.add(key)
+            self._context.removed_from.add(key)
         elif declines:
-            self._removed_from.discard(key)
+            self._context.removed_from.discard(key)
 
     def is_removed(self, circle: PendingCircle) -> bool:
         """Return whether a request was declined, and a steward has removed the owner before."""
-        return circle.refusal == "declined" and circle.id in self._removed_from
+        return with_removal(self._context, circle).refusal == "removed"
 
     def _raise_refusal(self, circle: PendingCircle) -> None:
-        if self.is_removed(circle):
+        refusal = with_removal(self._context, circle).refusal
+        if refusal == "removed":
             raise ApiError("refused", STATES["removed"])
-        if circle.refusal:
-            raise refusal_error(circle.refusal, is_nearby=circle.is_nearby)
+        if refusal:
+            raise refusal_error(refusal, is_nearby=circle.is_nearby)
 
     async def _meet_helpers(self, application: Application, replies: Replies) -> None:
         for helper, reply in replies.items():
