@@ -49,6 +49,7 @@ class Street:
         self.first_key = self.bea
         self.standing = "here"
         self.circle = found_circle(self.steward, self.ben, self.bea, self.eve, is_private=True)
+        self.first_circle = self.circle
         self.group = self.minutes(self.steward).group
         self._give_bea_things()
 
@@ -133,6 +134,10 @@ def is_not_removed(street: Street) -> bool:
     return street.standing != "removed"
 
 
+def is_gone_by_removal(street: Street) -> bool:
+    return street.standing == "removed"
+
+
 def is_here_with_first_key(street: Street) -> bool:
     return is_here(street) and street.bea is street.first_key
 
@@ -160,6 +165,10 @@ def shows_house_number(street: Street) -> bool:
 def lists_among_people(street: Street) -> bool:
     people = street.ben.call(api.ListPeople(street.circle))
     return [person.feed for person in people if person.place == "No. 77"] == [street.bea.id]
+
+
+def shows_line_in_first_circle(street: Street) -> bool:
+    return "Keeps bees" in bens_page(street, f"{circle_path(street.first_circle)}/people")
 
 
 def relies_on_pledge(street: Street) -> bool:
@@ -241,6 +250,13 @@ class Look:
 LOOKS = [
     Look("circles", "her house number is shown", shows_house_number, is_not_removed),
     Look("circles", "she is among the people", lists_among_people, is_here),
+    Look(
+        "circles",
+        "the first circle shows her line",
+        shows_line_in_first_circle,
+        is_here,
+        is_asked=is_gone_by_removal,
+    ),
     Look("circles", "her pledge is relied on", relies_on_pledge, is_here_with_first_key),
     Look(
         "circles",

@@ -122,6 +122,7 @@ class Community(Hidden, frozen=True, kw_only=True):
         """Return the profiles that pages show: all except those of people who were removed.
 
         Whoever was removed can no longer clear their profile, unless they have asked to join again.
+        Nor can a replaced key, so it has the profile of the person's newest key.
         """
         history = self.history
         applicants = {*self.latest.applicants()} - self.removed_for_good
@@ -130,9 +131,10 @@ class Community(Hidden, frozen=True, kw_only=True):
         removed = {
             key for key in refused - applicants if self._standing_of(key, history)[0] == "removed"
         }
+        profiles = self.latest.profiles
         return {
-            feed: profile
-            for feed, profile in self.latest.profiles.items()
+            feed: profiles.get(self.replaced.get(feed, feed), profile)
+            for feed, profile in profiles.items()
             if self.replaced.get(feed, feed) not in removed
         }
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -17,7 +18,7 @@ from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.features.invites.posters.host_link import link_to_host
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.later import later
 from lichen.node.runtime.home import refuse_retired
@@ -168,7 +169,8 @@ async def list_members(service: Service, request: api.ListMembers) -> list[api.M
         return []
     roster = Host.of(service).roster
     await roster.read_circles()
-    return [await _row_of(service, each) for each in roster.all()]
+    places = await asyncio.to_thread(_house_numbers, service)
+    return [await _row_of(service, each, places) for each in roster.all()]
 
 
 async def sign_in_member(service: Service, request: api.SignInMember) -> api.MemberLink:
@@ -290,8 +292,13 @@ def _short(name: str) -> str:
     return clean_line(name, ASKED_NAME_CHARACTERS_MAX)
 
 
-async def _row_of(service: Service, member: "Member") -> api.MemberRow:
+async def _row_of(
+    service: Service, member: "Member", places: Mapping[FeedId, str] | None = None
+) -> api.MemberRow:
+    """Return a member's row. A list passes ``_house_numbers`` as ``places``, to read them once."""
     record = member.record
+    if places is None:
+        places = await asyncio.to_thread(_house_numbers, service)
     return api.MemberRow(
         id=member.folder.name,
         feed=record.feed,
@@ -303,7 +310,7 @@ async def _row_of(service: Service, member: "Member") -> api.MemberRow:
         is_steward=member.is_steward,
         needs_address=member.needs_address,
         asks_for_words=words_requests.open_request(member.folder, record) is not None,
-        place=await asyncio.to_thread(_place_of, service, member),
+        place=places.get(record.feed, record.ask.place if record.ask else ""),
         is_replaced=await asyncio.to_thread(_is_replaced, service, member),
         is_stolen=record.is_stolen,
         asks_to_delete=moving_away.asks_to_delete(member.service),
@@ -328,13 +335,17 @@ def _is_replaced(service: Service, member: "Member") -> bool:
     return False
 
 
-def _place_of(service: Service, member: "Member") -> str:
-    record = member.record
+def _house_numbers(service: Service) -> dict[FeedId, str]:
+    """Return the house numbers that the host's circles show. The newest circle wins."""
     with suppress(ApiError), store_errors():
-        for circle in reversed(service.peer_for("").circles.of(service.keyring.id)):
-            if (profile := circle.profiles.get(record.feed)) and profile.place:
-                return clean_line(profile.place, PLACE_CHARACTERS_MAX)
-    return record.ask.place if record.ask else ""
+        circles = service.peer_for("").circles
+        return {
+            feed: clean_line(profile.place, PLACE_CHARACTERS_MAX)
+            for circle in circles.of(service.keyring.id)
+            for feed, profile in circles.community(circle).profiles().items()
+            if profile.place
+        }
+    return {}
 
 
 def _state_of(member: "Member") -> str:

@@ -41,9 +41,10 @@ def people_of(peer: Peer, circle: Circle, faces: Mapping[FeedId, Face]) -> list[
     hidden = network_of(peer, peer.id).hidden
     hosts = peer.circles.hosts() if circle.group else {}
     names = peer.circles.names()  # faces lack them in a peer that is offline
+    profiles = peer.circles.community(circle).profiles()
     found = []
     for feed in circle.remaining():
-        profile = circle.profiles.get(feed, MemberProfile())
+        profile = profiles.get(feed, MemberProfile())
         person = api.Person(
             feed=feed,
             name=faces[feed].name or clean_line(names.get(feed, ""), ASKED_NAME_CHARACTERS_MAX),

@@ -2,6 +2,8 @@
 
 from collections.abc import Iterable, Sequence
 
+from msgspec.structs import replace
+
 from lichen.apps.social.queries.entries import read_numbers
 from lichen.apps.social.search.excerpts import find_terms
 from lichen.apps.social.search.query import Query, Term, match_expression
@@ -96,7 +98,10 @@ def people_asking_as(store: Records, viewer: FeedId, text: str) -> dict[FeedId, 
 
 
 def members_matching(peer: Peer, text: str) -> list[tuple[Circle, list[FeedId]]]:
-    """Return the members of the owner's circles whose name, house number or line matches."""
+    """Return the members of the owner's circles whose name, house number or line matches.
+
+    Each returned circle has only the profiles that pages may show.
+    """
     words = filter(None, map(searched_text, text.split()))
     terms = [Term(word, is_beginning=not word.isdigit()) for word in words]
     found = []
@@ -107,11 +112,12 @@ def members_matching(peer: Peer, text: str) -> list[tuple[Circle, list[FeedId]]]
             feed: f"{face.name or ''} {face.own_name or ''} {given.get(feed, '')}"
             for feed, face in faces(peer, peer.id, members).items()
         }
-        lines = {feed: f"{each.place} {each.text}" for feed, each in circle.profiles.items()}
+        profiles = peer.circles.community(circle).profiles()
+        lines = {feed: f"{each.place} {each.text}" for feed, each in profiles.items()}
         said = {feed: f"{names.get(feed, '')} {lines.get(feed, '')}" for feed in members}
         feeds = [feed for feed in members if all(find_terms(said[feed], [t]) for t in terms)]
         if feeds:
-            found.append((circle, feeds))
+            found.append((replace(circle, profiles=profiles), feeds))
     return found
 
 
