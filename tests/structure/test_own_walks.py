@@ -22,6 +22,7 @@ REASONS = {
     ],
     "it decides who is admitted, replaced, removed or let in": [
         "appkit/successors.py",
+        "apps/circles/membership/access.py",
         "apps/circles/membership/actions.py",
         "apps/circles/membership/deputies.py",
         "apps/circles/membership/removal.py",

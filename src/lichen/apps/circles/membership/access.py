@@ -41,18 +41,35 @@ def outside_readers(peer: Peer, circle: Circle) -> list[FeedId]:
     return [feed for feed in info.readers if feed not in members] if info else []
 
 
-def removal_obstacle(peer: Peer, circle: Circle) -> Note | None:
+def removal_obstacle(peer: Peer, circle: Circle, people: Collection[FeedId] = ()) -> Note | None:
     """Return why a circle does not offer removal for good, or None if it does.
 
     A new key shuts out everybody who is not a member, so the group must serve only this circle.
+    It may also serve the continuations that end if ``people`` are removed.
     """
     if circle.group is None:
         return Note("public")
     if key_status(peer, circle) is None:
         return Note("continued" if circle.continues else "shared-group")
-    others = (feed for feed in other_readers(peer, circle) if feed not in circle.ever_members)
-    bystanders = [feed for feed in others if not peer.circles.was_invited(circle, feed)]
+    bystanders = other_readers(peer, circle)
+    for served in (circle, *_undone_by(peer, circle, people)):
+        others = (feed for feed in bystanders if feed not in served.ever_members)
+        bystanders = [feed for feed in others if not peer.circles.was_invited(served, feed)]
     return Note("bystanders", bystanders) if bystanders else None
+
+
+def _undone_by(peer: Peer, circle: Circle, people: Collection[FeedId]) -> list[Circle]:
+    """Return the continuations of a private circle that end if people are removed for good.
+
+    It goes by the minutes and not by ``community``, since it decides who may lose the key.
+    """
+    undone = []
+    for later in peer.circles.in_group(circle.readers) if people else ():
+        line = [later, *later.predecessors(peer.circles.get, peer.id)]
+        founders = {new.founder for new in line[:-1]}
+        if line[-1].id == circle.id and founders.intersection(people):
+            undone.append(later)
+    return undone
 
 
 def should_say_updated(peer: Peer, circle: Circle) -> bool:

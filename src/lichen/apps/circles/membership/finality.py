@@ -67,7 +67,7 @@ def departures(peer: Peer, circle: Circle) -> list[FeedId]:
 
 
 def _way_out(peer: Peer, circle: Circle, later: Sequence[Circle]) -> Phrase:
-    if access.removal_obstacle(peer, circle) is None:
+    if access.removal_obstacle(peer, circle, [later[0].founder]) is None:
         command = f"lichen circle remove {circle.id[:9]} WHO --for-good"
         return N_("Only removing the deputy for good undoes it: {command}", command=command)
     # Only somebody who was in a circle can continue it.

@@ -9,9 +9,15 @@ from lichen.sdk import ApiError
 from lichen.words import N_, Phrase
 
 
-def refusal_of(obstacle: Note, circle: str) -> ApiError:
+def _short_ids(people: list[FeedId]) -> str:
+    return ", ".join(f"{feed[:9]}…" for feed in people)
+
+
+def refusal_of(
+    obstacle: Note, circle: str, names: Callable[[list[FeedId]], str] = _short_ids
+) -> ApiError:
     """Return the error for a circle from which nobody can be removed for good."""
-    who = ", ".join(f"{feed[:9]}…" for feed in obstacle.people)
+    who = names([*obstacle.people])
     command = f"lichen circle create NAME --continues {circle[:9]}"
     hint = N_("To shut somebody out, start a circle without them: {command}", command=command)
     return ApiError("refused", circle_notes(who)[obstacle.code], hint)

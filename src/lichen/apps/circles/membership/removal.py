@@ -50,15 +50,14 @@ async def remove_for_good(peer: Peer, request: api.RemoveForGood) -> api.Done:
     return api.Done(circle.id, made)
 
 
-def key_change(peer: Peer, circle: Circle) -> api.KeyChange:
-    """Return what a removal for good would mean for others. Thread-safe."""
-    if obstacle := access.removal_obstacle(peer, circle):
+def key_change(peer: Peer, circle: Circle, people: Sequence[FeedId] = ()) -> api.KeyChange:
+    """Return what removing people for good would mean for others. Thread-safe."""
+    if obstacle := access.removal_obstacle(peer, circle, people):
         return api.KeyChange(obstacle)
     later = peer.circles.community(circle).after(circle)
+    removable = [feed for feed in circle.remaining() if feed != circle.steward]
     returning = {
-        new.founder: [
-            old for old in circle.remaining() if any(old in e.replaced for e in later[at:])
-        ]
+        new.founder: [old for old in removable if any(old in e.replaced for e in later[at:])]
         for at, new in enumerate(later)
     }
     return api.KeyChange(None, access.other_readers(peer, circle), returning)
@@ -120,9 +119,9 @@ def check_settled(matters: Sequence[Phrase]) -> None:
         raise ApiError("refused", joined(matters), N_("Settle it first, or add --anyway."))
 
 
-def check_obstacle(peer: Peer, circle: Circle) -> None:
-    """Raise ApiError if nobody can be removed for good from a circle."""
-    if obstacle := access.removal_obstacle(peer, circle):
+def check_obstacle(peer: Peer, circle: Circle, people: Sequence[FeedId] = ()) -> None:
+    """Raise ApiError if there is a ``removal_obstacle``."""
+    if obstacle := access.removal_obstacle(peer, circle, people):
         raise refusal_of(obstacle, circle.id)
 
 
@@ -130,7 +129,7 @@ def _check(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> None:
     if peer.id in people:
         words = N_("You are the steward of this circle.")
         raise ApiError("refused", words, N_("Hand it over to another member first."))
-    check_obstacle(peer, circle)
+    check_obstacle(peer, circle, people)
     holders = peer.groups.keys.status(circle.readers).holders
     if not {*people} <= {*holders, *circle.ever_members, *circle.requests}:
         raise ApiError("refused", N_("This person has never been in the circle."))

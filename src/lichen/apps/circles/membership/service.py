@@ -39,7 +39,9 @@ async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
         await notices.folded(peer, circle)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
     if circle.steward == peer.id:
-        change = await asyncio.to_thread(removal.key_change, peer, circle)
+        # The caller may remove a deputy, which fewer obstacles prevent than any other removal.
+        deputies_ever = [*circle.ever_deputies]
+        change = await asyncio.to_thread(removal.key_change, peer, circle, deputies_ever)
         details = replace(details, key_change=change)
     return replace(
         details,

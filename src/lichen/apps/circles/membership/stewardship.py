@@ -5,7 +5,7 @@ A continuation that was undone is no part of it, and its community is the street
 """
 
 from lichen.apps.circles.api import Note
-from lichen.apps.circles.membership.access import key_status
+from lichen.apps.circles.membership.access import removal_obstacle
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, MinutesEntry, Peer, network_of, successions
 
@@ -158,12 +158,13 @@ def vacancy_notes(peer: Peer, circle: Circle) -> list[Note]:
 def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return what keeps the steward from acting, here or in the wider circle."""
     if later := peer.circles.community(circle).after(circle):
-        if circle.steward != peer.id or key_status(peer, circle) is None:
+        deputies = [new.founder for new in later]
+        if circle.steward != peer.id or removal_obstacle(peer, circle, deputies):
             return []
         if not can_write(peer, circle, peer.id):
             return []
         has_left = [] if peer.id in present(peer, circle) else [Note("undo-left")]
-        return [Note("undo", [each.founder for each in later]), *has_left]
+        return [Note("undo", deputies), *has_left]
     if vacancy := vacancy_notes(peer, circle):
         return vacancy
     return [Note("ask-seat")] if lacks_seat(peer, circle) else []

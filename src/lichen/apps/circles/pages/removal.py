@@ -18,7 +18,7 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     peer = visit.peer
     feed = feed_at(visit)
     circle = await actions.stewarded(peer, (await circle_at(visit)).id)
-    change = await asyncio.to_thread(removal.key_change, peer, circle)
+    change = await asyncio.to_thread(removal.key_change, peer, circle, [feed])
     obstacle = change.obstacle
     status = await asyncio.to_thread(access.key_status, peer, circle)
     readers = await asyncio.to_thread(access.other_readers, peer, circle)
