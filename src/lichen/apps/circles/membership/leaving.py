@@ -28,7 +28,7 @@ POSTS_MAX = 20
 def preview(peer: Peer, circle: Circle, left: Sequence[Circle], now_ms: float) -> api.Leaving:
     """Return what the owner leaves behind. ``left`` has the circles that go with ``circle``."""
     community = peer.circles.community(circle)
-    ever_members = {feed for each in community.history for feed in each.ever_members}
+    ever_members = {feed for listed in listed_circles(community) for feed in listed.ever_members}
     keys = own_earlier_keys(peer, [circle]) & ever_members
     own_polls = polls_in(peer, left, now_ms)
     street_polls = polls_in(peer, listed_circles(community), now_ms) if keys else []

@@ -14,6 +14,7 @@ from lichen.appkit.own_posts import require_own_feed_indexed, standing_posts
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, finality
 from lichen.apps.circles.membership.leaving import listed_circles
+from lichen.apps.circles.membership.stewardship import followed, is_undone
 from lichen.apps.circles.paths import MOVING_AWAY
 from lichen.feed.circles import MEMBER
 from lichen.feed.member_profiles import MemberProfile, encode_profile
@@ -33,11 +34,41 @@ class Progress:
         self.obstacle: ApiError | None = None
 
 
+def left_circles(peer: Peer, circle: Circle) -> list[Circle]:
+    """Return the circles that moving away from a circle leaves, the latest first. Thread-safe.
+
+    These include the originals of a member's continuation in the same group, where the owner would
+    otherwise keep a vote and shifts after leaving the chat. An original is not left if it needs an
+    heir, or if the owner has followed its deputy into another continuation.
+    """
+    community = peer.circles.community(circle)
+    listed_ids = community.ids
+    left = [*community.line]
+    for origin in community.origins:
+        is_listed = {origin.id, (followed(peer, origin) or origin).id} <= listed_ids
+        if is_listed and not finality.needs_heir(peer, origin):
+            left.append(origin)
+    return left
+
+
 def other_circles(peer: Peer, circle: Circle) -> list[Circle]:
     """Return the circles that the owner stays in, or waits to be admitted to. Thread-safe."""
-    community = peer.circles.community(circle)
-    skipped = {other.id for other in (*community.history, *community.undone)}
-    return [other for other in peer.circles.current() if other.id not in skipped]
+    undone = peer.circles.community(circle).undone
+    left_ids = {left.id for left in (*left_circles(peer, circle), *undone)}
+    return [other for other in peer.circles.current() if other.id not in left_ids]
+
+
+def offered_circles(peer: Peer) -> list[Circle]:
+    """Return the owner's private circles, except those that are left with another. Thread-safe."""
+    private = (circle for circle in peer.circles.current() if circle.group)
+    in_force = [circle for circle in private if not is_undone(peer, circle)]
+    left_along = {
+        left.id
+        for circle in in_force
+        for left in left_circles(peer, circle)
+        if left.id != circle.id
+    }
+    return [circle for circle in in_force if circle.id not in left_along]
 
 
 def check_no_steward(peer: Peer, circle: Circle) -> None:
@@ -95,8 +126,8 @@ async def _carry_out(peer: Peer, plan: Plan) -> None:
             await _delete_posts(peer, plan, circle.readers)
         if read_plan(peer) != plan:
             return  # the owner has stopped it
-        await actions.leave(peer, api.Leave(circle.id))
-        await _leave_origins(peer, circle)
+        for left in await asyncio.to_thread(left_circles, peer, circle):
+            await actions.leave(peer, api.Leave(left.id))
         if plan.leaves_chat and not await _is_chat_needed(peer, circle):
             await peer.groups.leave(circle.readers)
     has_others = await asyncio.to_thread(other_circles, peer, await _indexed(peer, plan))
@@ -109,18 +140,6 @@ async def _indexed(peer: Peer, plan: Plan) -> Circle:
     """Return the circle once it and its group show all that the owner has signed."""
     await require_own_feed_indexed(peer, "groups")
     return await actions.indexed(peer, plan.circle)
-
-
-async def _leave_origins(peer: Peer, circle: Circle) -> None:
-    """Leave the circles in the same group that an ordinary member has continued with a circle.
-
-    The owner would otherwise keep a vote and shifts there after leaving their chat.
-    """
-    community = await asyncio.to_thread(peer.circles.community, circle)
-    for origin in community.origins:
-        is_listed = origin.id in community.ids
-        if is_listed and not await asyncio.to_thread(finality.needs_heir, peer, origin):
-            await actions.leave(peer, api.Leave(origin.id))
 
 
 async def _clear_profile(peer: Peer, plan: Plan) -> None:

@@ -7,7 +7,6 @@ from lichen.appkit.chat_list import chat_items
 from lichen.appkit.forms import by_act, form_page, shown_form
 from lichen.appkit.hosts import is_host_in, leaving_warnings
 from lichen.appkit.moving_away import Plan, asking_browser, organised_in, read_plan, save_plan
-from lichen.appkit.own_circles import own_circles
 from lichen.appkit.own_posts import standing_posts
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import finality, leaving, moving_away, results
@@ -58,7 +57,7 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
             "is_passed_on": _is_passed_on(peer),
         }
         return shown_form(visit, "circles/moving_away_progress.html", data, error)
-    circles = await own_circles(peer)
+    circles = await _offered(peer)
     chosen = _chosen(visit, circles)
     data = {"circles": _named(circles), "title": None}
     if chosen is not None:
@@ -73,7 +72,7 @@ async def begin(visit: Visit) -> Answer:
     browser = asking_browser()
     if peer.host and (browser is None or browser.locked_until_s is not None):
         return Moved(MOVING_AWAY)  # which says from when
-    circle = _chosen(visit, await own_circles(peer))
+    circle = _chosen(visit, await _offered(peer))
     if circle is None or ((running := read_plan(peer)) and running.stage in _UNDER_WAY):
         return Moved(f"{MOVING_AWAY}?begun")  # the form was sent twice
     await asyncio.to_thread(moving_away.check_no_steward, peer, circle)
@@ -124,6 +123,11 @@ def _is_passed_on(peer: Peer) -> bool:
     return bool(peer.host or peer.copies(peer.log.received(peer.id)))
 
 
+async def _offered(peer: Peer) -> list[Circle]:
+    await peer.circles.folded()
+    return await asyncio.to_thread(moving_away.offered_circles, peer)
+
+
 def _chosen(visit: Visit, circles: list[Circle]) -> Circle | None:
     """Return the circle that the form or the link names, or else the only one."""
     named = visit.form.get("circle") or visit.query.get("circle")
@@ -163,7 +167,7 @@ async def _form_data(visit: Visit, departure: Departure) -> dict[str, object]:
     circle = departure.circle
     await folded(peer)
     posts = await asyncio.to_thread(standing_posts, peer, circle.readers)
-    circles = leaving.listed_circles(await asyncio.to_thread(peer.circles.community, circle))
+    circles = await asyncio.to_thread(moving_away.left_circles, peer, circle)
     behind = await asyncio.to_thread(leaving.preview, peer, circle, circles, visit.now * 1000)
     of_apps = [{"path": e.path, "title": e.title} for e in await organised_in(visit, circle)]
     is_host = is_host_in(circle, peer.id)
