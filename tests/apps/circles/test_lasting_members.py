@@ -124,7 +124,7 @@ def test_moving_away_names_what_an_earlier_key_has_left(street: Street, history:
     promise_everything(street)
     street.happen(history)
     page = farewell(street.new, street.circle).partition("From your old identity")[2]
-    expected = ["door code is 4711", "profile", "Hedge", "Bench", "Pond", "Swing"]
+    expected = ["door code is 4711", "change a door code", "Hedge", "Bench", "Pond", "Swing"]
     if history.split(maxsplit=1)[0] not in ("removed", "left"):  # these free a shift for others
         expected.append("Bins")
     name = "Ana" if street.steward is street.ana else "Ben"
@@ -244,7 +244,7 @@ def assert_told(street: Street, words: str, in_activity: str) -> None:
 
 TOLD = {
     "removed": ("The steward has removed you.", "removed you from a circle"),
-    "replaced": ("Another identity has your place.", "a new identity in your place"),
+    "replaced": ("Another identity has taken your place.", "a new identity in your place"),
 }
 
 
@@ -329,3 +329,104 @@ def test_a_steward_who_never_followed_is_told_to_continue_the_old_circle(
     with refused(f"--continues {circle[:9]}"):
         ana.call(api.Remove(circle, [ben.id]))
     ana.call(api.Create("Mill Road", continues=circle))
+
+
+def continue_elsewhere(street: Street, follower: RunningPeer) -> MsgId:
+    """Let the steward continue the circle as “Ash”, in a new group, and one member follow."""
+    request = api.Create("Ash", private=True, people=[follower.id], continues=street.circle)
+    ash = street.steward.call(request).id
+    follower.call("groups.accept", {"group": street.steward.call(api.GetCircle(ash)).group})
+    follower.call(api.Join(ash))
+    until(lambda: follower.call(api.GetCircle(ash)).role == "member")
+    return ash
+
+
+def test_moving_away_offers_a_circle_that_was_continued_in_another_group(street: Street) -> None:
+    street.replaced()
+    ash = continue_elsewhere(street, street.new)
+    assert f"circle={segment_of(street.first)}" in street.new.get(MOVING_AWAY).text
+    page = farewell(street.new, ash)
+    assert "You stay in your other circles: Mill Lane" in page
+    assert "old identity" not in page  # it has never been in Ash
+    move_away(street.new, street.first)
+    assert [circle.id for circle in street.new.call(api.ListCircles())] == [ash]
+
+
+def test_moving_away_keeps_a_deputys_circle_beside_a_members(street: Street) -> None:
+    bea = street.bea
+    rival = street.ana.call(api.Create("Elm", group=street.group, continues=street.first)).id
+    bea.call(api.Join(rival))
+    street.continued()
+    assert "You stay in your other circles: Mill Lane" in farewell(bea, rival)
+    move_away(bea, rival)
+    assert bea.call(api.GetCircle(street.circle)).role == "member"
+
+
+@pytest.mark.parametrize("event", ["removed", "replaced"])
+def test_the_old_circle_drops_a_profile_and_a_shift(street: Street, event: str) -> None:
+    ana, bea = street.ana, street.bea
+    bea.call(api.SetProfile(street.circle, text="Key under the mat"))
+    answer(bea, ask(ana, street.circle, "sign-up", *SHIFTS), 0)
+    street.continued()
+    assert "Your shift" in text_of(bea.get("/"))
+    street.happen(event)
+    home = text_of(bea.get("/"))
+    assert "Your shift" not in home
+    assert TOLD[event][0] in home
+    if event == "replaced":
+        move_away(street.new, street.circle)
+    assert "under the mat" not in text_of(ana.get(f"{circle_path(street.first)}/people"))
+
+
+def test_only_undoing_shuts_out_the_newcomers_of_a_continuation(street: Street) -> None:
+    ana, ben, new = street.ana, street.ben, street.new
+    street.continued()
+    # As with a link, this invitation does not name the circle.
+    ben.call("groups.invite", {"group": street.group, "people": [new.id], "text": "Welcome"})
+    new.call("groups.accept", {"group": street.group})
+    new.call(api.Join(street.circle))
+    ben.call(api.Replace(street.circle, new.id, street.bea.id))
+    minutes = text_of(ana.get(f"{circle_path(street.first)}/minutes"))
+    assert "member of the new circle" in minutes.partition("Others who can read")[2]
+    with refused("never in this circle"):
+        ana.call(api.RemoveForGood(street.first, [street.bea.id]))
+    assert "undoes" in ana.run("circle", "show", street.first).stdout
+    done = ana.run("circle", "remove", street.first, ben.id, "--for-good", "--yes").stderr
+    assert "shuts out those who are not members: Bea" in done
+    assert ana.call(api.GetCircle(street.circle)).reverted_to == street.first
+
+
+def test_undoing_is_not_advised_if_it_would_be_refused(street: Street) -> None:
+    ana, new = street.ana, street.new
+    new.publish({"type": "about", "about": new.id, "name": "Cy"})
+    street.continued()
+    ana.call("groups.invite", {"group": street.group, "people": [new.id], "text": "For the chat"})
+    assert "undoes" not in ana.run("circle", "show", street.first).stdout
+    refusal = ana.run("circle", "remove", street.first, street.ben.id, "--for-good", "--yes").stderr
+    assert "never in this circle: Cy" in refusal
+
+
+def test_a_link_for_a_stolen_key_reports_the_removal(street: Street) -> None:
+    options = "--in-place-of", street.bea.id, "--for-good", "--yes", "--share-history", "--local"
+    assert "for good: Bea" in street.ana.run("circle", "invite", street.circle, *options).stderr
+
+
+def test_a_replaced_steward_is_not_told_to_remove_herself(street: Street) -> None:
+    street.continued()
+    street.joined_twice()
+    street.ben.call(api.Replace(street.circle, street.new.id, street.ana.id))
+    page = f"{circle_path(street.first)}/members/{segment_of(street.ben.id)}/removal"
+    assert "undoes" in text_of(street.ana.get(page))
+    assert "for good first" not in text_of(street.ana.get(page))
+
+
+def test_an_old_key_is_named_as_the_cause(street: Street) -> None:
+    ana, bea, new = street.ana, street.bea, street.new
+    swing = ask(bea, street.circle, "proposal")
+    street.replaced()
+    assert "only the steward can withdraw" in new.run("poll", "withdraw", swing).stderr
+    new.call(api.Leave(street.circle))
+    bea.call(api.Join(street.circle))
+    assert "their old identity" in ana.run("circle", "show", street.circle).stdout
+    minutes = text_of(ana.get(f"{circle_path(street.circle)}/minutes"))
+    assert "their old identity" in minutes.partition("Requests to join")[2].partition("Decline")[0]

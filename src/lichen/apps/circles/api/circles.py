@@ -28,6 +28,8 @@ class Applicant(Result, frozen=True):
     """The owner does not know them, and no member has invited them."""
     may_replace: FeedId | None = None
     """The member who may be the same person, and in whose place they could be admitted."""
+    is_replaced: bool = False
+    """A steward has admitted another identity in the place of this one."""
 
 
 class Move(Result, frozen=True):

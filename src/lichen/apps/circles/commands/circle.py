@@ -209,8 +209,8 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
     "--continues",
     metavar="CIRCLE",
     help=_(
-        "Take the place of this circle. If the new one is private, invite its members. If the "
-        "steward is the trouble, do not add --group: they could still shut you out of it."
+        "Take the place of this circle. If the new one is private, you have to invite the members. "
+        "If the steward is the trouble, do not add --group: they could still shut you out of it."
     ),
 )
 @click.option(
@@ -646,7 +646,8 @@ async def _confirm_for_good(
     if one.role == "member":
         raise ApiError(Exit.REFUSED.slug, N_("Only the steward of the circle can do this."))
     if one.key_change and one.key_change.obstacle:
-        raise refusal_of(one.key_change.obstacle, one.id)
+        say = await wording_for(client, one.key_change.obstacle, one.id)
+        raise refusal_of(one.key_change.obstacle, one.id, say.people)
     out.alert(_FOR_GOOD)
     await _warn_of_hosts(out, client, circle, people, is_sure=is_sure)
     await _warn_of_undoing(out, client, circle, people)
@@ -717,10 +718,14 @@ async def _warn_of_what_stays(
         advice = hiding_advice(say.people([steward]) if steward else None, is_own=steward == own)
         count = WORDS.number(behind.earlier_post_count)
         warnings += [
-            _("You cannot delete the messages, offers or profile of your old identity."),
+            _("You cannot delete the messages or offers of your old identity."),
             _("Its messages in the chat: {n}").format(n=count),
             _titles(behind.earlier_posts),
             WORDS.translate(advice),
+            _(
+                "Members can open even a hidden message, so change a door code that you have "
+                "shared."
+            ),
         ]
     for warning in warnings:
         out.alert(warning)
@@ -811,7 +816,7 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
 
 def _role(circle: api.CircleSummary) -> str:
     if circle.is_replaced and circle.role != "applicant":
-        return _("Another identity has your place.")
+        return _("Another identity has taken your place.")
     if circle.is_removed_later:
         return _("The steward has removed you.")
     return WORDS.translate(ROLES[circle.role])
@@ -834,6 +839,8 @@ def _applicant(say: Wording, applicant: api.Applicant) -> str:
     parts = [say.people([applicant.feed])]
     if applicant.seat:
         parts.append(_label(say, applicant.seat_name, applicant.seat))
+    if applicant.is_replaced:
+        parts.append(_("their old identity"))
     if applicant.may_replace:
         parts.append(_("may be {name}").format(name=say.people([applicant.may_replace])))
     if applicant.is_request:

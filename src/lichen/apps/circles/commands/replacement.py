@@ -75,12 +75,17 @@ async def admit_in_place(
     """Admit one person, by id or by the number of their request, in the place of another."""
     plan, for_good = await _confirm(out, client, circle, old, person, for_good=for_good, yes=yes)
     done = await api.Replace(plan.circle, person, plan.old, for_good, anyway).call(client)
+    report(out, done, *await _changes(client, done, for_good=for_good))
+    return done
+
+
+async def _changes(client: "Client", done: api.Done, *, for_good: bool) -> list[str]:
+    """Return the new entries of the minutes as sentences, and how far a removal has come."""
     minutes = api.Minutes(done.id).stream(client)
     rows = [row async for row in minutes if row.message in done.messages]
     notes = (await api.GetCircle(done.id).call(client)).notes if for_good else []
     say = await wording_for(client, [rows, notes], done.id)
-    report(out, done, *(say.minutes(row, now_ms()) for row in rows), *map(say.note, notes))
-    return done
+    return [*(say.minutes(row, now_ms()) for row in rows), *map(say.note, notes)]
 
 
 async def prepare_link(
@@ -89,7 +94,9 @@ async def prepare_link(
     """Return the id of the member whom a link replaces. A stolen key is removed at once."""
     plan, for_good = await _confirm(out, client, circle, old, None, for_good=for_good, yes=yes)
     if for_good:
-        await api.RemoveForGood(plan.circle, [plan.old], anyway, is_replaced=True).call(client)
+        removal = api.RemoveForGood(plan.circle, [plan.old], anyway, is_replaced=True)
+        for sentence in await _changes(client, await removal.call(client), for_good=True):
+            out.info(safe_line(sentence))
     return plan.old
 
 

@@ -88,10 +88,14 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
     pairs += [(circle, new) for new in peer.circles.successors(circle)]
     requests = peer.circles.poster_requests(circle)
     heirs = circle.members if requests or has_poster(circle) else ()
+    replaced = peer.circles.community(circle).replaced
     return api.CircleDetails(
         **asdict(circle_summary(peer, circle)),
         members=list(circle.members),
-        applicants=[_applicant(peer, circle, feed) for feed in applicants_of(peer, circle)],
+        applicants=[
+            _applicant(peer, circle, feed, is_replaced=feed in replaced)
+            for feed in applicants_of(peer, circle)
+        ],
         rule=circle.rule,
         quorum=circle.quorum,
         parent_name=name_of(peer.circles.get(circle.parent or "")),
@@ -241,12 +245,19 @@ def seat_name(peer: Peer, parent: Circle, child: MsgId) -> str:
     return name_of(peer.circles.get(child)) or clean_line(given, NAME_CHARACTERS_MAX)
 
 
-def _applicant(peer: Peer, circle: Circle, feed: FeedId) -> api.Applicant:
+def _applicant(peer: Peer, circle: Circle, feed: FeedId, *, is_replaced: bool) -> api.Applicant:
     request = circle.requests[feed]
     given = clean_line(request.seat_name, NAME_CHARACTERS_MAX)
     name = name_of(peer.circles.get(request.seat or "")) or given
     is_request = is_unasked(peer, circle, feed)
-    return api.Applicant(feed, request.seat, name, is_request, other_key(peer, circle, feed))
+    return api.Applicant(
+        feed=feed,
+        seat=request.seat,
+        seat_name=name,
+        is_request=is_request,
+        may_replace=other_key(peer, circle, feed),
+        is_replaced=is_replaced,
+    )
 
 
 def other_key(peer: Peer, circle: Circle, applicant: FeedId) -> FeedId | None:

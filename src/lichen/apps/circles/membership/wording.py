@@ -291,7 +291,7 @@ def hiding_advice(steward: str | None, *, is_own: bool) -> Phrase:
         return N_("Nobody can hide these messages, because the chat has no steward now.")
     if is_own:
         return N_("As the steward, you can hide these messages before you hand over.")
-    return N_("The steward, {name}, can hide these messages. Ask before you go.", name=steward)
+    return N_("The steward, {name}, can hide these messages.", name=steward)
 
 
 def closed_first(title: str) -> Phrase:

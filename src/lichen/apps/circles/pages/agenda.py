@@ -122,6 +122,9 @@ def _rotas(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Tally]]:
 def _shifts(visit: Visit, circle: Circle) -> list[AgendaItem]:
     """Return the owner's next shift in each rota."""
     peer = visit.peer
+    # A continued circle still lists the shifts of a key that its continuation has dropped.
+    if not peer.circles.community(circle).is_here(peer.id):
+        return []
     now_ms = visit.now * 1000
     say = wording_of(visit, {})
     found = []

@@ -162,10 +162,12 @@ async def show_minutes(visit: Visit) -> Answer:
     listed = {*details.invited, *(each.feed for each in details.applicants)}
     members = await by_name(peer, circle.remaining())
     members.sort(key=lambda feed: (feed != circle.steward, feed != circle.deputy))
+    community = await asyncio.to_thread(peer.circles.community, circle)
     data = {
         "version": version,
         "details": details,
         "members": members,
+        "later_members": community.latest.remaining() if community.after(circle) else [],
         "asked_names": {} if visit.is_twin else circle.names,
         "rows": rows,
         "earlier": start,

@@ -25,6 +25,7 @@ from lichen.apps.circles.polls.cards import Card, card_of, with_unheard
 from lichen.apps.circles.polls.moves import shown_in
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
+from lichen.feed.circles import replaced_by
 from lichen.feed.message import MsgId
 from lichen.sdk import Circle, JsonValue, Peer, Statement, network_of
 from lichen.sdk.web import Shown, Visit, digest_of, segment_of
@@ -149,7 +150,7 @@ def _held_up(visit: Visit, circles: Sequence[Circle]) -> list[tuple[api.CircleSu
 
 
 def _removed_from(peer: Peer, now_ms: float) -> list[api.CircleSummary]:
-    """Return the circles from which the owner was lately removed, and has not asked again."""
+    """Return the circles that lately removed or replaced the owner, who has not asked again."""
     return [
         circle_summary(peer, each)
         for each in own_circles_and_continuations(peer)
@@ -175,8 +176,12 @@ def _removal(peer: Peer, circle: Circle) -> Statement | None:
     if circle.has_joined(own):
         return None
     community = peer.circles.community(circle)
-    is_back = own in community.replaced or any(e.has_joined(own) for e in community.after(circle))
-    return None if is_back else removal_from(community, circle, own)
+    if any(later.has_joined(own) for later in community.after(circle)):
+        return None
+    if own in community.replaced:
+        replacing = (entry for entry in reversed(circle.minutes) if own in replaced_by(entry))
+        return next((entry.statement for entry in replacing), None)
+    return removal_from(community, circle, own)
 
 
 def _quiet(peer: Peer, circles: Sequence[Circle]) -> list[api.CircleSummary]:

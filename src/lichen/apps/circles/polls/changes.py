@@ -334,8 +334,12 @@ def _why_not_owner(tally: Tally, own: FeedId, what: str) -> Phrase | None:
         return None if tally.closer == own else N_("Only the steward of the circle can do this.")
     is_steward = tally.circle is not None and tally.circle.steward == own
     if tally.poll.asker != own:
-        if what == WITHDRAW and is_steward and has_left(tally.poll.asker, tally.circle):
-            return None
+        if what == WITHDRAW and has_left(tally.poll.asker, tally.circle):
+            refusal = N_(
+                "The identity that asked is no longer a member, so only the steward can withdraw "
+                "this question."
+            )
+            return None if is_steward else refusal
         if is_steward and _can_be_taken_over(tally):
             command = f"lichen poll take-over {tally.poll.key[:9]}"
             return N_("To change this question, take it over first: {command}", command=command)
