@@ -378,7 +378,7 @@ def test_the_old_circle_drops_a_profile_and_a_shift(street: Street, event: str) 
     assert "under the mat" not in text_of(ana.get(f"{circle_path(street.first)}/people"))
 
 
-def test_only_undoing_shuts_out_the_newcomers_of_a_continuation(street: Street) -> None:
+def test_only_undoing_shuts_out_a_former_member_of_the_continuation(street: Street) -> None:
     ana, ben, new = street.ana, street.ben, street.new
     street.continued()
     # As with a link, this invitation does not name the circle.
@@ -388,11 +388,12 @@ def test_only_undoing_shuts_out_the_newcomers_of_a_continuation(street: Street) 
     ben.call(api.Replace(street.circle, new.id, street.bea.id))
     minutes = text_of(ana.get(f"{circle_path(street.first)}/minutes"))
     assert "member of the new circle" in minutes.partition("Others who can read")[2]
+    ben.call(api.Remove(street.circle, [new.id]))
     with refused("never in this circle"):
         ana.call(api.RemoveForGood(street.first, [street.bea.id]))
     assert "undoes" in ana.run("circle", "show", street.first).stdout
     done = ana.run("circle", "remove", street.first, ben.id, "--for-good", "--yes").stderr
-    assert "shuts out those who are not members: Bea" in done
+    assert f"shuts out those who are not members: {new.id[:7]}" in done
     assert ana.call(api.GetCircle(street.circle)).reverted_to == street.first
 
 
