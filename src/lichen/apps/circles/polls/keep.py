@@ -91,7 +91,10 @@ def _earlier_answers(
     if peer.id not in circle.members or not (circle.replaced or circle.continues):
         return
     owner = peer.circles.community(circle).member(peer.id)
-    earlier = owner.earlier if owner.key == peer.id else ()
+    # The minutes of a continued circle still list a key that its continuation has dropped.
+    if owner.key != peer.id or owner.standing == "removed":
+        return
+    earlier = owner.earlier
     continued = continued_circles(peer, circle)
     for tally in queries.in_circle(peer, circle, now_ms):
         if tally.state == OPEN and _takes_answers(peer, tally, now_ms):
