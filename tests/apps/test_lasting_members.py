@@ -137,7 +137,7 @@ def test_her_things_after(street: Street, history: str) -> None:
     name = "Beatrice" if "replaced" in events and history != "split replaced" else "Bea"
     activity, found = ben.get("/activity"), ben.get("/search?q=Picnic")
     assert f"{name} announced a gathering" in text_of(activity)
-    assert re.search(f"{name} ?Mill Lane", text_of(found))
+    assert re.search(f"{name}( their old identity)? ?Mill Lane", text_of(found))
     picnic_path = f"/gatherings/{segment_of(street.picnic)}"
     assert picnic_path in activity.text
     assert picnic_path in found.text

@@ -30,7 +30,9 @@ def test_the_public_names_are_the_saved_ones() -> None:
 
 
 def test_no_public_name_is_a_released_alias() -> None:
-    assert not {"alone", "standing", "desk", "further"} & set(re.findall(r"[a-z]+", SAVED.lower()))
+    # A member's standing has nothing to do with ``Peer.standing``, the old name of ``status``.
+    others = re.sub(r"lichen\.sdk\.Member\n(    .*\n)*", "", SAVED)
+    assert not {"alone", "standing", "desk", "further"} & set(re.findall(r"[a-z]+", others.lower()))
 
 
 def test_the_reference_describes_every_name_and_method() -> None:

@@ -31,7 +31,7 @@ def test_the_removed_are_told_and_the_steward_withdraws_their_question(trio: Tri
         assert text_of(ben.get(path)).count("The steward has removed you.") == 1
     assert "The steward has removed you." in ben.run("circle", "show", circle).stdout
 
-    with refused("who asked"):
+    with refused("only the steward can withdraw"):
         cy.call(api.WithdrawPoll(key))
     assert poll(ana, key).can_change == ["deadline", "withdraw"]
     ana.post(f"{poll_path(key)}/change", {"act": "withdraw"})

@@ -444,8 +444,6 @@ class Wording:
 
     def progress(self, poll: api.PollSummary) -> str:
         """Return how near the next step of an open pledge is."""
-        if poll.is_reached:
-            return self._say(N_("Answers can still change until the question is closed."))
         parts = []
         if poll.so_far and poll.so_far.choices:
             step = self.options(poll, poll.so_far.choices)
