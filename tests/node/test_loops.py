@@ -22,7 +22,7 @@ pytestmark = pytest.mark.anyio
 
 BARE_TASKS = {
     # The supervisor
-    "node/runtime/loops.py": 3,
+    "node/runtime/loops.py": 4,
     # Somebody awaits the result
     "api/ssb_server/gossip.py": 1,
     "api/ssb_server/messages.py": 1,
@@ -219,3 +219,26 @@ def test_a_postponed_step_is_logged_once_for_each_reason() -> None:
     assert reasons == ["refused: {name} has not moved out.", "ENOSPC", "ENOSPC"]
     with pytest.raises(OSError, match="photo"), postponed.attempt("step"):
         raise full
+
+
+async def test_a_loop_counts_as_running_in_every_turn_of_its_restarts(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(loops, "PAUSE_S_MAX", 0.001)
+    group = Loops()
+    run_count = 0
+
+    async def fail() -> None:
+        nonlocal run_count
+        run_count += 1
+        raise OSError
+
+    task = group.start_once("a", "A", fail)
+    try:
+        while run_count < loops.FAILURES_MIN + 3:
+            await asyncio.sleep(0)
+            assert group.start_once("a", "A", fail) is task
+            assert group.is_running
+            assert run_count <= loops.FAILURES_MIN or group.problems()
+    finally:
+        await group.close()

@@ -110,7 +110,9 @@ class Loop:
         """Call the function until it returns."""
         _CURRENT.set(self)
         while not await self._attempt():
-            if await wait_at_most(self._pause_s, self.ended.wait()):
+            # In a task of its own, because a timeout cancels its task for a moment, and a loop
+            # whose task is being cancelled counts as ended.
+            if await asyncio.create_task(self._pause()):
                 return
             if self.last_write is None:
                 continue
@@ -121,6 +123,10 @@ class Loop:
                 await self.ended.wait()
             if self.ended.is_set():
                 return
+
+    async def _pause(self) -> bool:
+        """Wait before a restart, and return whether the loop was ended meanwhile."""
+        return await wait_at_most(self._pause_s, self.ended.wait())
 
     async def _attempt(self) -> bool:
         """Call the function once, and return whether the loop is over."""
