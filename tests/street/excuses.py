@@ -223,7 +223,8 @@ def must_type_address(street: Street, standby: Computer) -> list[Computer]:
 def has_lost_only_caller(street: Street, computer: Computer) -> bool:
     """A computer that knows no address and no site waits for the one that was given its own.
 
-    That one may have been replaced, or its owner removed for good.
+    That one may have been replaced, or its owner removed for good. A public block between the two
+    owners ends their connection too.
     """
     caller = computer.dialled_by
     offers = [
@@ -232,4 +233,7 @@ def has_lost_only_caller(street: Street, computer: Computer) -> bool:
     if caller is None or not computer.holdings().isdisjoint([street.host.offer, *offers]):
         return False
     is_removed = any(each.about == caller.owner for each in street.model.of_kind("remove_for_good"))
-    return is_removed or street.computers.get(caller.owner) is not caller
+    is_blocked = any(
+        {*pair} == {caller.owner, computer.owner} for pair in street.model.public_blocks()
+    )
+    return is_removed or is_blocked or street.computers.get(caller.owner) is not caller

@@ -55,6 +55,8 @@ REGRESSIONS = {
         "usual: move_out bea, from_words_dialled bea, remove_for_good dan, write bea"
     ),
     "a change of host across a block": "bea_leads: block ana cy, move_out cy",
+    "a host's block of a steward who moves out": "bea_leads: block ana bea, take_words bea",
+    "a block by the only caller": "bea_leads: block dan eve, from_words_dialled eve",
     "an answer in the old circle": "one_computer: continue bea, deadline_passes",
     "a laptop that the backup does not know": (
         "one_computer: unplug ana, join_with_laptop fay, restore ana"

@@ -23,6 +23,10 @@ def preview_block(peer: Peer, feed: FeedId) -> BlockPreview:
     abandoned = (each for each in lost if each.steward == own and each.id in current_ids)
     stranded = {member: None for each in abandoned for member in each.remaining()}
     has_host = any(is_host_in(each, one) for each in shared for one in (own, feed))
+    # No block separates a host from their own members, until one moves out. A steward or deputy
+    # who does so no longer gets the requests of newcomers at this host.
+    has_office = any(feed in (circle.steward, circle.deputy) for circle in shared)
+    is_harmless_to_others = peer.hosts().get(feed) == own and not has_office
     return BlockPreview(
         is_blocked=peer.relation(feed) == BLOCKS,
         is_own_host=feed == peer.host,
@@ -30,7 +34,7 @@ def preview_block(peer: Peer, feed: FeedId) -> BlockPreview:
         stewarded=_named(e for e in shared if e.steward == own and feed in e.members),
         handed_over=_named(e for e in shared if e.steward != own and own in _stewards(e)),
         cut_off=cut_off_by_block(peer, feed),
-        cuts_off_later=has_host and peer.hosts().get(feed) != own,
+        cuts_off_later=has_host and not is_harmless_to_others,
         lost=_named(lost),
         stranded=[member for member in stranded if member not in (own, feed)],
         as_steward=_named(each for each in shared if each.steward == feed),
