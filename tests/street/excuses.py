@@ -203,6 +203,12 @@ def may_await_answer(model: Model) -> bool:
     return bool((voters & model.members()) - model.votes().keys())
 
 
+def awaits_lost_hosts_people(street: Street) -> bool:
+    """A question stays open for somebody whose host was lost before they had answered."""
+    silent = {person.name for person in street.keyless()} - street.model.votes().keys()
+    return street.lost_host is not None and bool(silent)
+
+
 def has_left_account_behind(model: Model) -> bool:
     """Balances stay with the old circle and the old keys when a deputy continues."""
     return len(model.circles()) > 1

@@ -58,6 +58,9 @@ REGRESSIONS = {
     "a host's block of a steward who moves out": "bea_leads: block ana bea, take_words bea",
     "a block by the only caller": "bea_leads: block dan eve, from_words_dialled eve",
     "an answer in the old circle": "one_computer: continue bea, deadline_passes",
+    "a deadline on the last computer, without the lost host's people": (
+        "bea_leads: hand_over eve, take_over eve, lose_words dan, deadline_passes"
+    ),
     "a laptop that the backup does not know": (
         "one_computer: unplug ana, join_with_laptop fay, restore ana"
     ),

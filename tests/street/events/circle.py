@@ -114,5 +114,8 @@ async def deadline_passes(street: Street) -> None:
     await asyncio.sleep(deeds.MINUTE_S)
     if len(street.computers) == 1 and hosted(street) and spare_days > 0:
         poll = await call(street.host.service, "polls.get", id=street.model.proposal())
-        if poll["state"] == "open" and not excuses.may_await_answer(street.model):
+        may_wait = excuses.may_await_answer(street.model) or excuses.awaits_lost_hosts_people(
+            street
+        )
+        if poll["state"] == "open" and not may_wait:
             street.faults.append("6: a phone's visit after the deadline has closed nothing")
