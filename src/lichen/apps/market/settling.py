@@ -1,0 +1,95 @@
+"""Who pays whom, so that everybody in a circle is even.
+
+A *plan* is a set of payments that brings every balance to zero. People pay at different times, so
+a plan must hold while they do: making one proposed payment, or a part of one, changes no other.
+
+Pairs of people take turns, and in each turn the debtor pays as much as both balances allow. The
+order of the turns comes from the bills alone, the newest first, so no payment can change it, and
+people mostly pay whoever paid for them.
+
+Somebody who has left may never pay. So leavers settle first, and only with the people they dealt
+with: nobody else inherits the risk, unless one leaver owes another.
+
+Amounts are integers, in any step that the caller chooses. The functions here read nothing.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+Pair = tuple[str, str]
+"""Who pays, and who receives."""
+
+
+class Turn(NamedTuple):
+    """The people who dealt with each other in one bill. A repayment has no turn."""
+
+    payer: str
+    sharers: Collection[str]
+    """Who owes the payer through the bill, in an order that is the same on every peer."""
+
+
+def settle_up(
+    balances: Mapping[str, int],
+    turns: Sequence[Turn],
+    *,
+    present: Collection[str],
+    owed: Callable[[str, str], int],
+) -> dict[Pair, int]:
+    """Return the payments that bring all balances to zero, in the order of their turns.
+
+    `balances` says what each person gets back, or below zero owes, and must add up to zero.
+    `turns` lists the bills, the newest first. `present` holds who has not left.
+    `owed(debtor, creditor)` is what one person owes the other through all their bills and
+    repayments, or below zero gets back. It is asked only about a leaver and a present person.
+    """
+    unsettled = Counter(balances)
+    plan: Counter[Pair] = Counter()
+
+    def pay(debtor: str, creditor: str, amount: int) -> None:
+        if amount > 0:
+            plan[debtor, creditor] += amount
+            unsettled[debtor] += amount
+            unsettled[creditor] -= amount
+
+    def pay_most(one: str, other: str) -> None:
+        pay(one, other, min(-unsettled[one], unsettled[other]))
+        pay(other, one, min(-unsettled[other], unsettled[one]))
+
+    for leaver in sorted(balances):
+        if leaver not in present:
+            for partner in _partners(leaver, turns, present):
+                if not unsettled[leaver]:
+                    break
+                debt = owed(leaver, partner)
+                pay(leaver, partner, min(-unsettled[leaver], debt))
+                pay(partner, leaver, min(unsettled[leaver], -debt))
+
+    for payer, sharers in turns:
+        for sharer in sharers:
+            if not unsettled[payer]:
+                break
+            if unsettled[sharer]:
+                pay_most(sharer, payer)
+
+    creditors = sorted(+unsettled)
+    for debtor in sorted(-unsettled):
+        for creditor in creditors:
+            pay_most(debtor, creditor)
+    return dict(plan)
+
+
+def _partners(leaver: str, turns: Sequence[Turn], present: Collection[str]) -> Iterator[str]:
+    """Yield each present person once: first those of the leaver's bills, in the order of turns."""
+    waiting = set(present)
+    for payer, sharers in turns:
+        if payer == leaver:
+            for sharer in sharers:
+                if sharer in waiting:
+                    waiting.remove(sharer)
+                    yield sharer
+        elif payer in waiting and leaver in sharers:
+            waiting.remove(payer)
+            yield payer
+    # The others may have dealt with the leaver through a repayment alone.
+    yield from sorted(waiting)
