@@ -160,6 +160,34 @@ def parse_price(
     return parse_amount(text, language, may_be_zero=may_be_zero)
 
 
+def parse_money(
+    text: str,
+    language: str,
+    currency: str = "",
+    *,
+    may_be_zero: bool = False,
+    may_be_negative: bool = False,
+) -> Reading:
+    """Parse money that can be paid in coins. ``currency`` applies if the text names no other."""
+    values, name = _split(text, language)
+    name = name.strip("- ")
+    if not values:
+        return Unreadable(N_("Write an amount such as 12.50 or 20 EUR."))
+    if (values[0] < 0 and not may_be_negative) or not (values[0] or may_be_zero):
+        return Unreadable(N_("An amount must be more than zero."))
+    measure = _measure(name, currency or None) if name else (Fraction(1), currency)
+    if measure is None:
+        return _doubt(values[0], name, None, language)
+    code = measure[1]
+    if not units.is_currency(code):
+        return Unreadable(N_("Write the amount with its currency, such as 20 EUR."))
+    places = _coin_places(code)
+    payable = [value for value in values if (value * 10**places).denominator == 1]
+    if not payable:
+        return Unreadable(N_("This has more decimal places than {currency} has.", currency=code))
+    return _exact(payable[0], code, None, language)
+
+
 def thing_in(text: str, language: str) -> str:
     """Return what a text such as ``6 eggs`` counts; empty if it names a unit or nothing."""
     name = _split(text, language)[1]
@@ -172,6 +200,16 @@ def format_amount(amount: Amount, words: Words) -> str:
     """Format an amount for display; 60 minutes or more become hours and minutes."""
     text = " ".join(_format_part(value, unit, words) for value, unit in _parts(amount))
     return words.isolate(f"-{text}" if amount.value < 0 else text)
+
+
+def format_coins(amount: Amount, words: Words) -> str:
+    """Format money without its currency, with all decimal places of the coin: ``86.00``."""
+    return words.isolate(_with_coins(amount, *_marks(words.language)))
+
+
+def format_money(amount: Amount, words: Words) -> str:
+    """Format money with all decimal places of the coin, and the currency: ``86.00 EUR``."""
+    return words.isolate(f"{_with_coins(amount, *_marks(words.language))} {amount.unit}")
 
 
 def phrase_of(amount: Amount) -> Phrase:
@@ -197,6 +235,11 @@ def typed(amount: Amount, language: str, *, is_price: bool = False) -> str:
         number += "0"
     unit = _METRES.get(language, "metres") if is_price and amount.unit == "m" else amount.unit
     return number if amount.unit == "one" else f"{number} {unit}"
+
+
+def typed_coins(amount: Amount, language: str) -> str:
+    """Return the number for an input field, which ``parse_money`` reads with the currency."""
+    return _with_coins(amount, decimal_mark(language), group="")
 
 
 def question_of(found: Ambiguous, language: str) -> str:
@@ -228,6 +271,18 @@ def _number(value: Decimal) -> float:
 def _padding(value: Decimal, unit: str) -> str:
     """Return the zero that turns 21.5 into 21.50, if the unit is a currency."""
     return "0" if unit not in UNITS and len(encode_value(value).partition(".")[2]) == 1 else ""
+
+
+def _coin_places(currency: str) -> int:
+    """Return the decimal places of a currency's coin, as far as an amount can hold them."""
+    return min(units.decimal_places(currency), 3)
+
+
+def _with_coins(amount: Amount, mark: str, group: str) -> str:
+    whole, _, decimals = encode_value(abs(amount.value)).partition(".")
+    decimals = decimals.ljust(_coin_places(amount.unit), "0")
+    sign = "-" if amount.value < 0 else ""
+    return sign + f"{int(whole):,}".replace(",", group) + (decimals and mark + decimals)
 
 
 def _format_part(value: Decimal, unit: str, words: Words) -> str:
