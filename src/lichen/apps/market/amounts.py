@@ -1,12 +1,17 @@
 """Amounts: exact decimals with a unit, as stored in messages, typed and displayed.
 
-In a message, an amount is ``{"value": "1.5", "unit": "h"}``. Typed text can have two readings,
-because languages use the point and the comma differently; so can ``$`` and pounds. Then all
-readings are returned for the user to choose from. Nothing is rounded without asking.
+In a message, an amount is ``{"value": "1.5", "unit": "h"}``. Nothing is rounded without asking.
+
+Typed digits such as ``1,250`` have two readings, because languages use the point and the comma
+differently. Two rules choose between them:
+
+1. A text that Lichen prints in the reader's language means what Lichen meant by it.
+2. A reading with more decimal places than the currency's coin gives way to the other one.
+
+If several readings remain, also of ``$`` or pounds, all are returned for the user to choose from.
 """
 
 import re
-import unicodedata
 from decimal import Decimal
 from fractions import Fraction
 from functools import cache
@@ -14,10 +19,12 @@ from functools import cache
 from msgspec import Struct
 
 from lichen.apps.market import units
-from lichen.apps.market.number_words import AND, with_digits
+from lichen.apps.market.currency_names import currencies_called
+from lichen.apps.market.number_words import AND
+from lichen.apps.market.numerals import Numeral, normalise, split
 from lichen.apps.market.units import UNITS, Measure, factor_of, is_unit, measure_of
 from lichen.feed.canonical import JsonValue
-from lichen.words import N_, Phrase, Words
+from lichen.words import LANGUAGES, N_, Phrase, Words, words_for
 
 SCALE = 1000
 """Three decimal places: enough for the grams of a kilogram and the minor unit of any currency."""
@@ -29,21 +36,10 @@ CHOICES_MAX = 3
 """How many currencies a question lists as examples."""
 
 _VALUE = re.compile(r"-?[0-9]{1,9}(\.[0-9]{1,3})?")
-_TYPED = re.compile(r"([^\d.,]*)([.,]?\d(?:[\d.,:/' ]*\d)?)(?:[.,]-)?(.*)")
-_FRACTION = re.compile(r"(?:(\d+) )?(\d+)/([1-9]\d*)")
-_CLOCK = re.compile(r"(\d+):([0-5]\d) ?(\D*)")
-_TWO_PARTS = re.compile(rf"(\d+) ?([^\W\d]+)\.?,? ?(?:{AND} ?)?(\d+) ?(\D*)", re.IGNORECASE)
-_IMPLIED = {"h": (r"[0-5]\d", "min"), "kg": (r"\d{3}", "g"), "m": (r"\d\d", "cm")}
-"""The digits that may follow a unit without a name, as in ``2h30``, and what they count."""
-_CENT = r"(?:cents?|cts?|c|centimes?|c[eéê]ntimos?|centavos?|pence|p|rappen|سنتا?)\.?"
-_WITH_CENTS = re.compile(
-    rf"(\d[\d.,' ]*?) ?([^\d ,]+?),? ?(?: (?:{AND}|con|com) ?)?(\d\d?) ?({_CENT})?", re.IGNORECASE
-)
 _PER = r"per|pro|je|par|por|an?(?!\$)|die|each|apiece|لكل"
 _RATE = re.compile(rf"(?i)(.*?) ?(?:/|\b(?:{_PER})\b) ?(.*)")
 _ARITHMETIC = re.compile(r"[+*\xd7]\D{0,2}\d")
 _METRES = {"ar": "متر", "de": "Meter", "es": "metros", "fr": "mètres", "pt": "metros"}
-_SIGNS = str.maketrans("\u2212\u2013\u2044\u2019\u066c", "--/''")
 
 
 class Amount(Struct, frozen=True):
@@ -127,17 +123,19 @@ def parse_amount(
 
     A number without a unit is in ``bare``, or else in ``unit``.
     """
-    values, name = _split(text, language)
-    if not values:
+    numerals, name = _split(text, language)
+    if not numerals:
         return Unreadable(N_("Write an amount such as 3, 2 h, ½ kg or 20 EUR."))
-    if values[0] < 0 or not (values[0] or may_be_zero):
+    if numerals[0].value < 0 or not (numerals[0].value or may_be_zero):
         return Unreadable(N_("An amount must be more than zero."))
     measure = _measure(name, unit) if name else (Fraction(1), bare or unit or "one")
     if measure is None:
-        return _doubt(values[0], name, unit, language)
+        return _doubt(numerals, name, unit, language)
     size, named = measure
+    is_printed = _is_printed(text, numerals[0].value, named, language)
+    values = [numerals[0].value] if is_printed else _real_values(numerals, named)
     results = [_exact(value * size, named, unit, language) for value in values]
-    amounts = tuple(dict.fromkeys(each for each in results if isinstance(each, Amount)))
+    amounts = tuple(dict.fromkeys(result for result in results if isinstance(result, Amount)))
     return Ambiguous(amounts) if len(amounts) > 1 else results[0]
 
 
@@ -145,11 +143,11 @@ def parse_price(
     text: str, language: str, quantity: Amount | None = None, *, may_be_zero: bool = False
 ) -> Reading:
     """Parse a limit or the price of a quantity. Here ``30m`` more likely means minutes."""
-    values, name = _split(text, language)
-    if values and values[0] > 0:
+    numerals, name = _split(text, language)
+    if numerals and (value := numerals[0].value) > 0:
         if name.lower().removesuffix(".") == "m":
-            return Ambiguous(tuple(_nearest(values[0], unit) for unit in ("min", "m")))
-        if quantity and (total := _total(values[0], name, quantity)):
+            return Ambiguous(tuple(_nearest(value, unit) for unit in ("min", "m")))
+        if quantity and (total := _total(value, name, quantity)):
             question = N_(
                 "A price is for all of it. Do you mean {total}? Write it that way.",
                 total=typed(total, language),
@@ -169,30 +167,36 @@ def parse_money(
     may_be_negative: bool = False,
 ) -> Reading:
     """Parse money that can be paid in coins. ``currency`` applies if the text names no other."""
-    values, name = _split(text, language)
-    name = name.strip("- ")
-    if not values:
+    numerals, name = _split(text, language)
+    if not numerals:
         return Unreadable(N_("Write an amount such as 12.50 or 20 EUR."))
-    if (values[0] < 0 and not may_be_negative) or not (values[0] or may_be_zero):
+    value = numerals[0].value
+    if value < 0 and not may_be_negative:
         return Unreadable(N_("An amount must be more than zero."))
-    measure = _measure(name, currency or None) if name else (Fraction(1), currency)
-    if measure is None:
-        return _doubt(values[0], name, None, language)
-    code = measure[1]
-    if not units.is_currency(code):
-        return Unreadable(N_("Write the amount with its currency, such as 20 EUR."))
-    places = _coin_places(code)
-    payable = [value for value in values if (value * 10**places).denominator == 1]
-    if not payable:
-        return Unreadable(N_("This has more decimal places than {currency} has.", currency=code))
-    return _exact(payable[0], code, None, language)
+    if value == 0 and not may_be_zero:
+        return Unreadable(N_("The amount cannot be zero."))
+    if not name:
+        if not units.is_currency(currency):
+            return Unreadable(N_("Write the amount with its currency, such as 20 EUR."))
+        return _in_coins(_real_values(numerals, currency), currency, language)
+    # Here pounds are no weight.
+    pounds = [unit for _size, unit in units.guesses_for(name) if units.is_currency(unit)]
+    codes = currencies_called(name, currency) or pounds
+    if not codes:
+        reason = N_("“{name}” is no currency. Write a code such as EUR or USD.", name=name)
+        return _no_total(name) or Unreadable(reason)
+    if len(codes) > 1:
+        return _which_currency(numerals, name, codes, language)
+    code = codes[0]
+    is_printed = _is_payable(value, code) and _is_printed(text, value, code, language)
+    return _in_coins([value] if is_printed else _real_values(numerals, code), code, language)
 
 
 def thing_in(text: str, language: str) -> str:
     """Return what a text such as ``6 eggs`` counts; empty if it names a unit or nothing."""
     name = _split(text, language)[1]
     first = name.partition(" ")[0]
-    is_other = units.is_unit_name(first) or _RATE.fullmatch(name)
+    is_other = units.is_unit_name(first) or currencies_called(name) or _RATE.fullmatch(name)
     return name if units.is_thing(name) and not is_other else ""
 
 
@@ -231,7 +235,7 @@ def typed(amount: Amount, language: str, *, is_price: bool = False) -> str:
     """Return a text for an input field that parses to exactly this amount."""
     mark = decimal_mark(language)
     number = encode_value(amount.value).replace(".", mark) + _padding(amount.value, amount.unit)
-    if len(_readings(number, mark)) > 1:
+    if len(split(number, mark)[0]) > 1:
         number += "0"
     unit = _METRES.get(language, "metres") if is_price and amount.unit == "m" else amount.unit
     return number if amount.unit == "one" else f"{number} {unit}"
@@ -279,74 +283,84 @@ def _coin_places(currency: str) -> int:
 
 
 def _with_coins(amount: Amount, mark: str, group: str) -> str:
-    whole, _, decimals = encode_value(abs(amount.value)).partition(".")
-    decimals = decimals.ljust(_coin_places(amount.unit), "0")
     sign = "-" if amount.value < 0 else ""
-    return sign + f"{int(whole):,}".replace(",", group) + (decimals and mark + decimals)
+    return sign + _digits(abs(amount.value), _coin_places(amount.unit), mark, group)
 
 
 def _format_part(value: Decimal, unit: str, words: Words) -> str:
-    mark, group = _marks(words.language)
-    whole, _, places = encode_value(value).partition(".")
-    places += _padding(value, unit)
-    number = f"{int(whole):,}".replace(",", group) + (places and mark + places)
-    return f"{number} {format_unit(unit, words)}".rstrip()
+    places = 2 if _padding(value, unit) else 0
+    return f"{_digits(value, places, *_marks(words.language))} {format_unit(unit, words)}".rstrip()
 
 
-def _split(text: str, language: str) -> tuple[list[Fraction], str]:
-    """Return the possible values of the number in a text, and the words around it."""
-    mark = decimal_mark(language)
-    text = _plain(text).replace("\u066b", mark) if len(text) <= TYPED_CHARACTERS_MAX else ""
-    if money := _join_cents(text, mark):
-        return money
-    text = with_digits(text)
-    if joined := _join(text):
-        return [joined[0]], "metres" if joined[1] == "m" else joined[1]
-    if not (found := _TYPED.fullmatch(text)):
-        return [], ""
-    values = [-each if "-" in found[1] else each for each in _readings(found[2], mark)]
-    return values, " ".join(f"{found[1].removeprefix('+')} {found[3]}".split())
+def _digits(value: Decimal, places_min: int, mark: str, group: str) -> str:
+    whole, _, decimals = encode_value(value).partition(".")
+    decimals = decimals.ljust(places_min, "0")
+    return f"{int(whole):,}".replace(",", group) + (decimals and mark + decimals)
 
 
-def _join_cents(text: str, mark: str) -> tuple[list[Fraction], str] | None:
-    """Return the possible values and the currency's name in a text such as ``12€50``."""
-    found = _WITH_CENTS.fullmatch(text)
-    # 12€5 may mean five cents or fifty.
-    if not found or not (len(found[3]) == 2 or found[4]):
-        return None
-    name = found[2]
-    measure = measure_of(name)
-    codes = [measure[1]] if measure else units.currencies_called(name)
-    if not any(units.is_currency(code) and units.decimal_places(code) == 2 for code in codes):
-        return None
-    wholes = (each for each in _readings(found[1], mark) if each.denominator == 1)
-    return [each + Fraction(int(found[3]), 100) for each in wholes], name
+def _split(text: str, language: str) -> tuple[list[Numeral], str]:
+    return split(text, decimal_mark(language)) if len(text) <= TYPED_CHARACTERS_MAX else ([], "")
 
 
-def _join(text: str) -> Measure | None:
-    """Return the sum of two parts such as ``1:20``, ``1h 30m`` or ``1 kg 200 g``."""
-    if clock := _CLOCK.fullmatch(text):
-        text = f"{clock[1]} {clock[3].removesuffix('.') or 'h'} {clock[2]}"
-    found = _TWO_PARTS.fullmatch(text)
-    if not found or not (large := measure_of(found[2])):
-        return None
-    (size, unit) = large
-    digits, implied = _IMPLIED.get(unit, ("", ""))
-    small = _measure(found[4] or (implied if re.fullmatch(digits, found[3]) else ""), unit)
-    if small is None or not 0 < (part := small[0] * (factor_of(small[1], unit) or 0)) < size:
-        return None
-    return int(found[1]) * size + int(found[3]) * part, unit
+def _is_printed(text: str, value: Fraction, unit: str, language: str) -> bool:
+    """Return whether Lichen prints exactly this text for a value, on a page or in a phrase."""
+    words = words_for(language if language in LANGUAGES else "en")
+    amount = amount_of(int(value * SCALE), unit)
+    printed = (format_amount(amount, words), words.translate(phrase_of(amount)))
+    return normalise(text) in map(normalise, printed)
+
+
+def _real_values(numerals: list[Numeral], unit: str) -> list[Fraction]:
+    """Return the values that a number can have in a unit, judging by the unit's coin if any."""
+    values = [numeral.value for numeral in numerals]
+    if not units.is_currency(unit) or any(numeral.is_doubtful for numeral in numerals):
+        return values
+    coin_places = _coin_places(unit)
+    in_own_language = numerals[0]
+    # "KD 1.250" is how an English receipt writes a dinar and a quarter.
+    if in_own_language.places == coin_places:
+        return values[:1]
+    # Accounts hold tenths of a cent, so in English "3.333 €" need not mean thousands.
+    if in_own_language.places == coin_places + 1 and not _is_payable(values[0], unit):
+        return values
+    return [numeral.value for numeral in numerals if numeral.places <= coin_places] or values
+
+
+def _is_payable(value: Fraction, currency: str) -> bool:
+    """Return whether a value is a whole number of the currency's smallest coin."""
+    coins: Fraction = value * 10 ** _coin_places(currency)
+    return coins.denominator == 1
+
+
+def _in_coins(values: list[Fraction], currency: str, language: str) -> Reading:
+    """Return the money for the values that a text can have, or why coins cannot pay it."""
+    value = values[0]
+    if _is_payable(value, currency):
+        results = [_exact(value, currency, None, language) for value in values]
+        amounts = tuple(result for result in results if isinstance(result, Amount))
+        return Ambiguous(amounts) if len(amounts) > 1 else results[0]
+    places = _coin_places(currency)
+    if not places:
+        return Unreadable(N_("{currency} has no decimal places.", currency=currency))
+    coin = Fraction(1, 10**places)
+    choices = [round(value, places) or coin for value in values]
+    reason = N_(
+        "{currency} has only {places} decimal places. Do you mean {examples}? Write it that way.",
+        currency=currency,
+        places=places,
+        examples=" / ".join(typed(_nearest(choice, currency), language) for choice in choices),
+    )
+    return Unreadable(reason)
 
 
 def _measure(name: str, unit: str | None) -> Measure | None:
     """Return the measure that the words around a number name, given the expected unit."""
+    if measure := units.measure_in(name, unit):
+        return measure
     if _RATE.fullmatch(name):
         return None
-    if unit in {"h", "min"} and name.lower().removesuffix(".") == "m":
-        return Fraction(1), "min"
-    same = Fraction(1), unit or ""
-    if unit in units.currencies_called(name) or same in units.guesses_for(name):
-        return same
+    if unit and (Fraction(1), unit) in units.guesses_for(name):
+        return Fraction(1), unit
     if unit in {None, "one"} and thing_in(f"1 {name}", "en"):
         return Fraction(1), "one"
     # Goods may follow, as in "2 kg apples". After a time or price, words can change the meaning.
@@ -354,33 +368,53 @@ def _measure(name: str, unit: str | None) -> Measure | None:
     measure = measure_of(first)
     is_named = units.is_thing(rest) and not re.match(rf"{AND} ", rest)
     is_goods = measure and measure[1] in {"one", "g", "kg", "ml", "l"}
-    return measure if not rest or (is_goods and is_named) else None
+    return measure if is_goods and is_named else None
 
 
-def _doubt(value: Fraction, name: str, unit: str | None, language: str) -> Ambiguous | Unreadable:
+def _doubt(
+    numerals: list[Numeral], name: str, unit: str | None, language: str
+) -> Ambiguous | Unreadable:
     """Return the question or error for a unit name without one exact meaning."""
-    if _ARITHMETIC.search(name):
-        return Unreadable(N_("Lichen does not calculate. Write the total as one amount."))
-    if _RATE.fullmatch(name):
-        return Unreadable(N_("This is a rate. How much is it in all? Write the total."))
+    if refusal := _no_total(name):
+        return refusal
     first = name.partition(" ")[0]
-    if unit is None and (codes := units.currencies_called(first)):
-        readings = tuple(_nearest(value, code) for code in codes[:CHOICES_MAX])
-        question = N_(
-            "Which currency do you mean by “{name}”? Write its code, such as {examples}.",
-            name=first,
-            examples=" / ".join(typed(each, language) for each in readings),
-        )
-        return Ambiguous(readings, question)
+    codes = currencies_called(first)
+    is_shared = len(codes) > 1
+    if unit is None and is_shared:
+        return _which_currency(numerals, first, codes, language)
+    value = numerals[0].value
     guesses = [
         _nearest(Fraction(round(value * size) or 1) if named == "g" else value, named)
         for size, named in units.guesses_for(first)
     ]
-    if fitting := tuple(filter(None, (rounded(each, unit or each.unit) for each in guesses))):
+    if fitting := tuple(filter(None, (rounded(guess, unit or guess.unit) for guess in guesses))):
         return Ambiguous(fitting)
-    if unit and (guesses or units.currencies_called(first)):
+    if unit and (guesses or is_shared):
         return Unreadable(N_("This is counted in {unit}, not {other}.", unit=unit, other=first))
     return _no_unit(name)
+
+
+def _no_total(name: str) -> Unreadable | None:
+    """Return the error if the words around a number make it part of a sum, or a rate."""
+    if _ARITHMETIC.search(name):
+        return Unreadable(N_("Lichen does not calculate. Write the total as one amount."))
+    if _RATE.fullmatch(name):
+        return Unreadable(N_("This is a rate. How much is it in all? Write the total."))
+    return None
+
+
+def _which_currency(
+    numerals: list[Numeral], name: str, codes: list[str], language: str
+) -> Ambiguous:
+    readings = tuple(
+        _nearest(_real_values(numerals, code)[0], code) for code in codes[:CHOICES_MAX]
+    )
+    question = N_(
+        "Which currency do you mean by “{name}”? Write its code, such as {examples}.",
+        name=name,
+        examples=" / ".join(typed(reading, language) for reading in readings),
+    )
+    return Ambiguous(readings, question)
 
 
 def _no_unit(name: str) -> Unreadable:
@@ -395,35 +429,6 @@ def _total(value: Fraction, name: str, quantity: Amount) -> Amount | None:
     if not (paid and per and (factor := factor_of(quantity.unit, per[1]))):
         return None
     return _nearest(value * paid[0] * Fraction(quantity.value) * factor / per[0], paid[1])
-
-
-def _plain(text: str) -> str:
-    """Normalise a text to ASCII digits and signs, single spaces and no direction marks."""
-    # Without the space, 1½ would become 11/2, and 10² would become 102.
-    text = re.sub(r"(?<=\d)[^\x00-\x7f]", _set_apart, text)
-    text = unicodedata.normalize("NFKC", text).translate(_SIGNS)
-    text = "".join(str(unicodedata.decimal(c, c)) for c in text if unicodedata.category(c) != "Cf")
-    # Strip only enclosing quotes: in 4' the mark is a unit.
-    return re.sub("^[\"'“”„]+(.*?)[\"'“”„]*$", r"\1", " ".join(text.split()))
-
-
-def _set_apart(found: re.Match[str]) -> str:
-    return f" {found[0]}" if unicodedata.category(found[0]) == "No" else found[0]
-
-
-def _readings(number: str, mark: str) -> list[Fraction]:
-    """Return the possible values of a number in a language with this decimal separator."""
-    if found := _FRACTION.fullmatch(number):
-        return [int(found[1] or 0) + Fraction(int(found[2]), int(found[3]))]
-    other = "," if mark == "." else "."
-    values = []
-    for point, group in ((mark, other), (other, mark)):
-        grouped = rf"[1-9]\d{{0,2}}(?:[{group}' ]\d{{3}})+"
-        if found := re.fullmatch(rf"(\d*|{grouped})(?:[{point}](\d+))?", number):
-            values.append(Fraction(re.sub(r"\D", "", found[1]) + "." + (found[2] or "0")))
-    if re.fullmatch(rf"[1-9]\d*[{other}]\d{{3,}}", number):
-        values.append(Fraction(number.replace(other, "")))
-    return list(dict.fromkeys(values))
 
 
 def _exact(value: Fraction, named: str, unit: str | None, language: str) -> Amount | Unreadable:

@@ -3,10 +3,11 @@
 import re
 from collections.abc import Mapping
 from fractions import Fraction
-from functools import cache
 from typing import TypeVar
 
 from msgspec import Struct
+
+from lichen.apps.market.currency_names import currencies_called, known_codes
 
 Meaning = TypeVar("Meaning")
 
@@ -49,25 +50,9 @@ UNITS = {
 Measure = tuple[Fraction, str]
 """A multiple of a unit that messages use."""
 
-_CURRENCY_NAMES = {
-    "€": "EUR",
-    "euro": "EUR",
-    "يورو": "EUR",
-    "£": "GBP",
-    "r$": "BRL",
-    "reais": "BRL",
-    "us$": "USD",
-    "a$": "AUD",
-    "au$": "AUD",
-    "ca$": "CAD",
-    "nz$": "NZD",
-    "hk$": "HKD",
-    "₹": "INR",
-}
 _UNIT_NAMES = {
     name: code for code, unit in UNITS.items() for name in (code.lower(), *unit.names.split())
 }
-_NAMES = _UNIT_NAMES | _CURRENCY_NAMES
 _MULTIPLES = {
     "dozen dutzend douzaine docena dúzia": ("12", "one"),
     "mg": ("0.001", "g"),
@@ -79,8 +64,6 @@ _MULTIPLES = {
     "km": ("1000", "m"),
 }
 _POUND = ("453.59237", "g")
-_DOLLARS = "USD CAD AUD NZD HKD SGD"
-_PESOS = "MXN ARS CLP COP UYU"
 _UNCLEAR = {
     "lb": [_POUND],
     "oz ounce": [("28.349523125", "g")],
@@ -88,15 +71,6 @@ _UNCLEAR = {
     "pfund pfd livre libra رطل": [("500", "g"), _POUND, ("1", "GBP")],
 }
 """Names that are ambiguous, or whose size a message cannot hold exactly."""
-_SHARED = {
-    "$": f"{_DOLLARS} {_PESOS}",
-    "dollar dólar dólares buck دولار": _DOLLARS,
-    "peso": _PESOS,
-    "¥": "JPY CNY",
-    "kr": "SEK NOK DKK ISK",
-    "fr franc franken": "CHF XOF XAF",
-}
-"""Names shared by several currencies."""
 _OTHER_MEASURES = re.compile(
     r"(cup|pint|quart|gallon|ton|inch|inche|foot|feet|yard|mile|acre|hectare|cent|sec|second"
     r"|gal|sq|sqft|tsp|tbsp|(kilo|quilo|mill?i|[cz]ent[ií]|d[eé][cz]i)(gram|lit|m[eè]t)\w*"
@@ -142,19 +116,24 @@ def factor_of(old: str, new: str) -> Fraction | None:
 
 def measure_of(name: str) -> Measure | None:
     """Return what ``Hours``, ``€``, ``cm`` or ``chf`` means; None if unknown or unclear."""
-    forms = _forms(name)
-    if known := next(filter(None, map(_NAMES.get, forms)), None):
+    if known := next(filter(None, map(_UNIT_NAMES.get, _forms(name))), None):
         return Fraction(1), known
     for size, unit in _listed(_MULTIPLES, name):
         return Fraction(size), unit
-    is_word = forms[0] in {"all", "cup", "pen", "top", "mop", "gel"} and not name.isupper()
-    code = forms[0].upper()
-    return (Fraction(1), code) if not is_word and code in _currencies() else None
+    codes = currencies_called(name)
+    return (Fraction(1), codes[0]) if len(codes) == 1 else None
 
 
-def currencies_called(name: str) -> list[str]:
-    """Return the currencies that share a name such as ``$``."""
-    return [code for codes in _listed(_SHARED, name) for code in codes.split()]
+def measure_in(name: str, expected: str | None) -> Measure | None:
+    """Return what a name means where a unit is expected, which settles ``m``, ``$`` or ``KM``."""
+    if expected in {"h", "min"} and name.lower().removesuffix(".") == "m":
+        return Fraction(1), "min"
+    if expected and is_currency(expected) and currencies_called(name, expected) == [expected]:
+        return Fraction(1), expected
+    # The codes KGS and STD are also kilograms and hours in capitals.
+    if expected not in UNITS and is_currency(name) and name in known_codes():
+        return Fraction(1), name
+    return measure_of(name)
 
 
 def guesses_for(name: str) -> list[Measure]:
@@ -185,10 +164,3 @@ def _forms(name: str) -> list[str]:
 
 def _listed(table: Mapping[str, Meaning], name: str) -> list[Meaning]:
     return [each for names, each in table.items() if {*names.split()} & {*_forms(name)}]
-
-
-@cache
-def _currencies() -> frozenset[str]:
-    from babel.numbers import list_currencies  # noqa: PLC0415 (slow to import)
-
-    return frozenset(list_currencies())

@@ -1,15 +1,20 @@
 """Amounts as people type them, and as messages hold them."""
 
+from datetime import date
 from decimal import Decimal
+from itertools import product
+from random import Random
 
 import pytest
+from babel.numbers import format_currency, get_territory_currencies, list_currencies
 from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.apps.market import amounts
-from lichen.apps.market.amounts import Ambiguous, Amount, Unreadable, parse_amount
-from lichen.apps.market.units import UNITS
+from lichen.apps.market.amounts import Ambiguous, Amount, Unreadable, parse_amount, parse_money
+from lichen.apps.market.units import UNITS, decimal_places
 from lichen.words import LANGUAGES, words_for
+from lichen.words.words import isolate
 
 
 def amount(text: str) -> Amount:
@@ -106,8 +111,9 @@ def test_what_people_type_is_read(language: str, text: str, meant: str) -> None:
     ("language", "text", "question"),
     [
         ("en", "1,0000 h", "1 h or 10000 h"),
-        ("de", "1.500 €", "1500 EUR or 1,50 EUR"),
-        ("en", "1.125 kg", "1.1250 kg or 1125 kg"),
+        ("de", "1.500 Kilo", "1500 kg or 1,5 kg"),
+        ("de", "1,500 kg", "1,5 kg or 1500 kg"),
+        ("en", "1.125 kilos", "1.1250 kg or 1125 kg"),
         ("en", "$5", "5 USD / 5 CAD"),
         ("es", "200 pesos", "200 MXN"),
         ("en", "12$50", "12.50 USD"),
@@ -220,3 +226,210 @@ def test_a_sum_is_not_taken_for_a_unit(text: str) -> None:
     for found in (parse_amount(text, "en", "EUR"), amounts.parse_price(text, "en")):
         assert isinstance(found, Unreadable)
         assert "Write the total" in found.reason
+
+
+RECEIPTS = {
+    "3800 JPY": [
+        *("JP¥3,800", "3,800円", "3.800 JPY", "3,800 yen", "3800.00 JPY", "¥3,800 JPY"),
+        *("合計 \uff13\uff0c\uff18\uff10\uff10円", "JP¥3,800-", "3,800 Japanese yen"),
+    ],
+    "100000 JPY": ["100,000 JPY", "100.000 JPY"],
+    "12345 KRW": ["₩12,345", "12,345원", "￦12.345"],
+    "1234.56 EUR": [
+        *("1.234,56 €", "1 234,56 €", "1\u202f234,56\xa0€", "€1,234.56", "EUR1234,56"),
+        *("€1,234.56 EUR", "SUMME EUR 1.234,56", "Total TTC : 1 234,56 €", "+1.234,56 €"),
+    ],
+    "1200 EUR": ["€ 1.200,-", "1.200 €", "€1,200", "1.200,-- €", "1200 euros."],
+    "1234.5 CHF": ["CHF 1'234.50", "CHF 1\u2019234.50", "SFr. 1234.50", "1234.50 Swiss francs"],
+    "123456 INR": ["₹1,23,456.00", "₹ 1,23,456", "Rs.1,23,456/- INR"],
+    "150000 IDR": ["Rp 150.000", "Rp150.000,-", "Rp. 150,000", "IDR 150.000,00"],
+    "150000 VND": ["150.000đ", "150.000 ₫", "150,000 VNĐ"],
+    "12.5 USD": [
+        *("US $12.50", "$12.50 USD", "USD $12.50", "12,50 $ US", "USD12.50", "U$S 12,50"),
+        *("Total (USD): 12.50", "Amount due: US$12.50", "12.50 US dollars"),
+    ],
+    "12.5 AED": ["\u0661\u0662\u066b\u0665\u0660 د.إ", "\u200f12.50 د.إ.\u200f"],
+    "1.25 KWD": ["\u0661\u066b\u0662\u0665\u0660 د.ك", "KD 1.25"],
+    "1234.56 BRL": ["R$ 1.234,56"],
+    "12.5 PEN": ["S/ 12.50", "S/.12.50"],
+    "12.5 PLN": ["12,50 zł", "12,50 ZŁ"],
+    "4500 HUF": ["4 500 Ft", "4.500,- Ft"],
+    "250 CZK": ["250,- Kč"],
+    "250 THB": ["฿250"],
+    "250 TRY": ["₺250,00", "250 TL"],
+    "250 ILS": ["₪250"],
+    "250 PHP": ["₱250"],
+    "250 RUB": ["250 ₽", "250 руб."],  # noqa: RUF001 (Cyrillic)
+    "250 UAH": ["250 ₴"],
+    "250 MYR": ["RM250.00"],
+    "250 SGD": ["S$250"],
+    "250 CAD": ["C$250", "250 $ CA"],
+    "250 MXN": ["MX$250", "$250 MXN"],
+    "250 TWD": ["NT$250"],
+    "250 ZAR": ["R250"],
+}
+SPOKEN = ["en", "de", "fr", "es", "pt", "ar"]
+
+
+@pytest.mark.parametrize("meant", RECEIPTS)
+def test_a_receipt_is_read_in_every_language(meant: str) -> None:
+    for text, language in product(RECEIPTS[meant], SPOKEN):
+        assert parse_amount(text, language) == amount(meant), (text, language)
+        assert amounts.parse_price(text, language) == amount(meant), (text, language)
+        assert parse_money(text, language, "NOK") == amount(meant), (text, language)
+
+
+@pytest.mark.parametrize(
+    ("text", "meant"),
+    [
+        ("¥3,800", "3800 JPY"),
+        ("￥3,800", "3800 CNY"),
+        ("3,800", "3800 JPY"),
+        ("Fr. 12.\u2013", "12 CHF"),
+        ("12.-", "12 CHF"),
+        ("Rs. 1,200/-", "1200 INR"),
+        ("Rs.50", "50 PKR"),
+        ("kr. 125,00", "125 DKK"),
+        ("125:-", "125 SEK"),
+        ("Total: 12.50", "12.5 EUR"),
+        ("$15.000", "15000 CLP"),
+        ("$.50", "0.5 JMD"),
+        ("£12", "12 EGP"),
+        ("C$12", "12 NIO"),
+        ("12,50 KM", "12.5 BAM"),
+        ("500 ft", "500 HUF"),
+        ("12 pounds", "12 GBP"),
+        ("12 XYZ", "12 XYZ"),
+    ],
+)
+def test_the_expected_currency_settles_a_symbol_and_the_marks(text: str, meant: str) -> None:
+    money = amount(meant)
+    for language in SPOKEN:
+        assert parse_amount(text, language, money.unit) == money, language
+        assert parse_money(text, language, money.unit) == money, language
+
+
+@pytest.mark.parametrize("language", SPOKEN)
+def test_a_shared_symbol_asks_only_for_the_currency(language: str) -> None:
+    for reading in (parse_amount("¥3,800", language), parse_money("¥3,800", language, "EUR")):
+        assert reading.readings == (amount("3800 JPY"), amount("3800 CNY"))
+    for text in ("$5", "Rs. 1,200/-", "kr. 125,00", "Fr. 12.-", "500 F CFA"):
+        assert "Which currency" in parse_money(text, language, "EUR").question
+
+
+def test_three_decimal_places_are_real_for_dinars() -> None:
+    assert parse_money("KD 1.250", "en") == amount("1.25 KWD")
+    assert parse_amount("12,500 DT", "fr") == amount("12.5 TND")
+    assert parse_money("KD 1.250", "de") == Ambiguous((amount("1250 KWD"), amount("1.25 KWD")))
+
+
+def test_a_tenth_of_a_cent_is_not_taken_for_thousands() -> None:
+    assert parse_amount("3.333 EUR", "en") == amount("3.333 EUR")
+    for text in ("3.333", "3.333 €", "EUR 3.333"):
+        both = Ambiguous((amount("3.333 EUR"), amount("3333 EUR")))
+        assert parse_amount(text, "en", "EUR") == both
+    assert "3.33 EUR / 3333 EUR" in parse_money("3.333", "en", "EUR").reason
+
+
+@pytest.mark.parametrize("text", ["12,5000", "INR.500"])
+def test_a_slip_is_not_settled_by_the_coin(text: str) -> None:
+    assert isinstance(parse_money(text, "en", "INR"), Ambiguous)
+
+
+@pytest.mark.parametrize(
+    "text", ["-12.50", "\u221212,50 €", "€-12.50", "-€12.50", "12.50-", "12,50- €", "(€12.50)"]
+)
+def test_money_is_negative_only_where_that_is_allowed(text: str) -> None:
+    assert parse_money(text, "en", "EUR", may_be_negative=True) == amount("-12.5 EUR")
+    assert "more than zero" in parse_money(text, "en", "EUR").reason
+    assert "more than zero" in parse_amount(text, "en", "EUR").reason
+
+
+@pytest.mark.parametrize(
+    ("texts", "currency", "cause"),
+    [
+        (["", "lots", "1.2.3"], "EUR", "Write an amount"),
+        (["12.50", "Total: 12.50"], "", "with its currency"),
+        (["2 h", "6 eggs", "5 credit", "5k", "€5 USD", "Zorkmids: 5", "2-3"], "EUR", "no currency"),
+        (["0"], "EUR", "zero"),
+        (["0.125", "12.505 EUR", "0.001", "⅓"], "EUR", "only 2 decimal places"),
+        (["3.80", "3.5 JPY"], "JPY", "no decimal places"),
+        (["40+46", "10 €/h"], "EUR", "Write the total"),
+        (["1000000000"], "EUR", "at most"),
+    ],
+)
+def test_a_refusal_of_money_names_its_cause(texts: list[str], currency: str, cause: str) -> None:
+    for text in texts:
+        assert cause in parse_money(text, "en", currency).reason, text
+
+
+def test_money_is_shown_with_the_places_of_its_coin() -> None:
+    english = words_for("en")
+    assert amounts.format_coins(amount("86 EUR"), english) == "86.00"
+    assert amounts.format_coins(amount("3800 JPY"), english) == "3,800"
+    assert amounts.format_coins(amount("3.333 EUR"), english) == "3.333"
+    assert amounts.format_money(amount("-1200.5 KWD"), words_for("de")) == "-1.200,500 KWD"
+    assert amounts.format_money(amount("0 EUR"), words_for("ar").for_pages()) == isolate("0.00 EUR")
+    assert amounts.typed_coins(amount("1200.5 EUR"), "fr") == "1200,50"
+
+
+def counts(rng: Random, most: int) -> list[int]:
+    """Return numbers of any size, and of the sizes that have one separator and so two readings."""
+    any_size = rng.randint(1, min(most, 10 ** rng.randint(1, 12)))
+    return [any_size, rng.randint(1000, 999_999), rng.randint(1000, 999_999) * 1000 % most or 1]
+
+
+@pytest.mark.parametrize("language", SPOKEN)
+def test_whatever_is_printed_is_read_back(language: str) -> None:
+    rng = Random(language)
+    words = words_for(language).for_pages()
+    for unit in [*UNITS] * 20 + sorted(list_currencies()):
+        for count in counts(rng, amounts.VALUE_MAX * amounts.SCALE):
+            printed = amounts.amount_of(count, unit)
+            for text in (
+                amounts.format_amount(printed, words),
+                words.translate(amounts.phrase_of(printed)),
+                amounts.typed(printed, language),
+            ):
+                assert parse_amount(text, language, unit) == printed, text
+                # Without an expected unit, "1 h 30 min" is read in hours.
+                assert amounts.convert(parse_amount(text, language), unit) == printed, text
+
+
+@pytest.mark.parametrize("language", SPOKEN)
+def test_printed_money_is_read_back(language: str) -> None:
+    rng = Random(language)
+    words = words_for(language).for_pages()
+    for code in sorted(list_currencies()):
+        coin = 10 ** max(3 - decimal_places(code), 0)
+        for count in counts(rng, amounts.VALUE_MAX * amounts.SCALE // coin):
+            money = amounts.amount_of(rng.choice((1, -1)) * count * coin, code)
+            for text, default in (
+                (amounts.format_amount(money, words), "EUR"),
+                (amounts.format_money(money, words), ""),
+                (amounts.format_coins(money, words), code),
+                (amounts.typed_coins(money, language), code),
+            ):
+                assert parse_money(text, language, default, may_be_negative=True) == money, text
+
+
+@pytest.mark.parametrize(
+    "locale",
+    "en_US en_IN en_ZA de_CH de_AT fr_CA fr_CH es_MX es_CL es_PE es_CO pt_BR pt_PT nl_NL sv_SE "  # noqa: SIM905
+    "da_DK nb_NO is_IS pl_PL cs_CZ hu_HU ro_RO uk_UA ru_RU tr_TR he_IL ar_EG ar_AE ar_MA ar_SA "
+    "fa_IR hi_IN th_TH vi_VN id_ID ms_MY ja_JP ko_KR zh_CN zh_TW sw_KE ka_GE".split(),
+)
+def test_money_is_read_as_its_own_country_writes_it(locale: str) -> None:
+    code = get_territory_currencies(locale[-2:], date(2025, 1, 1))[0]
+    for value, language in product((7, 1234, -1234, 1234567), ("en", "de")):
+        text = format_currency(value, code, locale=locale, numbering_system="default")
+        money = parse_money(text, language, code, may_be_negative=True)
+        assert money == Amount(Decimal(value), code), text
+
+
+@given(st.text("0159.,:/' -()½€¥Rs\u066b", max_size=12) | st.text(max_size=9))
+def test_accepted_money_is_whole_coins(text: str) -> None:
+    money = parse_money(text, "de", "EUR", may_be_negative=True)
+    if isinstance(money, Amount):
+        assert amounts.read_amount(amounts.encode_amount(money), is_signed=True) == money
+        assert money.value == round(money.value, decimal_places(money.unit))
