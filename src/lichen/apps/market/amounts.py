@@ -6,7 +6,8 @@ Typed digits such as ``1,250`` have two readings, because languages use the poin
 differently. Two rules choose between them:
 
 1. A text that Lichen prints in the reader's language means what Lichen meant by it.
-2. A reading with more decimal places than the currency's coin gives way to the other one.
+2. A reading with more decimal places than the currency's coin gives way to the other one. The
+   exception is a tenth of a cent in the reader's own notation, which accounts can hold.
 
 If several readings remain, also of ``$`` or pounds, all are returned for the user to choose from.
 """
@@ -321,7 +322,7 @@ def _real_values(numerals: list[Numeral], unit: str) -> list[Fraction]:
     if in_own_language.places == coin_places:
         return values[:1]
     # Accounts hold tenths of a cent, so in English "3.333 €" need not mean thousands.
-    if in_own_language.places == coin_places + 1 and not _is_payable(values[0], unit):
+    if units.has_cents_in_cash(unit) and not _is_payable(values[0], unit):
         return values
     return [numeral.value for numeral in numerals if numeral.places <= coin_places] or values
 

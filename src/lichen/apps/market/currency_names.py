@@ -123,7 +123,8 @@ def currencies_called(name: str, expected: str = "") -> list[str]:
     """
     if expected and _can_mean(name, expected):
         return [expected]
-    if name.removesuffix(".").lower() in _ORDINARY_WORDS and name not in _NEED_CAPITALS:
+    word = name.removesuffix(".")
+    if word.lower() in _ORDINARY_WORDS and word not in _NEED_CAPITALS:
         return []
     if codes := _look_up(name):
         return codes

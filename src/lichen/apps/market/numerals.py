@@ -20,11 +20,16 @@ _SIGNS = str.maketrans("\u2212\u2013\u2014\u2044\u2019\u066c\u060c", "---/'',")
 _ARABIC_POINT = "\u066b"
 _LABEL = re.compile(
     r"(?i)^(?:(?:(?:sub|grand )?total|amount|sum|balance|due|paid|to pay|price|cost"
+    r"|you (?:owe|paid|lent)"
     r"|(?:gesamt|end|rechnungs)?(?:summe|betrag)|gesamt|zu zahlen|preis"
     r"|montant|ttc|net|[aà] pa[yg][ea]r|prix|importe|monto|precio|valor|preço"
     r"|المجموع|الإجمالي|المبلغ|合計|합계)(?![^\W\d]) ?[:=]? ?)+"
 )
 """What a receipt prints before an amount. Other words stay, since they may name a currency."""
+_SWISS_ZERO = re.compile(r"(?i)\b(chf|s?fr\.?) ?-(?=\.\d\d)")
+"""The dash in ``Fr. -.50``, which stands for no francs."""
+_SWEDISH_POINT = re.compile(r"(?<=\d):(?=\d\d\b)")
+"""The colon in ``125:50 kr``."""
 _TYPED = re.compile(
     # A dot after a letter ends an abbreviation, as in "Rs.50". After a code it may be a point.
     r"(?P<before>(?:[^\d.,]|(?<=[^\W\d]|/)(?<![A-Z]{3})\.|\.(?= ))*)"
@@ -61,6 +66,9 @@ def split(text: str, mark: str) -> tuple[list[Numeral], str]:
     that language, their reading in that language is the first.
     """
     text = _LABEL.sub("", normalise(text))
+    text = _SWISS_ZERO.sub(r"\1 0", text)
+    if re.search(r"(?i)\b(?:kr|sek)\b", text):
+        text = _SWEDISH_POINT.sub(mark, text)
     numerals, name = _split(text.replace(_ARABIC_POINT, mark), mark)
     # Unlike the point and the comma, this mark never separates thousands.
     return numerals[:1] if _ARABIC_POINT in text else numerals, name

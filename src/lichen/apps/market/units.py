@@ -103,6 +103,15 @@ def decimal_places(currency: str) -> int:
     return get_currency_precision(currency)
 
 
+def has_cents_in_cash(currency: str) -> bool:
+    """Return whether cash is paid in hundredths of a currency, unlike rupiahs or forints."""
+    from babel.core import get_global  # noqa: PLC0415 (slow to import)
+
+    fractions = get_global("currency_fractions")
+    _places, _step, cash_places, _cash_step = fractions.get(currency, fractions["DEFAULT"])
+    return bool(cash_places == 2)
+
+
 def factor_of(old: str, new: str) -> Fraction | None:
     """Return the factor that converts ``old`` to ``new``, or None if their dimensions differ."""
     if old == new:
