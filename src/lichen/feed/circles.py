@@ -57,8 +57,12 @@ HELPERS_MAX: Final = 3
 """The members who take the requests of a poster, including the steward."""
 POSTERS_MAX: Final = 10
 """The latest posters of a circle, whose requests still count."""
-READS: Final = 2
-"""The ``reads`` of a peer that can follow a change of the group's key."""
+READS_KEYS: Final = 2
+"""The lowest ``reads`` of a peer that can follow a change of the group's key."""
+READS_BILLS: Final = 3
+"""The lowest ``reads`` of a peer that can show a circle's expenses."""
+READS: Final = READS_BILLS
+"""The ``reads`` that this peer publishes."""
 SEQUENCE_MAX: Final = 2**53
 """The largest value in ``until``: JSON has no exact integers beyond it."""
 MAJORITY = "majority"
@@ -177,6 +181,8 @@ class Circle(CircleState, frozen=True, kw_only=True):
     """Who has lately used the link of a member."""
     updated: frozenset[FeedId] = frozenset()
     """Who has said that their peer can follow a change of the key."""
+    reading_bills: Mapping[FeedId, Statement] = {}
+    """Who has said that their peer can show expenses, with the first message that says so."""
     removals: Removals = Removals()
     posters: tuple[Poster, ...] = ()
     """The latest posters, oldest first, including the replaced and revoked ones."""
@@ -525,7 +531,14 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         feeds=tuple(dict.fromkeys((*_feeds(minutes, own, invited), *removals.until))),
         invited=frozenset(invited),
         # Every peer that can use a poster can follow a change of the key.
-        updated=frozenset(each.author for each in of_people if _says_updated(each)).union(names),
+        updated=frozenset(each.author for each in of_people if _reads(each) >= READS_KEYS).union(
+            names
+        ),
+        reading_bills={
+            statement.author: statement
+            for statement in reversed(encrypted)
+            if _reads(statement) >= READS_BILLS
+        },
         removals=removals,
         posters=tuple(posters)[-POSTERS_MAX:],
         door_offers=_helper_offers(of_people),
@@ -859,9 +872,9 @@ def _removals(changes: Iterable[MinutesEntry]) -> Removals:
     return Removals(frozenset(excluded), until, (*keys,), (*still_reading,), keyed)
 
 
-def _says_updated(statement: Statement) -> bool:
+def _reads(statement: Statement) -> int:
     reads = statement.content.get("reads")
-    return type(reads) is int and reads >= READS
+    return reads if type(reads) is int else 0
 
 
 def _refusals(minutes: Sequence[MinutesEntry]) -> dict[FeedId, int]:

@@ -9,6 +9,7 @@ from lichen.appkit.readers import Purpose
 from lichen.apps.market.accounts.content import ENTRY
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.view import DealsView, sql_for
+from lichen.apps.market.expenses.view import ExpensesView
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.feed.message import MsgId
@@ -16,7 +17,7 @@ from lichen.sdk import App, Composer, JsonValue, Kind, NavItem, Opened, Peer, ca
 from lichen.sdk.web import Shown, Visit, Watch, message_of, segment_of
 from lichen.words import N_
 
-PARTS = ("offers", "deals", "accounts", "bills", "export")
+PARTS = ("offers", "deals", "accounts", "bills", "expenses", "export")
 LOANS_PATH = "/market/loans"
 
 
@@ -99,6 +100,16 @@ def bill_path(share: str) -> str:
     return f"/market/bills/{segment_of(share)}"
 
 
+def expenses_path(circle: str) -> str:
+    """Return the path of a circle's expenses."""
+    return f"{circle_offers_path(circle)}/expenses"
+
+
+def expense_path(message: str) -> str:
+    """Return the path of a bill in a circle's expenses, given any message about it."""
+    return f"/market/expenses/{segment_of(message)}"
+
+
 def parse_key(segment: str) -> MsgId | None:
     """Return the message id in a path segment, or None if it is malformed."""
     try:
@@ -122,7 +133,7 @@ APP = App(
     name="market",
     package="lichen.apps.market",
     views=(OffersView(), DealsView(is_public=True)),
-    private_views=(DealsView(is_public=False), AccountsView(), CircleOffersView()),
+    private_views=(DealsView(is_public=False), AccountsView(), CircleOffersView(), ExpensesView()),
     methods=later(lambda: dict(chain(*map(dict.items, _import_all("service:METHODS"))))),
     pages=_PAGES,
     # Listed one by one, so that a public token can still read the JSON twins of offers.

@@ -17,24 +17,26 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-Pair = tuple[str, str]
+from lichen.feed.message import FeedId
+
+Pair = tuple[FeedId, FeedId]
 """Who pays, and who receives."""
 
 
 class Turn(NamedTuple):
     """The people who dealt with each other in one bill. A repayment has no turn."""
 
-    payer: str
-    sharers: Collection[str]
+    payer: FeedId
+    sharers: Collection[FeedId]
     """Who owes the payer through the bill, in an order that is the same on every peer."""
 
 
 def settle_up(
-    balances: Mapping[str, int],
+    balances: Mapping[FeedId, int],
     turns: Sequence[Turn],
     *,
-    present: Collection[str],
-    owed: Callable[[str, str], int],
+    present: Collection[FeedId],
+    owed: Callable[[FeedId, FeedId], int],
 ) -> dict[Pair, int]:
     """Return the payments that bring all balances to zero, in the order of their turns.
 
@@ -46,13 +48,13 @@ def settle_up(
     unsettled = Counter(balances)
     plan: Counter[Pair] = Counter()
 
-    def pay(debtor: str, creditor: str, amount: int) -> None:
+    def pay(debtor: FeedId, creditor: FeedId, amount: int) -> None:
         if amount > 0:
             plan[debtor, creditor] += amount
             unsettled[debtor] += amount
             unsettled[creditor] -= amount
 
-    def pay_most(one: str, other: str) -> None:
+    def pay_most(one: FeedId, other: FeedId) -> None:
         pay(one, other, min(-unsettled[one], unsettled[other]))
         pay(other, one, min(-unsettled[other], unsettled[one]))
 
@@ -79,7 +81,9 @@ def settle_up(
     return dict(plan)
 
 
-def _partners(leaver: str, turns: Sequence[Turn], present: Collection[str]) -> Iterator[str]:
+def _partners(
+    leaver: FeedId, turns: Sequence[Turn], present: Collection[FeedId]
+) -> Iterator[FeedId]:
     """Yield each present person once: first those of the leaver's bills, in the order of turns."""
     waiting = set(present)
     for payer, sharers in turns:

@@ -304,8 +304,8 @@ def test_pages_lead_from_a_proposal_through_a_dispute_to_a_correction(play: Play
         assert "You owe" in (await site.get(path)).text
         await site.post(entry, {"act": "correct", "amount": "0"})
         assert "+3 EUR" in (await site.get(entry)).text
-        unclear = await site.post(path, {"act": "pay", "person": bo.id, "amount": "1,500"})
-        assert all(text in unclear.text for text in ("Do you mean", 'value="1,500"'))
+        unclear = await site.post(path, {"act": "pay", "person": bo.id, "amount": "1.125"})
+        assert all(text in unclear.text for text in ("Do you mean", 'value="1.125"'))
         for missing in ("/market/accounts/x", "/market/entries/x", f"{path}?after=x"):
             assert (await site.get(missing)).status_code == 404
         assert all(isinstance(each, str) for each in site.own_messages())

@@ -198,7 +198,7 @@ def test_an_invalid_request_shows_the_form_again(visit: Visit, writer: Any) -> N
             ("quantity", "3", "more than the offer"),
             ("quantity", "1 h", "counted in kg"),
             ("quantity", "1", "Name the price"),
-            ("price", "1,500", "Do you mean"),
+            ("price", "1.500", "Do you mean"),
             ("due", "2020-01-01", "not in the past"),
             (f"to-{segment_of(one.id)}", "on", "other people as witnesses"),
         ):

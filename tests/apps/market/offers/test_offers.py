@@ -110,11 +110,11 @@ def test_the_form_reports_errors_retains_the_picture_and_replaces(visit: Visit) 
     async def scene(site: Any) -> None:
         file = io.BytesIO()
         Image.new("RGB", (8, 8)).save(file, "PNG")
-        typed = {"title": "Honey [raw]", "price": "1,500 EUR", "quantity": "½ kg", "area": "Hill"}
+        typed = {"title": "Honey [raw]", "price": "1.500 Std.", "quantity": "½ kg", "area": "Hill"}
         files = {"picture": ("a.png", file.getvalue())}
         page = await site.post("/market/add", typed, files=files)
         assert page.status_code == 400
-        assert "Do you mean 1500 EUR or 1.50 EUR?" in page.text
+        assert "Do you mean 1.5 h or 1500 h?" in page.text
         moved = await site.post("/market/add", fields_in(page) | {"price": "15 €"})
         form = await site.get(moved.headers["location"] + "/edit")
         moved = await site.post("/market/add", fields_in(form) | {"title": "Dark honey"})
@@ -133,7 +133,7 @@ def test_bad_details_publish_nothing(visit: Visit) -> None:
         ({"text": "x" * 2001}, "more than 2"),
         ({"quantity": "-1"}, "Check the amount"),
         ({"quantity": "9" * 12}, "Check the amount"),
-        ({"price": "1.500 h", "language": "de"}, "Check the amount"),
+        ({"price": "1,500 h", "language": "de"}, "Check the amount"),
         ({"price": "20"}, "needs a unit"),
         ({"days": 0}, "number of days"),
         ({"from": "2020-01-01"}, "first day"),

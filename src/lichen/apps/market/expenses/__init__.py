@@ -1,0 +1,1 @@
+"""Shared expenses of a private circle: bills, objections, balances and who pays whom."""

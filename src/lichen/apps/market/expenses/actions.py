@@ -1,0 +1,264 @@
+"""Entering, editing, deleting and disputing a bill. These functions raise ApiError.
+
+A request that was carried out before publishes nothing, and returns the bill with ``is_repeated``.
+So a second tap, or a form that the outbox sends again, charges nobody twice.
+"""
+
+import asyncio
+import secrets
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from lichen.apps.market.amounts import Amount
+from lichen.apps.market.expenses import api, books, queries, signing, terms, wording
+from lichen.apps.market.expenses.bills import Bill
+from lichen.apps.market.expenses.books import Book
+from lichen.apps.market.expenses.content import (
+    BillName,
+    Message,
+    Objection,
+    Terms,
+    Version,
+    derived_id,
+    is_bill_id,
+    tag_of,
+)
+from lichen.apps.market.members import names_in
+from lichen.sdk import ApiError, FeedId, Peer
+from lichen.words import N_, words_for
+
+
+class DuplicateError(ApiError):
+    """What was to be entered looks like ``twin``, and the owner has not said that it is another."""
+
+    def __init__(self, message: str, twin: api.BillSummary) -> None:
+        super().__init__("refused", message, N_("Enter it again only if there were two."))
+        self.twin = twin
+
+
+class IdTakenError(ApiError):
+    """The id of a new bill is that of another one, as when a form is filled in a second time."""
+
+    def __init__(self) -> None:
+        super().__init__("refused", N_("Another bill was entered with this id."))
+
+
+def new_id() -> str:
+    """Return the id of a new bill."""
+    return secrets.token_hex(8)
+
+
+async def create(peer: Peer, request: api.CreateBill, now_ms: float) -> api.BillDetails:
+    """Enter a bill, and post its card in the chat."""
+    if request.id and not is_bill_id(request.id):
+        raise ApiError("usage", N_("An id has up to 32 letters, digits, - and _."))
+    async with signing.locked(peer):
+        book = await books.open_book(peer, request.circle)
+        await signing.check_member(peer, book)
+        if peer.id not in book.roster.present:
+            raise ApiError("refused", wording.ONLY_MEMBERS)
+        payer = terms.person_of(book, request.payer or peer.id)
+        total = terms.read_money(request.amount, request.language, terms.usual_currency(book))
+        weights = terms.read_weights(book, request, total)
+        new_terms = Terms(
+            unit=total.unit,
+            total=terms.encode_total(total),
+            date=terms.read_date(request.date, now_ms),
+            weights=weights or dict.fromkeys(map(tag_of, book.roster.present), 1),
+            note=terms.read_note(request.note),
+        )
+        name = BillName(tag_of(payer), request.id or new_id())
+        if earlier := book.ledger.bills.get(name):
+            # The defaults may have changed since: it is another day, or somebody has joined.
+            first = earlier.first.terms
+            date = new_terms.date if request.date else first.date
+            if first != replace(new_terms, date=date, weights=weights or first.weights):
+                raise IdTakenError
+            return await repeated(book, earlier)
+
+        draft = signing.draft_version(peer, book, name, new_terms, now_ms)
+        await signing.check(peer, book, [draft])
+        twin = None if request.allow_duplicate else twin_of(book, payer, new_terms)
+        if request.dry_run:
+            return await tried(book, draft, twin)
+        if twin:
+            reason = N_("A bill with the same payer, amount and date is entered already.")
+            raise DuplicateError(reason, queries.summary_of(book, twin))
+        details = await carried_out(peer, book, [draft])
+        text = words_for(request.language).translate(wording.announcement(new_terms.note))
+        await signing.announce(peer, book, text, details.key)
+        return details
+
+
+async def edit(peer: Peer, request: api.EditBill, now_ms: float) -> api.BillDetails:
+    """Publish a new version of a bill, or with another payer replace the bill."""
+    async with signing.locked(peer):
+        book, bill = await books.open_bill(peer, request.bill)
+        await signing.check_member(peer, book)
+        payer = terms.person_of(book, request.payer or bill.payer)
+        new_terms = _edited_terms(book, bill, request, now_ms)
+        name = bill.name
+        if payer != bill.payer:
+            # Whoever makes the same change, or makes it twice, enters the same bill.
+            name = BillName(tag_of(payer), derived_id(*name, bill.last_entered.number))
+        result = book.ledger.bills.get(name)
+        if result and result.terms == new_terms and (result is bill or bill.is_deleted):
+            return await repeated(book, result)
+
+        await _check_editor(peer, book, bill, request.version)
+        drafts = [signing.draft_version(peer, book, name, new_terms, now_ms)]
+        if name != bill.name:
+            if result and not may_edit(peer, result):
+                raise await _only_the_payer(peer, book, result)
+            if not bill.is_deleted:
+                drafts.insert(0, _deletion(peer, book, bill, now_ms))
+        await signing.check(peer, book, drafts)
+        if request.dry_run:
+            return await tried(book, drafts[-1])
+        details = await carried_out(peer, book, drafts)
+        if name != bill.name:
+            text = words_for(request.language).translate(wording.announcement(new_terms.note))
+            await signing.announce(peer, book, text, details.key)
+        return details
+
+
+async def remove(peer: Peer, request: api.RemoveBill, now_ms: float) -> api.BillDetails:
+    """Delete a bill, by publishing a version whose total is zero."""
+    async with signing.locked(peer):
+        book, bill = await books.open_bill(peer, request.bill)
+        if bill.is_deleted:
+            return await repeated(book, bill)
+        await signing.check_member(peer, book)
+        await _check_editor(peer, book, bill, request.version)
+        deletion = _deletion(peer, book, bill, now_ms)
+        await signing.check(peer, book, [deletion])
+        return await carried_out(peer, book, [deletion])
+
+
+async def dispute(peer: Peer, request: api.DisputeBill, now_ms: float) -> api.BillDetails:
+    """Object to a share, or take the owner's objection back."""
+    async with signing.locked(peer):
+        book, bill = await books.open_bill(peer, request.bill)
+        await signing.check_member(peer, book)
+        person = terms.person_of(book, request.leaver or peer.id)
+        note = terms.read_note(request.note)
+        own = bill.objection_by(peer.id, person)
+        is_done = own is None if request.take_back else own is not None and note in ("", own.note)
+        if is_done:
+            return await repeated(book, bill)
+        if not request.take_back:
+            _check_objection(peer, book, bill, person)
+        objection = Objection(
+            **signing.envelope(peer, now_ms),
+            name=bill.name,
+            objects=not request.take_back,
+            for_leaver=None if person == peer.id else tag_of(person),
+            note=note,
+        )
+        return await carried_out(peer, book, [objection])
+
+
+def may_edit(peer: Peer, bill: Bill) -> bool:
+    """Return whether the owner's version of a bill would count."""
+    return bill.payer == peer.id or not bill.is_by_payer
+
+
+def may_object_for(book: Book, bill: Bill, person: FeedId) -> bool:
+    """Return whether somebody has left, and owes the payer a share that an objection would end."""
+    owes = person != bill.payer and bill.shares.get(person, 0) > 0
+    return owes and person not in book.roster.present
+
+
+def twin_of(book: Book, payer: FeedId, new_terms: Terms) -> Bill | None:
+    """Return a bill with the same payer, total and date as a new one."""
+
+    def is_twin(bill: Bill) -> bool:
+        old = bill.terms
+        is_same_day = (old.kind, old.unit, old.date) == ("bill", new_terms.unit, new_terms.date)
+        return is_same_day and old.value == new_terms.value
+
+    return next(filter(is_twin, book.ledger.paid_by(payer)), None)
+
+
+async def repeated(book: Book, bill: Bill) -> api.BillDetails:
+    """Return the result of a request that had been carried out before."""
+    return replace(await asyncio.to_thread(queries.details_of, book, bill), is_repeated=True)
+
+
+async def tried(book: Book, draft: Version, twin: Bill | None = None) -> api.BillDetails:
+    """Return the result of a dry run."""
+
+    def read() -> api.BillDetails:
+        after = replace(book, ledger=book.ledger.with_messages([draft]))
+        return queries.details_of(after, after.ledger.bills[draft.name])
+
+    details = await asyncio.to_thread(read)
+    return replace(details, duplicate_of=twin.first.key if twin else None)
+
+
+async def carried_out(peer: Peer, book: Book, drafts: Sequence[Message]) -> api.BillDetails:
+    """Publish drafts, and return the bill that the last one is about."""
+    keys = await signing.publish(peer, book, drafts)
+
+    # The view may lag behind under load, and the caller must not take that for a failure.
+    def read() -> api.BillDetails:
+        signed = [replace(draft, key=key) for draft, key in zip(drafts, keys, strict=True)]
+        after = replace(book, ledger=book.ledger.with_messages(signed))
+        return queries.details_of(after, after.ledger.bills[drafts[-1].name])
+
+    return await asyncio.to_thread(read)
+
+
+def _edited_terms(book: Book, bill: Bill, request: api.EditBill, now_ms: float) -> Terms:
+    old = bill.last_entered.terms
+    total = Amount(old.value, old.unit)
+    if request.amount:
+        total = terms.read_money(request.amount, request.language, old.unit)
+    weights = terms.read_weights(book, request, total)
+    is_same_total = total == Amount(old.value, old.unit)
+    if old.kind != "bill" and (weights or request.payer not in (None, bill.payer)):
+        hint = N_("Delete it, and enter another.")
+        raise ApiError("refused", N_("The people of a repayment cannot be changed."), hint)
+    if old.kind != "bill" and total.value < 0:
+        raise terms.FieldError("amount", N_("An amount must be more than zero."))
+    if weights is None and old.split == "amounts" and not is_same_total:
+        reason = N_("This bill is split by amounts, so give them anew for the new total.")
+        raise terms.FieldError("shares", reason)
+    return Terms(
+        unit=total.unit,
+        total=old.total if is_same_total and not request.amounts else terms.encode_total(total),
+        date=old.date if request.date in ("", old.date) else terms.read_date(request.date, now_ms),
+        weights=weights or old.weights,
+        note=old.note if request.note is None else terms.read_note(request.note),
+        kind=old.kind,
+    )
+
+
+def _deletion(peer: Peer, book: Book, bill: Bill, now_ms: float) -> Version:
+    return signing.draft_version(peer, book, bill.name, replace(bill.terms, total="0"), now_ms)
+
+
+async def _check_editor(peer: Peer, book: Book, bill: Bill, version: int | None) -> None:
+    if not may_edit(peer, bill):
+        raise await _only_the_payer(peer, book, bill)
+    if version not in (None, bill.current.number):
+        hint = N_("Look at the bill again, and repeat your change if it is still needed.")
+        raise ApiError("refused", N_("This bill has been changed meanwhile."), hint)
+
+
+async def _only_the_payer(peer: Peer, book: Book, bill: Bill) -> ApiError:
+    names = await names_in(peer, book.home.id, [bill.payer])
+    reason = N_("Only {name}, who paid, can change this.", name=names[bill.payer])
+    return ApiError("refused", reason, N_("You can object to your share."))
+
+
+def _check_objection(peer: Peer, book: Book, bill: Bill, person: FeedId) -> None:
+    if bill.is_deleted:
+        raise ApiError("refused", N_("This bill is deleted."))
+    if person == peer.id:
+        if person != bill.payer and person not in bill.shares:
+            raise ApiError("refused", N_("You have no share in this bill."))
+    elif not may_object_for(book, bill, person):
+        reason = N_("You can object only to your own share, or to one that a leaver owes.")
+        raise ApiError("refused", reason)

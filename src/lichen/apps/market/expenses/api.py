@@ -1,0 +1,266 @@
+"""The requests and results of ``market.expenses.*``.
+
+A bill is named by the id of any message about it, or by a prefix of that id. Amounts in results
+are exact decimals in the bill's or the balance's currency.
+"""
+
+from collections.abc import Mapping, Sequence
+from decimal import Decimal
+from typing import Literal
+
+from lichen.apps.market.accounts.api import ExactAmount
+from lichen.apps.market.accounts.rules import Gap
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk import Request
+
+LISTED_MAX = 1000
+"""The most bills that one request lists."""
+
+
+class BillShare(Hidden, frozen=True):
+    """One person's part of a bill. It is negative in a refund."""
+
+    person: FeedId
+    amount: Decimal
+    state: Literal["own", "counted", "waiting", "disputed"]
+    """``own`` is the payer's. A share is ``waiting`` until both people's Lichen has expenses."""
+
+
+class BillSummary(Hidden, frozen=True, kw_only=True, rename="camel"):
+    """The version of a bill that counts."""
+
+    key: MsgId | None
+    """The message that entered it; None in a dry run of a new bill."""
+    circle: MsgId
+    id: str
+    """With ``payer``, it identifies the bill."""
+    version: int
+    kind: Literal["bill", "payment", "waiver"]
+    payer: FeedId
+    payee: FeedId | None
+    """Who received a payment, or forgave a debt; None for a bill."""
+    unit: str
+    total: Decimal
+    """Negative for a refund, and zero once the bill is deleted."""
+    date: str
+    note: str
+    change: Decimal
+    """What it adds to the owner's balance."""
+    waiting_change: Decimal
+    """What the waiting shares will add to the owner's balance."""
+    is_disputed: bool
+    charged_leavers: Sequence[FeedId]
+    """Whose debt it has raised after they left, when they could no longer object."""
+
+
+class BillVersion(Hidden, frozen=True, kw_only=True, rename="camel"):
+    """One version in the history of a bill."""
+
+    key: MsgId
+    author: FeedId
+    at_ms: float
+    version: int
+    unit: str
+    total: Decimal
+    date: str
+    note: str
+    shares: Mapping[FeedId, Decimal]
+    state: Literal["current", "earlier", "lost"]
+    """``lost``: the version that counts was written without it, as when two edit while apart."""
+
+
+class BillObjection(Hidden, frozen=True, kw_only=True, rename="camel"):
+    """An objection that is in force."""
+
+    key: MsgId
+    author: FeedId
+    person: FeedId
+    """The author, or the leaver for whom they object. If it is the payer, no share counts."""
+    at_ms: float
+    note: str
+
+
+class BillDetails(BillSummary, frozen=True, kw_only=True, rename="camel"):
+    """A bill with its shares, history and objections."""
+
+    shares: Sequence[BillShare]
+    history: Sequence[BillVersion]
+    """The oldest first."""
+    objections: Sequence[BillObjection]
+    is_repeated: bool = False
+    """The request had been carried out before, so nothing was published."""
+    duplicate_of: MsgId | None = None
+    """In a dry run: the bill because of which the request needs ``allowDuplicate``."""
+
+
+class Payment(Hidden, frozen=True):
+    """A payment that the plan proposes."""
+
+    payer: FeedId
+    payee: FeedId
+    amount: Decimal
+    id: str
+    """The id that it gets, for ``market.expenses.pay``."""
+
+
+class CurrencyPlan(Hidden, frozen=True):
+    """The balances in one currency, and the payments that bring them to zero."""
+
+    unit: str
+    balances: Mapping[FeedId, Decimal]
+    """What each person who is not even gets back, or below zero owes."""
+    payments: Sequence[Payment]
+
+
+class Settlement(Hidden, frozen=True, kw_only=True):
+    """Who pays whom in a circle."""
+
+    circle: MsgId
+    currencies: Sequence[CurrencyPlan]
+    leavers: Sequence[FeedId]
+    """Who has left and is not even."""
+    awaited: Sequence[FeedId]
+    """The people for whose update of Lichen a share waits."""
+    gaps: Sequence[Gap]
+    """Why members may see different balances: a ``block``, or the owner's missing ``key``."""
+
+
+class ListBills(Request[list[BillSummary]]):
+    """List a private circle's bills, repayments and waivers, the newest date first."""
+
+    METHOD = "market.expenses.list"
+    IS_PRIVATE = True
+    circle: str
+    """The id, id prefix or name of a private circle."""
+    limit: int = 100
+    """At most 1,000."""
+    offset: int = 0
+    """How many newer ones to skip."""
+
+
+class GetBill(Request[BillDetails]):
+    """Return a bill, also a deleted one, with its shares, history and objections."""
+
+    METHOD = "market.expenses.get"
+    IS_PRIVATE = True
+    bill: str
+
+
+class GetSettlement(Request[Settlement]):
+    """Return a private circle's balances, and who pays whom.
+
+    Making one of these payments, or a part of one, changes no other.
+    """
+
+    METHOD = "market.expenses.settle"
+    IS_PRIVATE = True
+    circle: str
+
+
+class CreateBill(Request[BillDetails]):
+    """Enter a bill in a private circle. It counts at once.
+
+    Give at most one of ``people``, ``weights`` and ``amounts``. Without any, all members share
+    equally. A bill for somebody who has left is refused.
+    """
+
+    METHOD = "market.expenses.create"
+    IS_PRIVATE = True
+    circle: str
+    amount: str | ExactAmount
+    """The total, or below zero a refund. A bare number is in the circle's latest currency."""
+    note: str = ""
+    """What it was for, in up to 100 characters."""
+    payer: FeedId | None = None
+    """By default the owner. The payer need not have a share."""
+    date: str = ""
+    """Such as ``2031-05-17`` or ``yesterday``; by default today."""
+    people: Sequence[FeedId] = ()
+    """Who shares it equally."""
+    weights: Mapping[FeedId, int] = {}
+    """Each person's number of shares, such as 2 for a couple."""
+    amounts: Mapping[FeedId, str] = {}
+    """Each person's exact amount. They must add up to the total."""
+    id: str = ""
+    """Up to 32 letters, digits, ``-`` and ``_``. Repeating a request with it enters nothing."""
+    allow_duplicate: bool = False
+    """Enter it even if another bill has the same payer, total and date."""
+    language: str = "en"
+    dry_run: bool = False
+
+
+class EditBill(Request[BillDetails]):
+    """Change a bill, or bring back a deleted one. What is not given stays.
+
+    Once the payer has written a version, only the payer can. Changing the payer deletes the bill
+    and enters another, which is returned.
+    """
+
+    METHOD = "market.expenses.edit"
+    IS_PRIVATE = True
+    bill: str
+    amount: str | ExactAmount = ""
+    note: str | None = None
+    payer: FeedId | None = None
+    date: str = ""
+    people: Sequence[FeedId] = ()
+    weights: Mapping[FeedId, int] = {}
+    amounts: Mapping[FeedId, str] = {}
+    version: int | None = None
+    """The version that the change is meant for. If another counts by now, it is refused."""
+    language: str = "en"
+    dry_run: bool = False
+
+
+class RemoveBill(Request[BillDetails]):
+    """Delete a bill, repayment or waiver. Once the payer has written a version, only they can."""
+
+    METHOD = "market.expenses.remove"
+    IS_PRIVATE = True
+    bill: str
+    version: int | None = None
+    """The version that is meant. If another counts by now, the request is refused."""
+
+
+class DisputeBill(Request[BillDetails]):
+    """Object to the owner's share of a bill, which the payer then bears.
+
+    If the payer objects, no share counts. An objection outlasts edits, until it is taken back.
+    """
+
+    METHOD = "market.expenses.dispute"
+    IS_PRIVATE = True
+    bill: str
+    note: str = ""
+    """Why, in up to 100 characters."""
+    leaver: FeedId | None = None
+    """Object to the share of somebody who has left, instead of the owner's."""
+    take_back: bool = False
+
+
+class PayBack(Request[BillDetails]):
+    """Enter a repayment, or forgive a debt. One of the two people enters it, and it counts at once.
+
+    If both enter the same payment while they are apart, it counts once.
+    """
+
+    METHOD = "market.expenses.pay"
+    IS_PRIVATE = True
+    circle: str
+    payer: FeedId | None = None
+    """Who has paid, or whose debt is forgiven; by default the owner."""
+    payee: FeedId | None = None
+    """Who has received the money, or forgives; by default the owner."""
+    amount: str | ExactAmount = ""
+    """By default what the plan proposes for the two, if that is in one currency."""
+    forgive: bool = False
+    """No money was paid. Only the payee can forgive."""
+    date: str = ""
+    note: str = ""
+    id: str = ""
+    """That of a proposed payment or of a dry run. Repeating a request with it enters nothing."""
+    allow_duplicate: bool = False
+    """Enter it even if an equal payment is dated within a week."""
+    language: str = "en"
+    dry_run: bool = False

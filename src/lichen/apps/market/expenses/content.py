@@ -1,0 +1,208 @@
+"""The messages of expenses: a version of a bill, and an objection to one.
+
+A message names people by *tag*, the first 12 characters of a key, so that a bill for 200 people
+fits into one message. A bill is identified by its payer's tag and its ``id``.
+
+Content is untrusted. An invalid message is ignored whole, so the bill's earlier version stands.
+"""
+
+import hashlib
+import re
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import Literal, NamedTuple, TypedDict, TypeGuard
+
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import MEMBERS_MAX
+from lichen.feed.message import FeedId, MsgId
+from lichen.text.pinned import parse_date, pinned_line
+
+BILL = "market/bill"
+OBJECTION = "market/bill-objection"
+NOTE_CHARACTERS_MAX = 100
+DRAFT_KEY = MsgId("~")
+"""The key of a message that is not signed yet. It sorts after every real one."""
+NUMBER_LIMIT = 10**12
+"""Versions and weights lie below this. The largest total has just fewer thousandths."""
+
+_TAG = re.compile(r"[A-Za-z0-9+/]{12}")
+_ID = re.compile(r"[A-Za-z0-9_-]{1,32}")
+_CURRENCY = re.compile(r"[A-Z]{3}")
+_TOTAL = re.compile(r"-?[0-9]{1,9}(\.[0-9]{1,3})?")
+_DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
+
+Tag = str
+Content = dict[str, JsonValue]
+BillKind = Literal["bill", "payment", "waiver"]
+Split = Literal["equally", "shares", "amounts"]
+
+
+class BillName(NamedTuple):
+    """What all versions of a bill, and the objections to it, have in common."""
+
+    payer: Tag
+    id: str
+
+
+class Terms(Hidden, frozen=True, kw_only=True):
+    """What one version of a bill says."""
+
+    unit: str
+    total: str
+    """Its last written place is the coin in which it is divided. Zero deletes the bill."""
+    date: str
+    weights: Mapping[Tag, int]
+    note: str = ""
+    kind: BillKind = "bill"
+
+    @property
+    def value(self) -> Decimal:
+        """Return the total as a number. It is negative for a refund."""
+        return Decimal(self.total)
+
+    @property
+    def split(self) -> Split:
+        """Return how the bill was split, as far as its weights show that."""
+        if all(weight == 1 for weight in self.weights.values()):
+            return "equally"
+        coins = abs(int(self.total.replace(".", "")))
+        return "amounts" if sum(self.weights.values()) == coins else "shares"
+
+
+class Signed(Hidden, frozen=True, kw_only=True):
+    """The envelope of a message about a bill."""
+
+    key: MsgId
+    author: FeedId
+    sequence: int
+    claimed_ms: float
+    """The time on the author's clock. No balance depends on it, or on ``received_ms``."""
+    received_ms: float
+
+
+class Envelope(TypedDict):
+    """The fields of ``Signed``, as keyword arguments."""
+
+    key: MsgId
+    author: FeedId
+    sequence: int
+    claimed_ms: float
+    received_ms: float
+
+
+class Version(Signed, frozen=True, kw_only=True):
+    """One version of a bill."""
+
+    name: BillName
+    number: int
+    terms: Terms
+
+
+class Objection(Signed, frozen=True, kw_only=True):
+    """An objection to a bill or, without ``objects``, its withdrawal."""
+
+    name: BillName
+    objects: bool
+    for_leaver: Tag | None = None
+    """Whose share it is about; None for the author's own."""
+    note: str = ""
+
+
+Message = Version | Objection
+
+
+def tag_of(feed: FeedId) -> Tag:
+    """Return how messages name a key."""
+    return feed[1:13]
+
+
+def is_bill_id(value: object) -> TypeGuard[str]:
+    """Return whether a value can be the ``id`` of a bill."""
+    return _matches(value, _ID)
+
+
+def derived_id(*parts: object) -> str:
+    """Return an id that every peer derives alike, so that what two people enter counts once."""
+    return hashlib.sha256("\n".join(map(str, parts)).encode()).hexdigest()[:24]
+
+
+def encode_message(message: Message) -> Content:
+    """Return the content of a version or an objection, without its circle."""
+    name: Content = {"payer": message.name.payer, "id": message.name.id}
+    if isinstance(message, Objection):
+        content: Content = {"type": OBJECTION, **name, "objects": message.objects}
+        optional = {"for": message.for_leaver, "note": message.note}
+    else:
+        terms = message.terms
+        content = {
+            "type": BILL,
+            **name,
+            "version": message.number,
+            "unit": terms.unit,
+            "total": terms.total,
+            "date": terms.date,
+            "shares": dict(sorted(terms.weights.items())),
+        }
+        optional = {"note": terms.note, "kind": None if terms.kind == "bill" else terms.kind}
+    return content | {field: value for field, value in optional.items() if value}
+
+
+def parse_message(content: Mapping[str, JsonValue], envelope: Envelope) -> Message | None:
+    """Return the version or objection that a content holds; None if it is invalid."""
+    payer, bill_id = content.get("payer"), content.get("id")
+    if not (_matches(payer, _TAG) and is_bill_id(bill_id)):
+        return None
+    name = BillName(payer, bill_id)
+    if content.get("type") == BILL:
+        number, terms = content.get("version"), parse_terms(content)
+        if terms is None or not _is_number(number):
+            return None
+        return Version(**envelope, name=name, number=number, terms=terms)
+
+    objects, for_leaver = content.get("objects"), content.get("for")
+    if content.get("type") != OBJECTION or not isinstance(objects, bool):
+        return None
+    if for_leaver is not None and not _matches(for_leaver, _TAG):
+        return None
+    return Objection(
+        **envelope, name=name, objects=objects, for_leaver=for_leaver, note=_note(content)
+    )
+
+
+def parse_terms(content: Mapping[str, JsonValue]) -> Terms | None:
+    """Return what the content of a bill says; None if any of it is invalid."""
+    unit, total, date = content.get("unit"), content.get("total"), content.get("date")
+    if not (_matches(unit, _CURRENCY) and _matches(total, _TOTAL) and _matches(date, _DATE)):
+        return None
+    shares = content.get("shares")
+    if not (parse_date(date) and isinstance(shares, dict) and 0 < len(shares) <= MEMBERS_MAX):
+        return None
+    weights = {
+        tag: weight for tag, weight in shares.items() if _matches(tag, _TAG) and _is_number(weight)
+    }
+    if len(weights) < len(shares):
+        return None
+    return Terms(
+        unit=unit, total=total, date=date, weights=weights, note=_note(content), kind=_kind(content)
+    )
+
+
+def _kind(content: Mapping[str, JsonValue]) -> BillKind:
+    """Return the kind of a bill. One that a later version of Lichen adds counts as a bill."""
+    if content.get("kind") == "payment":
+        return "payment"
+    return "waiver" if content.get("kind") == "waiver" else "bill"
+
+
+def _note(content: Mapping[str, JsonValue]) -> str:
+    note = content.get("note")
+    return pinned_line(note, NOTE_CHARACTERS_MAX) if isinstance(note, str) else ""
+
+
+def _matches(value: object, form: re.Pattern[str]) -> TypeGuard[str]:
+    return isinstance(value, str) and form.fullmatch(value) is not None
+
+
+def _is_number(value: object) -> TypeGuard[int]:
+    return type(value) is int and 0 < value < NUMBER_LIMIT

@@ -1,0 +1,108 @@
+"""Entering a repayment, or forgiving a debt. Both are bills with one share. Raises ApiError."""
+
+import asyncio
+import datetime as dt
+
+from lichen.apps.market.amounts import Amount
+from lichen.apps.market.expenses import actions, api, books, queries, signing, terms
+from lichen.apps.market.expenses.bills import Bill
+from lichen.apps.market.expenses.books import Book
+from lichen.apps.market.expenses.content import BillName, Terms, tag_of
+from lichen.apps.market.members import names_in
+from lichen.sdk import ApiError, FeedId, Peer
+from lichen.words import N_
+
+TWIN_DAYS = 7
+"""An equal payment whose date is at most this far away may be the same one."""
+
+
+async def pay(peer: Peer, request: api.PayBack, now_ms: float) -> api.BillDetails:
+    """Enter a payment between the owner and somebody else."""
+    async with signing.locked(peer):
+        book = await books.open_book(peer, request.circle)
+        await signing.check_member(peer, book)
+        payer = terms.person_of(book, request.payer or peer.id)
+        payee = terms.person_of(book, request.payee or peer.id)
+        _check_people(peer, payer, payee, is_waiver=request.forgive)
+        earlier = book.ledger.bills.get(BillName(tag_of(payer), request.id))
+        if earlier and not request.amount:
+            return await actions.repeated(book, earlier)
+
+        total = await _total(peer, book, request, payer, payee)
+        new_terms = Terms(
+            unit=total.unit,
+            total=terms.encode_total(total),
+            date=terms.read_date(request.date, now_ms),
+            weights={tag_of(payee): 1},
+            note=terms.read_note(request.note),
+            kind="waiver" if request.forgive else "payment",
+        )
+        if earlier and not earlier.is_deleted and _amount_of(earlier) == total:
+            return await actions.repeated(book, earlier)
+
+        name = book.ledger.next_payment_name(payer, payee, new_terms.kind, total.unit, total.value)
+        draft = signing.draft_version(peer, book, name, new_terms, now_ms)
+        await signing.check(peer, book, [draft])
+        twin = None if request.allow_duplicate else _twin_of(book, payer, payee, new_terms)
+        if request.dry_run:
+            return await actions.tried(book, draft, twin)
+        if twin:
+            reason = N_("An equal payment is entered already, within a week of this one.")
+            raise actions.DuplicateError(reason, queries.summary_of(book, twin))
+        return await actions.carried_out(peer, book, [draft])
+
+
+def _check_people(peer: Peer, payer: FeedId, payee: FeedId, *, is_waiver: bool) -> None:
+    if payer == payee:
+        raise ApiError("usage", N_("Choose the other person."))
+    if peer.id not in (payer, payee):
+        raise ApiError("refused", N_("Only one of the two people can enter a payment."))
+    if is_waiver and payee != peer.id:
+        raise ApiError("refused", N_("Only the person who is owed can forgive."))
+
+
+async def _total(
+    peer: Peer, book: Book, request: api.PayBack, payer: FeedId, payee: FeedId
+) -> Amount:
+    """Return the typed amount, or else the one that the plan proposes for two people."""
+
+    def read_proposals() -> list[Amount]:
+        plans = {unit: book.ledger.plan(unit) for unit in book.ledger.units}
+        return [
+            Amount(queries.value_of(plan[payer, payee], unit), unit)
+            for unit, plan in plans.items()
+            if (payer, payee) in plan
+        ]
+
+    proposals = await asyncio.to_thread(read_proposals)
+    if request.amount:
+        # A bare number is not guessed at where the two could mean either of two currencies.
+        units = [proposal.unit for proposal in proposals] or book.ledger.units
+        currency = units[0] if len(units) == 1 else ""
+        total = terms.read_money(request.amount, request.language, currency)
+        if total.value < 0:
+            raise terms.FieldError("amount", N_("An amount must be more than zero."))
+        return total
+    if len(proposals) == 1:
+        return proposals[0]
+    if proposals:
+        raise ApiError("usage", N_("Write the amount with its currency, such as 20 EUR."))
+    names = await names_in(peer, book.home.id, [payer, payee])
+    reason = N_("No payment from {name} to {other} is due.", name=names[payer], other=names[payee])
+    raise ApiError("refused", reason, N_("To enter one anyway, give its amount."))
+
+
+def _twin_of(book: Book, payer: FeedId, payee: FeedId, new_terms: Terms) -> Bill | None:
+    day = dt.date.fromisoformat(new_terms.date)
+
+    def is_twin(bill: Bill) -> bool:
+        if bill.terms.kind != new_terms.kind or payee not in bill.shares:
+            return False
+        is_near = abs((dt.date.fromisoformat(bill.terms.date) - day).days) <= TWIN_DAYS
+        return is_near and _amount_of(bill) == Amount(new_terms.value, new_terms.unit)
+
+    return next(filter(is_twin, book.ledger.paid_by(payer)), None)
+
+
+def _amount_of(bill: Bill) -> Amount:
+    return Amount(bill.terms.value, bill.terms.unit)

@@ -1,0 +1,62 @@
+"""The methods of expenses; ``api.py`` describes them."""
+
+import asyncio
+import time
+
+from msgspec.structs import replace
+
+from lichen.appkit.catch_up import after_catch_up
+from lichen.apps.market.checks import language_or_english
+from lichen.apps.market.expenses import actions, api, books, payments, queries
+from lichen.sdk import Peer, method_table
+from lichen.sdk.checks import check_limit
+
+
+async def _list(peer: Peer, request: api.ListBills) -> list[api.BillSummary]:
+    limit, offset = check_limit(request.limit, api.LISTED_MAX), max(request.offset, 0)
+    book = await books.open_book(peer, request.circle)
+
+    def read() -> list[api.BillSummary]:
+        page = book.ledger.newest_first[offset : offset + limit]
+        return [queries.summary_of(book, bill) for bill in page]
+
+    return await asyncio.to_thread(read)
+
+
+async def _get(peer: Peer, request: api.GetBill) -> api.BillDetails:
+    book, bill = await books.open_bill(peer, request.bill)
+    return await asyncio.to_thread(queries.details_of, book, bill)
+
+
+async def _settle(peer: Peer, request: api.GetSettlement) -> api.Settlement:
+    book = await books.open_book(peer, request.circle)
+    await peer.folded("contacts")
+    return await asyncio.to_thread(queries.settlement_of, peer, book)
+
+
+async def _create(peer: Peer, request: api.CreateBill) -> api.BillDetails:
+    language = language_or_english(request.language)
+    return await actions.create(peer, replace(request, language=language), time.time() * 1000)
+
+
+async def _edit(peer: Peer, request: api.EditBill) -> api.BillDetails:
+    language = language_or_english(request.language)
+    return await actions.edit(peer, replace(request, language=language), time.time() * 1000)
+
+
+async def _remove(peer: Peer, request: api.RemoveBill) -> api.BillDetails:
+    return await actions.remove(peer, request, time.time() * 1000)
+
+
+async def _dispute(peer: Peer, request: api.DisputeBill) -> api.BillDetails:
+    return await actions.dispute(peer, request, time.time() * 1000)
+
+
+async def _pay(peer: Peer, request: api.PayBack) -> api.BillDetails:
+    language = language_or_english(request.language)
+    return await payments.pay(peer, replace(request, language=language), time.time() * 1000)
+
+
+METHODS = after_catch_up(
+    method_table(_list, _get, _settle, _create, _edit, _remove, _dispute, _pay)
+)

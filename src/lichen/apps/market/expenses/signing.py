@@ -1,0 +1,124 @@
+"""What every change to expenses goes through: the lock, the checks and the publishing.
+
+An action builds *drafts*, messages that are not signed yet. ``check`` counts them as every reader
+will, so a refusal or a dry run says exactly what publishing would do.
+"""
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import AbstractAsyncContextManager, suppress
+
+from lichen.apps.market.checks import lock_when_folded
+from lichen.apps.market.expenses import books, content
+from lichen.apps.market.expenses.bills import Bill, count_bill
+from lichen.apps.market.expenses.books import Book
+from lichen.apps.market.expenses.content import DRAFT_KEY, BillName, Message, Terms, Version
+from lichen.apps.market.expenses.leavers import harmed_leavers
+from lichen.apps.market.expenses.view import ExpensesView
+from lichen.apps.market.expenses.wording import NO_KEY, ONLY_MEMBERS
+from lichen.apps.market.members import names_in
+from lichen.feed.statements import addressed
+from lichen.sdk import ApiError, FeedId, MsgId, Peer
+from lichen.sdk.checks import excess_of
+from lichen.words import N_, N_many
+
+
+def locked(peer: Peer) -> AbstractAsyncContextManager[None]:
+    """Serialise changes, and refuse them while a ledger could be incomplete."""
+    refusal = N_("Expenses are still being indexed.")
+    return lock_when_folded(peer, ExpensesView.name, [ExpensesView.name], books.folded, refusal)
+
+
+def envelope(peer: Peer, now_ms: float) -> content.Envelope:
+    """Return the fields of ``Signed`` for a draft of the owner."""
+    sequence = peer.log.received(peer.id) + 1
+    return content.Envelope(
+        key=DRAFT_KEY, author=peer.id, sequence=sequence, claimed_ms=now_ms, received_ms=now_ms
+    )
+
+
+def draft_version(peer: Peer, book: Book, name: BillName, terms: Terms, now_ms: float) -> Version:
+    """Return the owner's next version of a bill, or its first."""
+    bill = book.ledger.bills.get(name)
+    number = bill.current.number if bill else 0
+    # Somebody else could have used up all numbers. The payer's version counts with any.
+    if bill and bill.payer == peer.id and not bill.is_by_payer:
+        number = min(number, len(bill.versions))
+    if number + 1 >= content.NUMBER_LIMIT:
+        raise ApiError("limit", N_("This bill cannot be changed any more. You can object to it."))
+    return Version(**envelope(peer, now_ms), name=name, number=number + 1, terms=terms)
+
+
+def refusal_to_write(peer: Peer, book: Book) -> ApiError | None:
+    """Return why the owner cannot change a book; None if they can. Blocking.
+
+    Somebody who has left the circle but not its group can still settle up, edit and object.
+    """
+    is_own_person = book.roster.person_by_key.get(peer.id) == peer.id
+    if not (is_own_person and peer.circles.is_open(book.home)):
+        return ApiError("refused", ONLY_MEMBERS)
+    if peer.groups.keys.status(book.home.readers).lacks_key:
+        return ApiError("refused", NO_KEY)
+    return None
+
+
+def counted_with(book: Book, draft: Message) -> Bill:
+    """Return the bill as it is once a draft is published."""
+    bill = count_bill([*book.ledger.messages.get(draft.name, ()), draft], book.roster)
+    assert bill is not None, "a member's draft is about a known payer's bill"
+    return bill
+
+
+def leavers_harmed_by(book: Book, drafts: Sequence[Message]) -> list[FeedId]:
+    """Return the leavers other than the owner whose debt one of some drafts would raise."""
+    ledger = book.ledger
+    harmed = (
+        harmed_leavers(ledger, ledger.bills.get(draft.name), counted_with(book, draft))
+        for draft in drafts
+    )
+    return [
+        *dict.fromkeys(leaver for leavers in harmed for leaver in leavers if leaver != book.owner)
+    ]
+
+
+async def check_member(peer: Peer, book: Book) -> None:
+    """Raise ApiError unless the owner can change a book."""
+    if refusal := await asyncio.to_thread(refusal_to_write, peer, book):
+        raise refusal
+
+
+async def check(peer: Peer, book: Book, drafts: Sequence[Version]) -> None:
+    """Raise ApiError if a draft is too large, or would raise the debt of somebody who has left."""
+    if any(excess_of(peer, _content_of(book, draft)) > 0 for draft in drafts):
+        hint = N_("Shorten the note, or enter it as two bills with half of the people each.")
+        raise ApiError("limit", N_("This bill is too large for one message."), hint)
+    if harmed := await asyncio.to_thread(leavers_harmed_by, book, drafts):
+        names = await names_in(peer, book.home.id, harmed)
+        reason = N_many(
+            "{names} has left the circle and cannot object, so this cannot be charged to them.",
+            "{names} have left the circle and cannot object, so this cannot be charged to them.",
+            len(harmed),
+            names=", ".join(names.values()),
+        )
+        raise ApiError("refused", reason)
+
+
+async def publish(peer: Peer, book: Book, drafts: Sequence[Message]) -> list[MsgId]:
+    """Publish all drafts or none, and return their ids. Raises ApiError."""
+    stored = await peer.publish([_content_of(book, draft) for draft in drafts])
+    await books.folded(peer)
+    return [message.key for message in stored]
+
+
+async def announce(peer: Peer, book: Book, text: str, card: MsgId | None = None) -> None:
+    """Post in the circle's chat. A version of Lichen without expenses shows the text of a card."""
+    post: content.Content = {"type": "post", "text": text}
+    if card:
+        post["card"] = card
+    # The bills stand without the post, and an error would suggest that they do not.
+    with suppress(ApiError):
+        await peer.groups.publish(post, book.home.readers)
+
+
+def _content_of(book: Book, draft: Message) -> content.Content:
+    return addressed(content.encode_message(draft) | {"circle": book.home.id}, book.home.readers)

@@ -1,0 +1,48 @@
+"""The texts about expenses that pages, commands and the chat share."""
+
+from collections.abc import Mapping
+
+from lichen.apps.market.accounts.rules import Gap
+from lichen.apps.market.expenses.content import parse_terms
+from lichen.feed.canonical import JsonValue
+from lichen.text.file_names import escape_label
+from lichen.words import N_, Phrase
+
+UNNAMED = N_("Bill")
+"""What a bill without a note is called."""
+ONLY_MEMBERS = N_("Only members of the circle can change its expenses.")
+NO_KEY = N_("The circle has a new key, which you do not have, so you see no new bills.")
+
+
+def announcement(note: str) -> Phrase:
+    """Return the text of a bill's post, which only a version of Lichen without expenses shows.
+
+    It has no amount, which an edit would make wrong.
+    """
+    return N_(
+        "New in Expenses: {note}. Update Lichen to see it. Your share counts only from then on, "
+        "and is not part of the circle's account.",
+        note=escape_label(note) or UNNAMED,
+    )
+
+
+def title_of(content: Mapping[str, JsonValue]) -> str:
+    """Return the note of a bill's message."""
+    terms = parse_terms(content)
+    return terms.note if terms else ""
+
+
+def caption(content: Mapping[str, JsonValue], _post: Mapping[str, JsonValue]) -> str:
+    """Return what stands for a bill's post where its card is not drawn, as in the list of chats."""
+    return N_("New in Expenses: {note}", note=escape_label(title_of(content)) or UNNAMED)
+
+
+def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
+    """Return the warning about a gap, given the names of its people."""
+    if gap.kind == "key":
+        return NO_KEY
+    return N_(
+        "{name} blocks {other}, so bills may not reach every member. Balances can differ.",
+        name=name,
+        other=other,
+    )
