@@ -9,6 +9,7 @@ from lichen.appkit.readers import Purpose
 from lichen.apps.market.accounts.content import ENTRY
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.view import DealsView, sql_for
+from lichen.apps.market.expenses.content import BILL
 from lichen.apps.market.expenses.view import ExpensesView
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
@@ -18,6 +19,7 @@ from lichen.sdk.web import Shown, Visit, Watch, message_of, segment_of
 from lichen.words import N_
 
 PARTS = ("offers", "deals", "accounts", "bills", "expenses", "export")
+_WATCHED_PARTS = ("offers", "deals", "accounts", "bills", "expenses", "lending")
 LOANS_PATH = "/market/loans"
 
 
@@ -29,6 +31,8 @@ def _import_all(name: str, parts: tuple[str, ...] = PARTS) -> list[Any]:
 def _private_path(peer: Peer, opened: Opened) -> str | None:
     if opened.group and opened.content.get("type") == OFFER:
         return offer_path(opened.stored.key)
+    if opened.group and opened.content.get("type") in ExpensesView.types:
+        return expense_path(opened.stored.key)
     finders = _import_all("pages:path_of_message", ("deals", "accounts"))
     return next(filter(None, (find(peer, opened) for find in finders)), None)
 
@@ -119,11 +123,7 @@ def parse_key(segment: str) -> MsgId | None:
 
 
 _PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES", (*PARTS, "lending")))))
-_WATCHES = later(
-    lambda: tuple(
-        chain(*_import_all("pages:WATCHES", ("offers", "deals", "accounts", "bills", "lending")))
-    )
-)
+_WATCHES = later(lambda: tuple(chain(*_import_all("pages:WATCHES", _WATCHED_PARTS))))
 _show_bills = later("lichen.apps.market.bills.pages:show_home_part")
 _OFFER_CARD = "market/offers/kind.html"
 _WAITING = Watch("market.waiting", _count_waiting, is_everyday=True, ignores_chat=True)
@@ -149,11 +149,14 @@ APP = App(
     open_in_group=later("lichen.apps.market.matters:open_in_group"),
     open_with_member=later("lichen.apps.market.matters:open_with_member"),
     on_moving_away=later("lichen.apps.market.offers.departure:remove_offers"),
-    circle_part=later("lichen.apps.market.lending.pages:show_circle_part"),
+    circle_part=later("lichen.apps.market.circle_part:show_circle_part"),
+    kept_pages=later("lichen.apps.market.expenses.pages.overview:kept_paths"),
     home_part=_home_part,
     composers=(
         Composer("/market/compose", N_("Lend or give"), "leaf", ("private circle", "circle chat")),
-        Composer("/market/split", N_("Split a bill"), "ticket", ("private circle", "circle chat")),
+        Composer(
+            "/market/expenses", N_("Split a bill"), "ticket", ("private circle", "circle chat")
+        ),
         Composer(
             "/market/accounts/new",
             N_("New account for hours or money"),
@@ -181,6 +184,15 @@ APP = App(
             on_home=True,  # only such a message can be the card of a post
             read=later("lichen.apps.market.bills.cards:read_card"),
             caption=later("lichen.apps.market.bills.wording:caption"),
+        ),
+        Kind(
+            BILL,
+            N_("Bill"),
+            later("lichen.apps.market.expenses.wording:title_of"),
+            "market/expenses/kind.html",
+            on_home=True,  # only such a message can be the card of a post
+            read=later("lichen.apps.market.expenses.cards:read_card"),
+            caption=later("lichen.apps.market.expenses.wording:caption"),
         ),
         Kind("market/accept", N_("Deal"), title_of, path=deal_path),
     ),

@@ -112,7 +112,7 @@ async def edit(peer: Peer, request: api.EditBill, now_ms: float) -> api.BillDeta
             if result and not may_edit(peer, result):
                 raise await _only_the_payer(peer, book, result)
             if not bill.is_deleted:
-                drafts.insert(0, _deletion(peer, book, bill, now_ms))
+                drafts.insert(0, draft_deletion(peer, book, bill, now_ms))
         await signing.check(peer, book, drafts)
         if request.dry_run:
             return await tried(book, drafts[-1])
@@ -131,7 +131,7 @@ async def remove(peer: Peer, request: api.RemoveBill, now_ms: float) -> api.Bill
             return await repeated(book, bill)
         await signing.check_member(peer, book)
         await _check_editor(peer, book, bill, request.version)
-        deletion = _deletion(peer, book, bill, now_ms)
+        deletion = draft_deletion(peer, book, bill, now_ms)
         await signing.check(peer, book, [deletion])
         return await carried_out(peer, book, [deletion])
 
@@ -168,6 +168,11 @@ def may_object_for(book: Book, bill: Bill, person: FeedId) -> bool:
     """Return whether somebody has left, and owes the payer a share that an objection would end."""
     owes = person != bill.payer and bill.shares.get(person, 0) > 0
     return owes and person not in book.roster.present
+
+
+def draft_deletion(peer: Peer, book: Book, bill: Bill, now_ms: float) -> Version:
+    """Return the owner's version that deletes a bill."""
+    return signing.draft_version(peer, book, bill.name, replace(bill.terms, total="0"), now_ms)
 
 
 def twin_of(book: Book, payer: FeedId, new_terms: Terms) -> Bill | None:
@@ -233,10 +238,6 @@ def _edited_terms(book: Book, bill: Bill, request: api.EditBill, now_ms: float) 
         note=old.note if request.note is None else terms.read_note(request.note),
         kind=old.kind,
     )
-
-
-def _deletion(peer: Peer, book: Book, bill: Bill, now_ms: float) -> Version:
-    return signing.draft_version(peer, book, bill.name, replace(bill.terms, total="0"), now_ms)
 
 
 async def _check_editor(peer: Peer, book: Book, bill: Bill, version: int | None) -> None:

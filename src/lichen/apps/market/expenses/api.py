@@ -36,6 +36,8 @@ class BillSummary(Hidden, frozen=True, kw_only=True, rename="camel"):
     id: str
     """With ``payer``, it identifies the bill."""
     version: int
+    author: FeedId
+    """Who wrote the version."""
     kind: Literal["bill", "payment", "waiver"]
     payer: FeedId
     payee: FeedId | None

@@ -74,6 +74,12 @@ class Ledger:
         return sorted(bills, key=lambda bill: (bill.terms.date, bill.name), reverse=True)
 
     @cached_property
+    def latest_first(self) -> list[Bill]:
+        """Like ``newest_first``, for lists: within a day, in the order of their authors' clocks."""
+        bills = self.newest_first
+        return sorted(bills, key=lambda b: (b.terms.date, b.first.claimed_ms), reverse=True)
+
+    @cached_property
     def units(self) -> list[str]:
         """The currencies of the bills, that of the newest first."""
         return [*dict.fromkeys(bill.terms.unit for bill in self.newest_first)]

@@ -46,6 +46,7 @@ def summary_of(book: Book, bill: Bill) -> api.BillSummary:
         circle=book.home.id,
         id=bill.name.id,
         version=bill.current.number,
+        author=book.roster.person_by_key[bill.current.author],
         kind=terms.kind if payee else "bill",
         payer=bill.payer,
         payee=payee,

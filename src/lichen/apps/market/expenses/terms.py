@@ -29,12 +29,9 @@ class FieldError(ApiError):
 
 
 def usual_currency(book: Book) -> str:
-    """Return the currency of the newest bill, or of that day's last one to be entered."""
-    bills = book.ledger.newest_first
-    if not bills:
-        return ""
-    newest = (bill for bill in bills if bill.terms.date == bills[0].terms.date)
-    return max(newest, key=lambda bill: bill.first.claimed_ms).terms.unit
+    """Return the currency of the latest bill; empty if there is none. Repayments do not count."""
+    bills = (bill for bill in book.ledger.latest_first if bill.terms.kind == "bill")
+    return next((bill.terms.unit for bill in bills), "")
 
 
 def read_money(typed: str | ExactAmount, language: str, currency: str) -> amounts.Amount:

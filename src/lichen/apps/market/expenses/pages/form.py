@@ -1,0 +1,215 @@
+"""The form that adds a bill or edits one.
+
+It has the fields of all three ways to split, and ``split`` says which of them count. So it works
+without scripts, and a phone can put it into the outbox as it is.
+"""
+
+import asyncio
+import re
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import TypedDict
+
+from lichen.apps.market import amounts
+from lichen.apps.market.accounts.api import ExactAmount
+from lichen.apps.market.app import expense_path, expenses_path
+from lichen.apps.market.expenses import actions, api, books, queries, signing, terms, wording
+from lichen.apps.market.expenses.bills import Bill, shares_of
+from lichen.apps.market.expenses.books import Book
+from lichen.apps.market.expenses.content import NOTE_CHARACTERS_MAX, derived_id
+from lichen.apps.market.expenses.pages.currencies import currency_choices
+from lichen.apps.market.expenses.pages.layout import names_sorted, render
+from lichen.apps.market.units import decimal_places
+from lichen.sdk import ApiError, FeedId
+from lichen.sdk.web import Answer, Moved, Visit, chosen_in, feed_of, message_at, segment_of
+from lichen.words import N_
+from lichen.words.dates import moment_at
+
+_WEIGHT = re.compile(r"\d{1,9}(?:[.,]\d{1,2})?")
+_NOT_OF_THE_BILL = ("again", "form-note")
+"""The fields that may differ when the same bill is sent a second time."""
+
+
+class _Shares(TypedDict, total=False):
+    """The one argument of a request that says how its bill is split."""
+
+    people: list[FeedId]
+    weights: dict[FeedId, int]
+    amounts: dict[FeedId, str]
+
+
+async def compose(visit: Visit) -> Answer:
+    """Lead from the menu of a circle or of its chat to the form."""
+    book = await books.open_book(visit.peer, visit.form.get("circle", ""))
+    return Moved(f"{expenses_path(book.home.id)}/add")
+
+
+async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show the form for a new bill, which all members share equally."""
+    book = await books.open_book(visit.peer, message_at(visit, "circle"))
+    if error is None:
+        await signing.check_member(visit.peer, book)
+        if visit.peer.id not in book.roster.present:
+            raise ApiError("refused", wording.ONLY_MEMBERS)
+    fields = {"date": moment_at(visit.now).date().isoformat(), "split": "equally"}
+    for segment in map(segment_of, book.roster.present):
+        fields |= {f"to-{segment}": "yes", f"weight-{segment}": "1"}
+    return await _show(visit, book, None, visit.form or fields, error)
+
+
+async def save_new(visit: Visit) -> Answer:
+    """Enter a bill, unless it looks like another and the sender has not been asked yet."""
+    form = visit.form
+    circle = message_at(visit, "circle")
+    # One rendered form can send several bills through the outbox, so its token alone is no id.
+    fields = sorted(item for item in form.items() if item[0] not in _NOT_OF_THE_BILL)
+    try:
+        request = api.CreateBill(
+            circle=circle,
+            amount=read_total(visit),
+            note=form.get("note", ""),
+            payer=feed_in(form.get("payer", "")),
+            date=form.get("date", ""),
+            id=derived_id(*fields),
+            allow_duplicate="again" in form,
+            language=visit.words.language,
+            **_read_shares(form),
+        )
+        bill = await actions.create(visit.peer, request, visit.now * 1000)
+    except ApiError as error:
+        return await show_new(visit, error)
+    return Moved(expenses_path(bill.circle))
+
+
+async def show_edit(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show the form with what a bill says."""
+    book, bill = await books.open_bill(visit.peer, message_at(visit, "bill"))
+    is_editable = actions.may_edit(visit.peer, bill) and queries.payee_of(bill, book) is None
+    if error is None and not is_editable:
+        return Moved(expense_path(bill.first.key))
+    fields = visit.form or _fields_of(book, bill, visit.words.language)
+    # The sender has been told of any change meanwhile, and may now overwrite it.
+    return await _show(visit, book, bill, {**fields, "version": str(bill.current.number)}, error)
+
+
+async def save_edit(visit: Visit) -> Answer:
+    """Publish the form as a bill's next version."""
+    form = visit.form
+    try:
+        request = api.EditBill(
+            bill=message_at(visit, "bill"),
+            amount=read_total(visit),
+            note=form.get("note", ""),
+            payer=feed_in(form.get("payer", "")),
+            date=form.get("date", ""),
+            version=version_in(form),
+            language=visit.words.language,
+            **_read_shares(form),
+        )
+        bill = await actions.edit(visit.peer, request, visit.now * 1000)
+    except ApiError as error:
+        return await show_edit(visit, error)
+    return Moved(expense_path(str(bill.key)))
+
+
+def read_total(visit: Visit) -> ExactAmount:
+    """Parse the fields ``amount`` and ``currency``. A currency in the amount wins."""
+    form = visit.form
+    total = terms.read_money(form.get("amount", ""), visit.words.language, form.get("currency", ""))
+    return ExactAmount(amounts.encode_value(total.value), total.unit)
+
+
+def version_in(form: Mapping[str, str]) -> int | None:
+    """Return the version of a bill that a form was rendered for."""
+    version = form.get("version", "")
+    return int(version) if version.isdecimal() and len(version) < 20 else None
+
+
+async def _show(
+    visit: Visit, book: Book, bill: Bill | None, fields: Mapping[str, str], error: ApiError | None
+) -> Answer:
+    involved = {bill.payer, *shares_of(bill.last_entered.terms, book.roster)} if bill else set()
+    people = await names_sorted(visit, book, book.roster.present | involved)
+    preferred = fields.get("currency", "")
+    currencies = await asyncio.to_thread(currency_choices, book, visit.words, preferred)
+    data = {
+        "bill_path": expense_path(bill.first.key) if bill else None,
+        "people": people,
+        "typed": fields,
+        "currencies": {code: decimal_places(code) for code in currencies},
+        "twin": error.twin if isinstance(error, actions.DuplicateError) else None,
+        "faulty_field": error.field if isinstance(error, terms.FieldError) else "",
+        "note_max": NOTE_CHARACTERS_MAX,
+        "decimal_mark": amounts.decimal_mark(visit.words.language),
+    }
+    return await render(visit, book, "form", data, people=people, error=error)
+
+
+def _fields_of(book: Book, bill: Bill, language: str) -> dict[str, str]:
+    """Return the fields of a form that leaves a bill as it is."""
+    old = bill.last_entered.terms
+
+    def typed(value: Decimal) -> str:
+        return amounts.typed_coins(amounts.Amount(value, old.unit), language)
+
+    fields = {
+        "amount": typed(old.value),
+        "currency": old.unit,
+        "note": old.note,
+        "payer": segment_of(bill.payer),
+        "date": old.date,
+        "split": old.split,
+    }
+    weights: dict[FeedId, int] = {}
+    for tag, weight in old.weights.items():
+        if person := book.roster.person_by_tag.get(tag):
+            weights[person] = weights.get(person, 0) + weight
+    shares = shares_of(old, book.roster)
+    for person, weight in weights.items():
+        segment = segment_of(person)
+        fields[f"to-{segment}"] = "yes"
+        fields[f"weight-{segment}"] = "1" if old.split == "amounts" else str(weight)
+        if old.split == "amounts":
+            fields[f"amount-{segment}"] = typed(queries.value_of(abs(shares[person]), old.unit))
+    return fields
+
+
+def _read_shares(form: Mapping[str, str]) -> _Shares:
+    shares: _Shares
+    if form.get("split") == "shares":
+        shares = {"weights": _read_weights(_by_person(form, "weight-"))}
+    elif form.get("split") == "amounts":
+        shares = {"amounts": _by_person(form, "amount-")}
+    else:
+        shares = {"people": chosen_in(form)}
+    # To a request, no shares would mean everybody.
+    if not any(shares.values()):
+        raise terms.FieldError("shares", N_("Choose who shares this bill."))
+    return shares
+
+
+def _read_weights(typed: Mapping[FeedId, str]) -> dict[FeedId, int]:
+    """Return whole weights in the proportion of numbers such as 2, or 0.5 for a child."""
+    if not all(map(_WEIGHT.fullmatch, typed.values())):
+        raise terms.FieldError("shares", N_("Write each number of shares like 1 or 2."))
+    numbers = {person: Decimal(text.replace(",", ".")) for person, text in typed.items()}
+    factor = next(f for f in (1, 2, 4, 10, 100) if all(n * f % 1 == 0 for n in numbers.values()))
+    return {person: int(number * factor) for person, number in numbers.items()}
+
+
+def _by_person(form: Mapping[str, str], prefix: str) -> dict[FeedId, str]:
+    """Return the fields named ``PREFIX`` and a person's segment that are not empty."""
+    named = ((name.removeprefix(prefix), form[name]) for name in form if name.startswith(prefix))
+    return {
+        person: text.strip()
+        for segment, text in named
+        if text.strip() and (person := feed_in(segment))
+    }
+
+
+def feed_in(segment: str) -> FeedId | None:
+    """Return the feed in a field; None if it is empty or malformed."""
+    try:
+        return feed_of(segment)
+    except ValueError:
+        return None

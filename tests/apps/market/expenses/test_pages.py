@@ -1,0 +1,207 @@
+"""The pages of expenses, used as a browser without scripts uses them."""
+
+import html
+import re
+from collections.abc import Iterator
+
+import pytest
+from circle_scenes import found_circle, text_of, until
+from expense_scenes import balances, friends, written
+
+from lichen.apps.circles import api as circles
+from lichen.apps.market.app import expense_path, expenses_path
+from lichen.apps.market.expenses.api import CreateBill, EditBill, ListBills, PayBack
+from lichen.sdk.testing import Response, RunningPeer
+from lichen.sdk.web import segment_of
+
+Friends = list[RunningPeer]
+HOSTILE = '"><img src=x onerror=alert(1)> {name} %(x)s'
+
+
+@pytest.fixture(scope="module")
+def street() -> Iterator[Friends]:
+    with friends(3) as running:
+        yield running
+
+
+@pytest.fixture
+def trip(street: Friends) -> str:
+    return found_circle(*street, name="Lake", is_private=True)
+
+
+def submit(peer: RunningPeer, page: Response, label: str, **typed: str | None) -> Response:
+    """Send the first form with a button as a browser would. None leaves a field out."""
+    for action, body in re.findall(r'<form[^>]* action="(.*?)"(.*?)</form>', page.text, re.DOTALL):
+        if button := re.search(f"<button[^>]*>{label}<", body):
+            tags = re.findall("<input[^>]*>", body)
+            sent = [
+                tag for tag in tags if " checked" in tag or not re.search("checkbox|radio", tag)
+            ]
+            fields = re.findall(r'name="([\w-]+)" value="(.*?)"', "".join([*sent, button[0]]))
+            for name, options in re.findall(r'<select[^>]* name="(\w+)"(.*?)</select>', body, re.S):
+                chosen = re.search(r'value="([^"]*)"[^>]* selected', options)
+                fields.append((name, chosen[1] if chosen else ""))
+            form = {name: html.unescape(text) for name, text in fields} | typed
+            return peer.post(
+                action, {name: text for name, text in form.items() if text is not None}
+            )
+    raise AssertionError(f"no button {label}")
+
+
+def follow(peer: RunningPeer, page: Response, label: str) -> Response:
+    link = re.search(f'<a [^>]*href="([^"]*)"[^>]*>(?:<svg.*?</svg>)?{label}<', page.text)
+    assert link, f"no link {label}"
+    return peer.get(html.unescape(link[1]))
+
+
+def field(kind: str, peer: RunningPeer) -> str:
+    return f"{kind}-{segment_of(peer.id)}"
+
+
+def test_a_bill_is_one_form_and_shows_wherever_people_look(street: Friends, trip: str) -> None:
+    ana, bea, _cy = street
+    home = f"/circles/{segment_of(trip)}"
+    assert "Expenses" not in text_of(bea.get(home))
+    assert "No bills yet" in text_of(bea.get(expenses_path(trip)))
+    form = submit(ana, ana.get(home), "<svg[^>]*><use[^>]*></svg>Split a bill", circle=trip)
+    overview = text_of(submit(ana, form, "Save", amount="90", note=HOSTILE))
+    assert "You get back 60.00 EUR" in overview
+    assert f"Today {HOSTILE} You paid 90.00 60.00 you lent" in overview
+    before = written(ana)
+    assert "You get back 60.00 EUR" in text_of(submit(ana, form, "Save", amount="90", note=HOSTILE))
+    assert written(ana) == before
+
+    circle_page = bea.get(home)
+    assert "Expenses You owe 30.00 EUR" in text_of(circle_page)
+    assert 'id="circle-accounts"' not in circle_page.text
+    assert "You owe Ana 30.00 EUR" in text_of(bea.get(expenses_path(trip)))
+    chat = bea.get(re.findall(r'href="(/groups/[\w-]+)', circle_page.text)[0])
+    assert f"{HOSTILE} Ana paid 90.00 EUR 30.00 your share" in text_of(chat)
+    for path in ("/", "/private", "/search?q=onerror", "/search?q=Update", "/activity"):
+        page = bea.get(path)
+        assert "Update Lichen" not in text_of(page), path
+        assert "<img src=x" not in page.text, path
+
+
+def test_one_form_can_send_several_bills(street: Friends, trip: str) -> None:
+    """The outbox sends what was typed into one page while its phone was offline."""
+    ana, bea, cy = street
+    form = ana.get(f"{expenses_path(trip)}/add")
+    submit(ana, form, "Save", amount="10", **{field("to", cy): None})
+    weights = {field("weight", ana): "", field("weight", bea): "1", field("weight", cy): "0,5"}
+    submit(ana, form, "Save", amount="30", split="shares", **weights)
+    exact = {field("amount", ana): "3,000", field("amount", cy): "800", "split": "amounts"}
+    submit(ana, form, "Save", amount="¥3,800", currency="JPY", payer=segment_of(bea.id), **exact)
+    assert balances(cy, trip) == {ana.id: 35, bea.id: -25, cy.id: -10}
+    assert balances(cy, trip, "JPY") == {ana.id: -3000, bea.id: 3800, cy.id: -800}
+    overview = text_of(ana.get(expenses_path(trip)))
+    for shown in ("You get back 35.00 EUR", "You owe Bea 3,000 JPY", "Bea paid 3,800 JPY"):
+        assert shown in overview
+    chat = re.findall(r'href="(/groups/[\w-]+)', cy.get(f"/circles/{segment_of(trip)}").text)[0]
+    assert "Bea paid 3,800 JPY" in text_of(cy.get(chat))
+
+
+def test_a_refused_form_keeps_what_was_typed(street: Friends, trip: str) -> None:
+    ana, bea, _cy = street
+    form = ana.get(f"{expenses_path(trip)}/add")
+    nobody = {field("to", peer): None for peer in street}
+    assert "Choose who shares" in submit(ana, form, "Save", amount="5", **nobody).text
+    exact = {field("amount", bea): "80", "split": "amounts"}
+    refused = submit(ana, form, "Save", amount="86", note="Dinner", **exact)
+    assert refused.status == 400
+    assert "6.00 EUR is missing" in text_of(refused)
+    submit(ana, refused, "Save", **{field("amount", ana): "6"})
+    assert [(bill.note, bill.change) for bill in bea.call(ListBills(trip))] == [("Dinner", -80)]
+
+    asked = submit(
+        bea, bea.get(f"{expenses_path(trip)}/add"), "Save", amount="86", payer=segment_of(ana.id)
+    )
+    assert "Show “Dinner”" in text_of(asked)
+    assert len(bea.call(ListBills(trip))) == 1
+    for _tap in range(2):
+        submit(bea, asked, "Save a second bill")
+    assert len(bea.call(ListBills(trip))) == 2
+
+
+@pytest.mark.parametrize("split", ["people", "weights", "amounts"])
+def test_saving_an_untouched_bill_changes_nothing(street: Friends, trip: str, split: str) -> None:
+    ana, bea, cy = street
+    shares = {
+        "people": [bea.id, cy.id],
+        "weights": {ana.id: 2, cy.id: 1},
+        "amounts": {bea.id: "1000", cy.id: "234.50"},
+    }
+    bill = ana.call(CreateBill(trip, "-1234.50 EUR", "Deposit", **{split: shares[split]}))
+    before = written(ana)
+    page = submit(ana, ana.get(f"{expense_path(str(bill.key))}/edit"), "Save")
+    assert "You got a refund 1,234.50 EUR" in text_of(page)
+    assert written(ana) == before
+
+
+def test_the_page_of_a_bill_edits_objects_and_deletes(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    path = expense_path(str(ana.call(CreateBill(trip, "900 EUR", "Canoes")).key))
+    assert not re.search(">(Edit|Delete)<", bea.get(path).text)
+    objected = submit(bea, follow(bea, bea.get(path), "Object"), "Object", note="It was 90")
+    assert "You object. That share does not count. It was 90" in text_of(objected)
+    assert "Canoes disputed" in text_of(cy.get(expenses_path(trip)))
+
+    stale_form = follow(ana, ana.get(path), "Edit")
+    ana.call(EditBill(str(bea.call(ListBills(trip))[0].key), note="Kayaks"))
+    warned = submit(ana, stale_form, "Save", amount="90")
+    assert "changed meanwhile" in text_of(warned)
+    edited = text_of(submit(ana, warned, "Save"))
+    assert "Bea objects." in edited
+    assert re.search("History You changed it .* 90.00 EUR .* You entered it .* 900.00 EUR", edited)
+    submit(bea, objected, "Take the objection back")
+    assert balances(cy, trip) == {ana.id: 60, bea.id: -30, cy.id: -30}
+
+    deleted = submit(ana, ana.get(path), "Delete")
+    assert "This is deleted" in text_of(cy.get(path))
+    assert balances(cy, trip) == {}
+    submit(ana, deleted, "Bring it back")
+    assert balances(cy, trip)[ana.id] == 60
+
+
+def test_settling_up_with_somebody_who_has_left(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    ana.call(CreateBill(trip, "45 EUR", "Cabin", people=[bea.id]))
+    bea.call(CreateBill(trip, "12 EUR", "Taxi", people=[cy.id]))
+    cy.call(circles.Leave(trip))
+    until(lambda: cy.id not in bea.call(circles.GetCircle(trip)).members)
+    overview = bea.get(expenses_path(trip))
+    assert "You owe Ana 45.00 EUR Cy, who has left, owes you 12.00" in text_of(overview)
+    assert "Cy pays Bea Cy has left 12.00" in text_of(ana.get(f"{expenses_path(trip)}/settle"))
+    assert "You owe 12.00 EUR" in text_of(cy.get(f"/circles/{segment_of(trip)}"))
+
+    plan = follow(bea, overview, "Settle up")
+    plan = submit(bea, follow(bea, plan, "Other amount"), "Save", amount="20")
+    assert "You pay 25.00 EUR to Ana" in text_of(plan)
+    plan_of_ana = ana.get(f"{expenses_path(trip)}/settle")
+    for _tap in range(2):
+        submit(bea, plan, "I have paid")
+    submit(ana, plan_of_ana, "Received")
+    assert balances(ana, trip) == {bea.id: 12, cy.id: -12}
+    assert "Everybody is even" in text_of(submit(bea, follow(bea, plan, "Forgive"), "Save"))
+    assert "Bea forgave Cy 12.00" in text_of(ana.get(expenses_path(trip)))
+
+
+def test_an_equal_payment_asks_and_then_counts_once(street: Friends, trip: str) -> None:
+    ana, bea, _cy = street
+    ana.call(PayBack(trip, payer=bea.id, amount="5 EUR"))
+    form = bea.get(f"{expenses_path(trip)}/pay")
+    asked = submit(bea, form, "Save", amount="5", person=segment_of(ana.id))
+    assert "An equal payment is entered already" in text_of(asked)
+    for _tap in range(2):
+        submit(bea, asked, "Save a second payment")
+    assert balances(ana, trip) == {ana.id: -10, bea.id: 10}
+
+
+def test_the_overview_lists_older_bills_on_further_pages(street: Friends, trip: str) -> None:
+    ana = street[0]
+    for day in range(1, 32):
+        ana.call(CreateBill(trip, "3 EUR", f"Day {day}.", date=f"2024-01-{day:02}"))
+    first_page = ana.get(expenses_path(trip))
+    assert "Day 31." in first_page.text
+    assert "Day 1." not in first_page.text
+    assert re.findall(r"Day \d+\.", follow(ana, first_page, "Older bills").text) == ["Day 1."]
