@@ -38,13 +38,12 @@ def test_split_agree_and_pay_back(open_window: OpenWindow, make_web_peer: MakeWe
     neighbour = open_window(bea, viewport=NARROW)
     page = neighbour.page
     home = f"/circles/{segment_of(lane)}"
+    split_form = f"/market/circles/{segment_of(lane)}/split"
 
-    neighbour.go(f"/market/circles/{segment_of(lane)}/split")
+    neighbour.go(split_form)
     audit_page(page)
     neighbour.go(home)
-    payer.go(home)
-    payer.page.locator(".plus-menu > summary").click()
-    payer.page.get_by_role("button", name="Split a bill").click()
+    payer.go(split_form)
     payer.page.get_by_label("I paid").fill("86€00")
     payer.page.get_by_label("What for").fill(ODD)
     payer.page.get_by_label("What for").press("Enter")
@@ -86,3 +85,8 @@ def test_split_agree_and_pay_back(open_window: OpenWindow, make_web_peer: MakeWe
     payer.go(home)
     payer.page.get_by_role("button", name="paid you back 43 EUR").click()
     expect(payer.page.get_by_role("heading", name="Your balance: 0 EUR")).to_be_visible()
+    for step in ("Statement", "Limits and leaving", "Split a bill"):
+        creditor.go(f"/market/accounts/{segment_of(account)}")
+        creditor.page.get_by_role("link", name=step).click()
+        expect(creditor.page.get_by_role("heading", name=step)).to_be_visible()
+        audit_page(creditor.page)

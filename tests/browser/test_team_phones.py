@@ -7,6 +7,7 @@ import pytest
 from local_sites import join, open_site
 from playwright.sync_api import Browser, expect
 
+from lichen.node.interface.paths import segment_of
 from windows import NARROW, MakeWebPeer, new_context
 
 pytestmark = pytest.mark.unix("Windows cannot host")
@@ -40,9 +41,7 @@ def test_phones_split_a_bill_and_see_no_issue_in_their_chat(
         bea.locator("main a[href^='/thread/']").click()
         expect(bea.get_by_text("This is part of a repository")).to_be_visible()
 
-        bea.goto(site)
-        bea.locator(".plus-menu > summary").click()
-        bea.get_by_role("button", name="Split a bill").click()
+        bea.goto(f"{site}/market/circles/{segment_of(circle)}/split")
         bea.get_by_label("I paid").fill("86€50")
         bea.get_by_label("What for").fill("Flour")
         bea.get_by_role("button", name="Send", exact=True).click()

@@ -137,7 +137,7 @@ def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Pla
         assert "a correction from 2 h to 2 h 20 min" in (await site.get("/activity")).text
         assert await ada.ask("correct", paid, amount="140m") == {"id": again, "state": "confirmed"}
         assert await ada.balance(account) == "-140"
-        page = (await site.get(f"/market/accounts/{segment_of(account)}")).text
+        page = (await site.get(f"/market/accounts/{segment_of(account)}/statement")).text
         text = " ".join(re.sub("<[^>]*>", "", page).split())
         assert "Correction: Paint · By the receipt" in text
         assert text.count("corrected later") == 1
@@ -298,7 +298,7 @@ def test_pages_lead_from_a_proposal_through_a_dispute_to_a_correction(play: Play
         await meet(ada, bo)
         assert "Your turn" in (await site.get("/market/accounts")).text
         await site.post(entry, {"act": "dispute", "note": "Too few"})
-        page = (await site.get(path)).text
+        page = (await site.get(f"{path}/statement")).text
         assert all(text in page for text in ("&lt;b&gt;Quinces", "Too few", ">disputed<"))
         await site.post(entry, {"act": "confirm"})
         assert "You owe" in (await site.get(path)).text

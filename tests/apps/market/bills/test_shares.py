@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.apps.market.accounts import content
-from lichen.apps.market.accounts.debts import divide_debt
+from lichen.apps.market.accounts.payments import divide_debt
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.amounts import VALUE_MAX, Amount
 from lichen.apps.market.bills.rules import divide, proposed_limit
@@ -79,6 +79,12 @@ def test_an_entry_with_a_false_bill_is_an_ordinary_one(changes: dict[str, Any]) 
     assert folded(row(1, **changes)) == (1, [])
 
 
+@pytest.mark.parametrize("digest", [7, [], {}, "", "\ud800", "a" * 17])
+def test_a_share_stays_one_whatever_names_its_people(digest: Any) -> None:
+    share = row(1, bill=BILL | {"people": digest})
+    assert folded(share) == (1, [share.key])
+
+
 def test_only_the_first_share_of_a_person_belongs_to_the_bill() -> None:
     rows = [row(1), row(2), row(3, amount="43", bill=BILL | {"shares": 2})]
     for order in permutations([*rows, rows[0]]):
@@ -87,9 +93,9 @@ def test_only_the_first_share_of_a_person_belongs_to_the_bill() -> None:
 
 @given(st.lists(st.tuples(st.integers(-50, 50), st.integers(-50, 50)), max_size=5))
 def test_a_debt_is_divided_fully_and_overpays_nobody(others: list[tuple[int, int]]) -> None:
-    claims: Any = {n: Decimal(claim) for n, (claim, _) in enumerate(others)}
-    between: Any = {n: Decimal(owed) for n, (_, owed) in enumerate(others)}
-    debt = max(sum(claims.values()), Decimal(0))
+    claims: Any = {n: claim for n, (claim, _) in enumerate(others)}
+    between: Any = {n: owed for n, (_, owed) in enumerate(others)}
+    debt = max(sum(claims.values()), 0)
     parts = divide_debt(debt, claims, between)
     assert sum(parts.values()) == debt
     assert all(0 < part <= claims[feed] for feed, part in parts.items())

@@ -469,3 +469,71 @@ def test_the_accounts_of_a_circle_are_told_apart(new_street: Street) -> None:
     move: Any = ana.call("lichen.previewMove", {"private": True})
     names = {each["name"] for each in move["tasks"] if each["kind"] == "account"}
     assert names == {"Mill Lane (EUR)", "Mill Lane (h)"}
+
+
+def test_a_bill_among_other_people_is_no_repeat(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    taxi = ("market", "account", "split", "30 EUR", "Taxi", bea.id, "--circle", lane, "--json")
+    first = json.loads(ana.run(*taxi).stdout)
+    second = json.loads(ana.run(*taxi, cy.id, "--without-me").stdout)
+    assert not second["isRepeated"]
+    assert [each.amount for each in statement(bea, first["account"]).waiting] == [15, 15]
+    for people, is_without_owner in (([bea.id], False), ([cy.id, bea.id], True)):
+        again = SplitBill("30", "Taxi", lane, people=people, without_owner=is_without_owner)
+        assert ana.call(again).is_repeated
+    with refused("other details"):
+        ana.call(replace(again, id=first["id"]))
+
+
+def test_a_bill_without_its_author_names_a_share_that_is_left_out(
+    street: Street, lane: str
+) -> None:
+    ana, bea, cy = street
+    account = ana.call(accounts.ProposeAccount("100 EUR", circle=lane)).id
+    cy.call(accounts.LeaveAccount(account))
+    request = SplitBill("30", "Taxi", lane, people=[bea.id, cy.id], without_owner=True)
+    share = share_of(bea, ana.call(request))
+    bea.call(accounts.ConfirmEntry(share, limit="100"))
+    assert "1 has confirmed · Not every share was sent" in text_of(ana.get(bill_path(share)))
+    assert not ana.call(SplitBill("30", "Taxi", lane, people=[bea.id], dry_run=True)).is_repeated
+
+    cy.call(accounts.AgreeToAccount(account, "100"))
+    completed = ana.call(request)
+    assert [each.person for each in completed.shares] == [bea.id, cy.id]
+    cy.call(accounts.ConfirmEntry(share_of(cy, completed)))
+    assert "All shares are confirmed" in text_of(ana.get(bill_path(share)))
+
+
+def test_a_bill_of_an_older_version_is_not_called_complete_on_a_guess(
+    street: Street, lane: str
+) -> None:
+    ana, bea, cy = street
+    account: Any = ana.call(accounts.ProposeAccount("100 EUR", circle=lane)).id
+    bill = content.encode_bill("old", Decimal(30), 2)
+    entry = content.encode_entry(
+        account, "EUR", bea.id, ana.id, Decimal(15), note="Taxi", bill=bill
+    )
+    share = ana.publish({**entry, "recps": [ana.call(GetCircle(lane)).group]}).key
+    bea.call(accounts.ConfirmEntry(share, limit="100"))
+    assert "1 has confirmed</h2>" in ana.get(bill_path(share)).text
+    request = SplitBill("30", "Taxi", lane, people=[bea.id, cy.id], without_owner=True, id="old")
+    assert [each.person for each in ana.call(request).shares] == [bea.id, cy.id]
+
+
+def test_nobody_bears_the_rest_of_a_total_that_was_wrong(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    request = SplitBill("900 EUR", "Dinner", lane)
+    split = ana.call(request)
+    page = bill_path(share_of(bea, split))
+    for debtor in (bea, cy):
+        debtor.call(accounts.ConfirmEntry(share_of(debtor, split), limit="1000"))
+    assert "All shares are confirmed" in text_of(ana.get(page))
+    assert "bears the rest 300 EUR" in text_of(ana.get(page))
+    for debtor in (bea, cy):
+        correction = ana.call(accounts.CorrectEntry(share_of(debtor, split), "30")).id
+        debtor.call(accounts.ConfirmEntry(correction))
+    shown = text_of(ana.get(page))
+    assert "bears the rest" not in shown
+    assert "The total of 900 EUR is as it was first entered." in shown
+    assert "2 shares are corrected" in text_of(bea.get(chat_of(bea, lane)))
+    assert [each.amount for each in ana.call(request).shares] == [30, 30]

@@ -161,7 +161,7 @@ class Repay(Change[Booked]):
 
     METHOD = "market.accounts.repay"
     amount: str | ExactAmount = ""
-    """By default what the owner owes that person."""
+    """By default what ``toPay`` in the statement proposes for that person."""
     note: str = ""
     person: str = ""
     """Who got it; required if the owner owes several people."""

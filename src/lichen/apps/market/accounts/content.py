@@ -4,8 +4,10 @@ A message with an invalid number, unit or id is ignored entirely, so that all pe
 """
 
 import re
+from collections.abc import Collection
 from decimal import Decimal
 from functools import lru_cache
+from hashlib import sha256
 
 from lichen.apps.market.amounts import SCALE, encode_value, read_amount
 from lichen.feed.canonical import JsonValue
@@ -21,6 +23,7 @@ LINE_CHARACTERS_MAX = 200
 SHARES_MAX = 200
 """The most people among whom a bill is split: the largest circle."""
 BILL_ID = re.compile(r"[A-Za-z0-9_-]{1,64}")
+_PEOPLE_DIGEST = re.compile(r"[0-9a-f]{16}")
 
 Content = dict[str, JsonValue]
 
@@ -63,9 +66,21 @@ def parse_bill(content: Content, amount: int) -> tuple[str, int, int] | None:
     return (id_, total, shares) if 0 <= total // shares - amount < SCALE else None
 
 
-def encode_bill(id_: str, total: Decimal, shares: int) -> Content:
-    """Return the member ``bill``, which makes an entry a share."""
-    return {"id": id_, "total": encode_value(total), "shares": shares}
+def people_digest(people: Collection[FeedId]) -> str:
+    """Return a short hash of those who share a bill, whose ids would not fit into each share."""
+    return sha256(" ".join(sorted(people)).encode()).hexdigest()[:16]
+
+
+def parse_people_digest(content: Content) -> str | None:
+    """Return the ``people_digest`` of an entry's bill. Older versions write none."""
+    bill = content.get("bill")
+    digest = bill.get("people") if isinstance(bill, dict) else None
+    return digest if isinstance(digest, str) and _PEOPLE_DIGEST.fullmatch(digest) else None
+
+
+def encode_bill(id_: str, total: Decimal, shares: int, digest: str | None = None) -> Content:
+    """Return the member ``bill``, which makes an entry a share. ``digest`` is ``people_digest``."""
+    return _without_empty(id=id_, total=encode_value(total), shares=shares, people=digest)
 
 
 def encode_account(

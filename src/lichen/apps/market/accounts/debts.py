@@ -1,46 +1,69 @@
-"""What the owner could pay back, and to whom. Call these functions in a thread.
+"""What the owner should pay back and get back. Call these functions in a thread.
 
-An account has one balance for each person, and anybody can be paid. Only those who are owed
-something are suggested, so that no money has to be passed on. Among them, whoever paid for the
-owner comes first.
+They read the totals of an account, and ``payments.py`` decides who pays whom.
 """
 
 from collections import Counter
 from collections.abc import Mapping
 from decimal import Decimal
-from typing import Any
+from typing import Any, NamedTuple
 
+from lichen.apps.market.accounts.payments import Books, plan_of
 from lichen.apps.market.accounts.queries import own_hindered
-from lichen.apps.market.accounts.rules import ZERO, Account, added_up
-from lichen.apps.market.amounts import amount_of
-from lichen.sdk import FeedId, Peer, as_list
+from lichen.apps.market.accounts.rules import Account, added_up
+from lichen.apps.market.amounts import SCALE, amount_of
+from lichen.apps.market.settling import Pair, Turn
+from lichen.sdk import FeedId, Peer
 from lichen.words import N_
 
 NOTE = N_("Paid back")
 
-# The shares of the owner's own bills are no repayments. The index needs its own condition.
+# Older versions mark no repayments, so any entry that raises its author's balance may be one,
+# unless it is the share of a bill. The index needs its own condition.
 _ENTERED = """
-SELECT payer, sum(amount) FROM market_entries
-WHERE book = ?1 AND author = ?2 AND state < 2 AND state = 0 AND payee = ?2
-AND NOT EXISTS (SELECT 1 FROM market_shares WHERE entry = key) GROUP BY payer
+SELECT author, payer, sum(amount) FROM market_entries INDEXED BY market_entries_open
+WHERE book = ? AND state < 2 AND state = 0 AND payee = author
+AND NOT EXISTS (SELECT 1 FROM market_shares WHERE entry = key) GROUP BY author, payer
 """
 _WAITING = """
 SELECT ifnull(sum(amount), 0) FROM market_entries
 WHERE book = ? AND author = ? AND state < 2 AND state = 0 AND is_repayment
 """
-_CONFIRMED = """
-SELECT payer, payee, sum(amount) FROM market_entries WHERE book = ?1 AND state = 3
-AND (payer IN (SELECT value FROM json_each(?2)) OR payee IN (SELECT value FROM json_each(?2)))
-GROUP BY payer, payee
+_PAIRS = """
+SELECT payer, payee, total, dealt_ms FROM market_pairs WHERE book = ?
+ORDER BY dealt_ms DESC, payee, payer
 """
 
 
-def unpaid(peer: Peer, account: Account) -> Decimal:
-    """Return the owner's debt, less the repayments that wait for a confirmation."""
-    debt = -account.balances.get(peer.id, ZERO)
-    if debt > 0:
-        debt -= amount_of(sum(_entered(peer, account).values()), account.unit).value
-    return max(debt, ZERO)
+class OwnPayments(NamedTuple):
+    """The owner's part in settling an account, without the repayments that are entered already."""
+
+    to_pay: dict[FeedId, Decimal]
+    """By recipient, the likeliest first. It can exceed the owner's debt if somebody has left."""
+    to_get: dict[FeedId, Decimal]
+
+
+def own_payments(peer: Peer, account: Account) -> OwnPayments:
+    """Return whom the owner should pay, and who should pay the owner."""
+    payments = OwnPayments({}, {})
+    # The plan names a person by their newest key, which may not hold their balance yet.
+    if peer.id not in account.traders or peer.id in account.carried:
+        return payments
+    own_key = account.replaced.get(peer.id, peer.id)
+    for (debtor, creditor), thousandths in plan_of(_books_of(peer, account)).items():
+        amount = amount_of(thousandths, account.unit).value
+        if debtor == own_key:
+            payments.to_pay[FeedId(creditor)] = amount
+        elif creditor == own_key:
+            payments.to_get[FeedId(debtor)] = amount
+    return payments
+
+
+def repayable(account: Account, to_pay: Mapping[FeedId, Decimal]) -> dict[FeedId, Decimal]:
+    """Return those of the owner's payments that the owner can enter."""
+    # A new key is suggested in place of the old one even before it has agreed to the account.
+    can_confirm = set(filter(account.can_ask, account.traders))
+    return {feed: amount for feed, amount in to_pay.items() if feed in can_confirm}
 
 
 def repaying(peer: Peer, account: Account) -> Decimal:
@@ -51,56 +74,34 @@ def repaying(peer: Peer, account: Account) -> Decimal:
     return amount_of(rows[0][0], account.unit).value - stuck
 
 
-def repayable(peer: Peer, account: Account) -> dict[FeedId, Decimal]:
-    """Return the debts whose repayment the owner can enter."""
-    # A new key is suggested in place of the old one even before it has agreed to the account.
-    can_confirm = set(filter(account.can_ask, account.traders))
-    return {feed: part for feed, part in debts_of(peer, account).items() if feed in can_confirm}
+def _books_of(peer: Peer, account: Account) -> Books:
+    def pair_of(first: FeedId, second: FeedId) -> Pair:
+        return account.replaced.get(first, first), account.replaced.get(second, second)
 
+    received: Counter[Pair] = Counter()
+    turns = []
+    pairs: list[Any] = peer.private.views.read(_PAIRS, (account.book,))
+    for payer, payee, total, dealt_ms in pairs:
+        debtor, creditor = pair_of(payer, payee)
+        received[debtor, creditor] += total
+        if dealt_ms is not None:
+            turns.append(Turn(payer=creditor, sharers=(debtor,)))
 
-def debts_of(peer: Peer, account: Account) -> dict[FeedId, Decimal]:
-    """Return how the owner's unpaid debt is best divided, the likeliest person first."""
-    debt = unpaid(peer, account)
-    if not debt:
-        return {}
-    paid: Counter[FeedId] = Counter(_entered(peer, account))
-    between: Counter[FeedId] = Counter()
-    own = account.keys_of(peer.id)
-    rows: list[Any] = peer.private.views.read(_CONFIRMED, (account.book, as_list(own)))
-    for payer, payee, total in rows:
-        other, change = (payee, total) if payer in own else (payer, -total)
-        between[other] += change
+    waiting: Counter[Pair] = Counter()
+    entered: list[Any] = peer.private.views.read(_ENTERED, (account.book,))
+    for author, recipient, total in entered:
+        # Nobody can confirm the entry of a key whose balance has been taken over.
+        if author not in account.carried:
+            waiting[pair_of(author, recipient)] += total
 
-    def by_person(thousandths: Counter[FeedId]) -> dict[FeedId, Decimal]:
-        values = {f: amount_of(each, account.unit).value for f, each in thousandths.items()}
-        return added_up(values, account.replaced)
-
-    between.subtract(paid)
-    entered = by_person(paid)
     balances = added_up(account.balances, account.replaced)
-    claims = {f: each - entered.get(f, ZERO) for f, each in balances.items() if f != peer.id}
-    return divide_debt(debt, claims, by_person(between))
-
-
-def divide_debt(
-    debt: Decimal, claims: Mapping[FeedId, Decimal], between: Mapping[FeedId, Decimal]
-) -> dict[FeedId, Decimal]:
-    """Divide a debt so that nobody gets more than their claim, which is their balance.
-
-    Each first gets what the entries ``between`` them and the debtor add up to.
-    """
-    owed = [feed for feed in claims if claims[feed] > 0]
-    owed.sort(key=lambda feed: (-max(between.get(feed, ZERO), ZERO), -claims[feed]))
-    parts = dict.fromkeys(owed, ZERO)
-    for most in (between, claims):
-        for feed in owed:
-            room = min(most.get(feed, ZERO), claims[feed]) - parts[feed]
-            more = max(min(room, debt), ZERO)
-            parts[feed] += more
-            debt -= more
-    return {feed: part for feed, part in parts.items() if part}
-
-
-def _entered(peer: Peer, account: Account) -> dict[FeedId, int]:
-    rows: list[Any] = peer.private.views.read(_ENTERED, (account.book, peer.id))
-    return dict(rows)
+    heirs = account.to_carry.values()
+    present = {feed for feed in account.people if account.has(feed) or feed in heirs}
+    return Books(
+        balances={person: int(balance * SCALE) for person, balance in balances.items()},
+        received=received,
+        waiting=waiting,
+        turns=turns,
+        # Without the minutes nobody is known to take part, nor to have left.
+        present=set(balances) if account.lacks_minutes else present,
+    )

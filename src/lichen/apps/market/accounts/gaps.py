@@ -14,7 +14,7 @@ from itertools import islice
 from msgspec.structs import replace
 
 from lichen.appkit.loops import app_loop
-from lichen.apps.market.accounts import old_keys, queries
+from lichen.apps.market.accounts import debts, old_keys, queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.view import DealsView, sql_for
@@ -59,8 +59,9 @@ async def open_statement(
     others = [feed for feed in account.balances if feed != peer.id and account.can_ask(feed)]
     gaps = await asyncio.to_thread(gaps_of, peer, account)
     gaps += await asyncio.to_thread(_asked_for, peer, "unanswered", account, others, peer.id)
-    creditors = await old_keys.replaced_creditors(peer, account)
-    return replace(statement, gaps=gaps, replaced_creditors=creditors)
+    to_pay, to_get = await asyncio.to_thread(debts.own_payments, peer, account)
+    creditors = await old_keys.replaced_creditors(peer, account, to_pay)
+    return replace(statement, gaps=gaps, replaced_creditors=creditors, to_pay=to_pay, to_get=to_get)
 
 
 def gaps_of(peer: Peer, account: Account) -> list[Gap]:

@@ -7,6 +7,7 @@ undone, so it moves no balance.
 """
 
 import asyncio
+from collections.abc import Collection
 from decimal import Decimal
 
 from lichen.appkit.own_circles import own_earlier_keys
@@ -81,15 +82,26 @@ def leaves_balances_behind(peer: Peer, circle: Circle) -> bool:
     return any(stranded_keys(peer, account) for account in accounts)
 
 
-async def replaced_creditors(peer: Peer, account: Account) -> list[ReplacedCreditor]:
-    """Return the replaced keys of those whom the owner could pay back; none without a debt."""
-    if account.circle is None or account.balances.get(peer.id, 0) >= 0:
+async def replaced_creditors(
+    peer: Peer, account: Account, recipients: Collection[FeedId]
+) -> list[ReplacedCreditor]:
+    """Return the replaced keys of those whom the owner could pay back.
+
+    These are the ``recipients`` of the owner's proposed payments, and with a debt all creditors.
+    """
+    has_debt = account.balances.get(peer.id, 0) < 0
+    if account.circle is None or not (has_debt or recipients):
         return []
+
+    def could_be_paid(old: FeedId) -> bool:
+        is_creditor = account.balances[account.holder_of(old)] > 0
+        return (has_debt and is_creditor) or account.replaced.get(old, old) in recipients
+
     stranded = await asyncio.to_thread(stranded_keys, peer, account)
     creditors = [
         (old, new)
         for old, new in (account.carried | account.to_carry | stranded).items()
-        if account.balances[account.holder_of(old)] > 0 and peer.id not in (old, new)
+        if could_be_paid(old) and peer.id not in (old, new)
     ]
     if not creditors:
         return []

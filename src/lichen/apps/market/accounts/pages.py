@@ -1,4 +1,4 @@
-"""The pages of accounts: the list, a circle's section, a new account, a statement, a payment."""
+"""The pages of accounts: the list, a circle's section, a new account, an account, a payment."""
 
 import asyncio
 from collections.abc import Container, Iterable
@@ -135,8 +135,24 @@ async def propose(visit: Visit) -> Answer:
     return Moved(account_path(key))
 
 
-async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
-    """Show the balances, the open entries and a page of the statement."""
+async def show_account(visit: Visit) -> Answer:
+    """Show the owner's balance and what to do, or with ``after`` a page of the statement."""
+    template = "statement" if visit.query.get("after") else "account"
+    return await _render_account(visit, template)
+
+
+async def show_statement(visit: Visit) -> Answer:
+    """Show a page of an account's entries."""
+    return await _render_account(visit, "statement")
+
+
+async def show_limits(visit: Visit) -> Answer:
+    """Show everybody's limit, and the form to change the owner's or to leave."""
+    return await _render_account(visit, "limits")
+
+
+async def _render_account(visit: Visit, template: str, error: ApiError | None = None) -> Shown:
+    """Return a page of an account. All have the same data, which scripts read as JSON."""
     statement = await _statement(visit, visit.path["account"])
     account = statement.account
     version = _version(visit, statement)
@@ -152,21 +168,21 @@ async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
     old_balance = await asyncio.to_thread(old_keys.own_old_balance, visit.peer, account)
     data["old_debt"] = max(-old_balance, rules.ZERO)
     data["old_credit"] = max(old_balance, rules.ZERO)
-    data["repayable"] = await asyncio.to_thread(debts.repayable, visit.peer, account)
+    data["repayable"] = repayable = debts.repayable(account, statement.to_pay)
     data["repaying"] = await asyncio.to_thread(debts.repaying, visit.peer, account)
     data["pending"] = await asyncio.to_thread(queries.expected_change, visit.peer, account)
     people = statement.named
-    suggested = await _repayment(visit, account) if "repay" in visit.query else {}
+    suggested = _repayment(visit, account, repayable) if "repay" in visit.query else {}
     data["is_repaying"] = is_repaying = bool(suggested) or visit.form.get("act") == "repay"
     draft = draft_of(visit, "repayment" if is_repaying else "entry", account.id)
     data["typed"] = {**suggested, **draft.fields, **visit.form}
     unknown = {*people} - visit.peer.known() if account.is_request else ()
-    return await render(visit, "accounts/statement", people, error, draft, unknown, account, **data)
+    name = f"accounts/{template}"
+    return await render(visit, name, people, error, draft, unknown, account, **data)
 
 
-async def _repayment(visit: Visit, account: rules.Account) -> dict[str, str]:
+def _repayment(visit: Visit, account: rules.Account, owed: dict[FeedId, Decimal]) -> dict[str, str]:
     """Return the fields of an entry that pays a debt back, if possible to the person named."""
-    owed = await asyncio.to_thread(debts.repayable, visit.peer, account)
     if not owed:
         return {}
     person = min(owed, key=lambda feed: segment_of(feed) != visit.query["repay"])
@@ -197,7 +213,8 @@ async def change_account(visit: Visit) -> Answer:
             limit = None if act == "leave" else read(form.get("limit", ""))
             await actions.set_limit(peer, account.id, limit)
     except ApiError as error:
-        return await show_statement(visit, error)
+        is_about_limits = act in {"agree", "leave"} and account.has(peer.id)
+        return await _render_account(visit, "limits" if is_about_limits else "account", error)
     return Moved(account_path(account.id))
 
 
@@ -361,7 +378,9 @@ PAGES = everyday(
     Page("/market/accounts", show_list),
     Page("/market/accounts/new", show_new),
     Page("/market/accounts/new", keeping_draft(propose), "POST"),
-    Page("/market/accounts/{account}", show_statement),
+    Page("/market/accounts/{account}", show_account),
+    Page("/market/accounts/{account}/statement", show_statement),
+    Page("/market/accounts/{account}/limits", show_limits),
     Page("/market/accounts/{account}", keeping_draft(change_account), "POST"),
     Page("/market/entries/{entry}", show_entry),
     Page("/market/entries/{entry}", keeping_draft(answer_entry), "POST"),

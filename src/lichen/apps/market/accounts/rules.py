@@ -228,7 +228,7 @@ class Hindrance(Struct, frozen=True):
 
 
 class Gap(Struct, frozen=True):
-    """Why members' balances may differ: ``block``, ``missing``, ``unanswered`` or ``left``.
+    """What balances may lack: ``block``, ``missing``, ``unanswered`` or ``left``.
 
     The account of a circle has ``outside`` instead of ``left``, and may have ``minutes``.
     ``key`` means that the owner lacks the newest key of the circle.
@@ -290,7 +290,27 @@ class Statement(Struct, frozen=True):
     bills: list[OpenBill] = []
     """The newest bills that somebody has not confirmed."""
     replaced_creditors: list[ReplacedCreditor] = field(default=[], name="replacedCreditors")
-    """Empty unless the owner has a debt."""
+    """Empty unless the owner has something to pay."""
+    to_pay: dict[FeedId, Decimal] = field(default={}, name="toPay")
+    """Whom the owner should pay back, beyond the repayments that are entered already."""
+    to_get: dict[FeedId, Decimal] = field(default={}, name="toGet")
+    """Who should pay the owner back, likewise."""
+
+    def to_check(self, owner: FeedId) -> list[Entry]:
+        """Return the entries of this page that need attention, although ``waiting`` lacks them.
+
+        These may need a correction, or are open with an earlier key of the owner.
+        """
+        corrected = {entry.corrects for entry in self.entries if entry.state != "withdrawn"}
+
+        def needs_attention(entry: Entry) -> bool:
+            if entry.state == "claimed":
+                return owner in map(self.account.replaced.get, (entry.payer, entry.payee))
+            if entry.is_withdrawn_late and entry.id not in corrected:
+                return True
+            return entry.state == "confirmed" and entry.id in self.advice
+
+        return [*filter(needs_attention, self.entries)]
 
     @property
     def named(self) -> list[FeedId]:
@@ -298,7 +318,8 @@ class Statement(Struct, frozen=True):
         entries = (*self.entries, *self.waiting)
         people = (feed for each in entries for feed in (each.payer, each.payee))
         authors = (each.author for each in self.bills)
-        return [*dict.fromkeys([self.account.author, *self.account.balances, *people, *authors])]
+        members = (self.account.author, *self.account.balances, *self.to_pay, *self.to_get)
+        return [*dict.fromkeys([*members, *people, *authors])]
 
 
 def is_opened_for(circle: Circle, group: str | None, author: FeedId) -> bool:

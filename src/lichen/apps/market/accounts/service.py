@@ -91,7 +91,7 @@ async def _record(peer: Peer, request: api.EntryRequest) -> api.Booked:
 async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
     async with peer.lock("market.repay"):  # or two calls would both find the debt unpaid
         account = await queries.open_account(peer, request.id)
-        owed = await asyncio.to_thread(debts.debts_of, peer, account)
+        owed = (await asyncio.to_thread(debts.own_payments, peer, account)).to_pay
         if not owed:
             raise await asyncio.to_thread(_nothing_to_repay, peer, account)
         if not request.person and len(owed) > 1:
@@ -102,11 +102,12 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
         elif person in owed:
             amount = owed[person]
         else:
-            raise ApiError("usage", N_("You owe this person nothing. Say how much you paid."))
+            reason = N_("No payment to this person is proposed. Say how much you paid.")
+            raise ApiError("usage", reason)
         words = words_for(language_or_english(request.language))
         note = request.note or words.translate(debts.NOTE)
         others_open = await asyncio.to_thread(queries.expected_change, peer, account)
-        creditors = await old_keys.replaced_creditors(peer, account)
+        creditors = await old_keys.replaced_creditors(peer, account, owed)
         replaced = [creditor for creditor in creditors if person in (creditor.old, creditor.new)]
         if replaced and person not in account.traders:
             raise ApiError("refused", describe_replaced_creditor(replaced[-1]))

@@ -5,7 +5,10 @@ unit or from an outsider ends up in a book that belongs to no account, so the fo
 the account. An entry is inserted once and its state only rises. A trigger adds it to the totals
 when it is confirmed, which happens at most once. Sequences show what an author knew when signing;
 they and ``total`` affect advice, never a balance. Nor do ``bill`` and ``repayment``, which
-only decide how an entry is shown.
+decide how an entry is shown, and which repayments are proposed.
+
+``market_pairs`` has the total of each payer and payee, so that proposing repayments reads no
+confirmed entries. Its ``dealt_ms`` is the time of their newest entry that is no repayment, or NULL.
 """
 
 from collections.abc import Sequence
@@ -25,6 +28,7 @@ from lichen.apps.market.accounts.content import (
     Content,
     parse_bill,
     parse_line,
+    parse_people_digest,
     parse_thousandths,
 )
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
@@ -46,6 +50,10 @@ _ADD_TO_TOTALS = f"""
     ON CONFLICT DO UPDATE SET total = total + excluded.total;
     INSERT INTO market_totals VALUES (new.book, new.payee, new.at_ms >> {PERIOD_BITS}, new.amount)
     ON CONFLICT DO UPDATE SET total = total + excluded.total;
+    INSERT INTO market_pairs
+    VALUES (new.book, new.payer, new.payee, new.amount, iif(new.is_repayment, NULL, new.at_ms))
+    ON CONFLICT DO UPDATE SET total = total + excluded.total,
+        dealt_ms = coalesce(max(dealt_ms, excluded.dealt_ms), dealt_ms, excluded.dealt_ms);
 """  # noqa: S608 (fixed texts)
 _SCHEMA = f"""
 CREATE TABLE market_accounts(
@@ -74,7 +82,8 @@ CREATE INDEX market_entries_repaid ON market_entries(payer) WHERE is_repayment A
 CREATE TABLE market_shares(
     author TEXT NOT NULL, bill TEXT NOT NULL, book TEXT NOT NULL, payer TEXT NOT NULL,
     entry TEXT NOT NULL UNIQUE, sequence INTEGER NOT NULL, total INTEGER NOT NULL,
-    shares INTEGER NOT NULL, PRIMARY KEY (author, bill, book, payer)) STRICT, WITHOUT ROWID;
+    shares INTEGER NOT NULL, people TEXT,
+    PRIMARY KEY (author, bill, book, payer)) STRICT, WITHOUT ROWID;
 CREATE TABLE market_answers(
     entry TEXT NOT NULL, book TEXT NOT NULL, author TEXT NOT NULL, confirms INTEGER NOT NULL,
     note TEXT NOT NULL, sequence INTEGER NOT NULL,
@@ -86,6 +95,9 @@ CREATE INDEX market_missing_by_book ON market_missing(book, author);
 CREATE TABLE market_totals(
     book TEXT NOT NULL, member TEXT NOT NULL, period INTEGER NOT NULL, total INTEGER NOT NULL,
     PRIMARY KEY (book, member, period)) STRICT, WITHOUT ROWID;
+CREATE TABLE market_pairs(
+    book TEXT NOT NULL, payer TEXT NOT NULL, payee TEXT NOT NULL, total INTEGER NOT NULL,
+    dealt_ms INTEGER, PRIMARY KEY (book, payer, payee)) STRICT, WITHOUT ROWID;
 CREATE TABLE market_group_names(
     group_id TEXT PRIMARY KEY, at_ms INTEGER NOT NULL, name TEXT NOT NULL) STRICT, WITHOUT ROWID;
 
@@ -126,8 +138,8 @@ FROM (VALUES {})
 # A bill has one share for each payer. A later one is an ordinary entry, and never looks like it.
 _ADD_SHARES = """
 INSERT INTO market_shares VALUES {} ON CONFLICT (author, bill, book, payer) DO UPDATE
-SET (entry, sequence, total, shares)
-    = (excluded.entry, excluded.sequence, excluded.total, excluded.shares)
+SET (entry, sequence, total, shares, people)
+    = (excluded.entry, excluded.sequence, excluded.total, excluded.shares, excluded.people)
 WHERE excluded.sequence < sequence
 """
 _SET_GROUP_NAME = """
@@ -144,7 +156,7 @@ class AccountsView:
 
     name = "market_accounts"
     title = N_("Accounts")
-    version = 7
+    version = 8
     types = TYPES | {"about"}
     visibilities = frozenset({Visibility.SHOWN, Visibility.SILENCED})
     """Removing somebody from a group must not change a balance."""
@@ -264,7 +276,8 @@ def _share(row: FoldRow, content: Content, book: str) -> _Values | None:
     if not (bill and is_plain and content["payee"] == row.author):
         return None
     id_, total, shares = bill
-    return row.author, id_, book, str(content["payer"]), row.key, row.sequence, total, shares
+    terms = total, shares, parse_people_digest(content)
+    return row.author, id_, book, str(content["payer"]), row.key, row.sequence, *terms
 
 
 def _answer(row: FoldRow, content: Content, book: str) -> _Values | None:

@@ -87,7 +87,9 @@ async def _open(peer: Peer, account: Account) -> Account:
 
 async def _enter(peer: Peer, plan: Plan) -> dict[FeedId, MsgId]:
     account, joining = actions.joined(peer, plan.account, plan.account.lowest_limit)
-    bill = content.encode_bill(plan.terms.id, plan.terms.total, plan.terms.shares)
+    bill = content.encode_bill(
+        plan.terms.id, plan.terms.total, plan.terms.shares, plan.people_digest
+    )
     shares = [
         content.encode_entry(
             account.id, account.unit, feed, peer.id, plan.share, note=plan.note, bill=bill

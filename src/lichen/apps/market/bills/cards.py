@@ -55,6 +55,15 @@ class Card(Hidden, frozen=True):
         asked = (self.now(each) for each in self.bill.shares if each.state != "withdrawn")
         return self.bill.terms.total - sum(asked, ZERO)
 
+    @property
+    def is_total_outdated(self) -> bool:
+        """Return whether every share is corrected, which is how a wrong total is put right.
+
+        The total itself cannot be corrected, so ``rest`` then means nothing.
+        """
+        asked = [share.id for share in self.bill.shares if share.state != "withdrawn"]
+        return bool(asked) and all(key in self.corrected for key in asked)
+
     def now(self, share: Entry) -> Decimal:
         """Return the amount of a share after its confirmed corrections."""
         return self.corrected.get(share.id, share.amount)
@@ -86,7 +95,7 @@ class Card(Hidden, frozen=True):
         count = Counter(each.state for each in bill.shares)
         if bill.open_shares:
             parts = [describe_open_shares(len(bill.open_shares), count["disputed"], words)]
-        elif count["withdrawn"] or bill.lacks_shares:
+        elif count["withdrawn"] or not bill.has_all_shares:
             confirmed = N_many("{n} has confirmed", "{n} have confirmed", count["confirmed"])
             parts = [words.translate(confirmed)]
         else:
@@ -94,6 +103,10 @@ class Card(Hidden, frozen=True):
         if n := count["withdrawn"]:
             parts.append(
                 words.translate(N_many("{n} share is withdrawn", "{n} shares are withdrawn", n))
+            )
+        if n := len(self.corrected):
+            parts.append(
+                words.translate(N_many("{n} share is corrected", "{n} shares are corrected", n))
             )
         if bill.lacks_shares:
             parts.append(words.gettext("Not every share was sent"))

@@ -80,11 +80,13 @@ async def _read(peer: Peer, key: MsgId | None) -> tuple[cards.Card, dict[str, ob
     card = await asyncio.to_thread(cards.read_card, peer, key) if key else None
     if card is None:
         raise ApiError("not-found", N_("This entry is not here."))
+    account = card.account
+    to_pay = (await asyncio.to_thread(debts.own_payments, peer, account)).to_pay
     return card, {
         "card": card,
-        "repayable": await asyncio.to_thread(debts.repayable, peer, card.bill.account),
-        "replaced_creditors": await old_keys.replaced_creditors(peer, card.bill.account),
-        "repaying": await asyncio.to_thread(debts.repaying, peer, card.bill.account),
+        "repayable": debts.repayable(account, to_pay),
+        "replaced_creditors": await old_keys.replaced_creditors(peer, account, to_pay),
+        "repaying": await asyncio.to_thread(debts.repaying, peer, account),
     }
 
 

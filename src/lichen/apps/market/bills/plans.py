@@ -32,10 +32,13 @@ class Plan(Hidden, frozen=True):
     account: Account
     """Its id is empty while it is still to be opened."""
     terms: BillTerms
+    people_digest: str
     note: str
     share: Decimal
     earlier: Bill | None
     """What an earlier attempt has entered."""
+    corrected: dict[MsgId, Decimal]
+    """The present amounts of those shares of ``earlier`` that were corrected."""
     twin: Bill | None
     """The newest equal bill of the last hour, if the request has a new id."""
     asked: list[FeedId]
@@ -49,7 +52,11 @@ class Plan(Hidden, frozen=True):
     def result(self, made: Mapping[FeedId, MsgId]) -> Split:
         """Return the bill, given the entries that were published for ``asked``."""
         earlier = self.earlier.shares if self.earlier else []
-        shares = [Share(e.payer, e.amount, e.id) for e in earlier if e.state != "withdrawn"]
+        shares = [
+            Share(entry.payer, self.corrected.get(entry.id, entry.amount), entry.id)
+            for entry in earlier
+            if entry.state != "withdrawn"
+        ]
         shares += [Share(feed, self.share, made.get(feed)) for feed in self.asked]
         return Split(
             id=self.terms.id,
@@ -101,9 +108,11 @@ def plan_for(peer: Peer, place: Place, request: SplitBill, now_ms: float) -> Pla
     return Plan(
         account=account,
         terms=terms,
+        people_digest=content.people_digest(people),
         note=note,
         share=share,
         earlier=earlier,
+        corrected=queries.corrected_shares(peer, earlier) if earlier else {},
         twin=None if earlier else equal,
         asked=asked,
         left_out=left_out,
@@ -138,9 +147,8 @@ def _is_same(bill: Bill, place: Place, total: Amount, note: str, people: list[Fe
     return (
         any(each.id == bill.account.id for each in place.accounts)
         and bill.account.amount(bill.terms.total) == total
-        and bill.terms.shares == len(people)
         and bill.shares[0].note == note
-        and {each.payer for each in bill.shares} <= {*people}
+        and bill.may_be_among(people)
     )
 
 

@@ -16,7 +16,7 @@ FOLLOWING_MAX = 20
 """How many own messages after the shares of a bill are searched for its post."""
 
 _SHARES = """
-SELECT e.rowid, e.key FROM market_shares one CROSS JOIN market_shares s
+SELECT e.rowid, e.key, s.people FROM market_shares one CROSS JOIN market_shares s
     USING (author, bill, book, total, shares)
 CROSS JOIN market_entries e ON e.key = s.entry
 WHERE one.entry = ? ORDER BY s.sequence LIMIT ?
@@ -39,16 +39,17 @@ async def open_bill(peer: Peer, key: MsgId) -> Bill:
 def read_bill(peer: Peer, key: MsgId, account: Account | None = None) -> Bill | None:
     """Return the bill of which an entry is a share, or None. ``account`` saves reading that."""
     rows = peer.private.views.read(_SHARES, (key, SHARES_MAX))
-    places = {entry: place for place, (_number, entry) in enumerate(rows)}
+    places = {entry: place for place, (_number, entry, _digest) in enumerate(rows)}
     if key not in places:
         return None
-    numbers = str([number for number, _entry in rows])
+    numbers = str([number for number, _entry, _digest in rows])
     shares = accounts.select_entries(peer, "SELECT value FROM json_each(?)", numbers)
     shares.sort(key=lambda each: places[each.id])
     if not (shares and shares[0].bill):
         return None
     account = account or accounts.read_account(peer, shares[0].account)
-    return Bill(account, shares[0].bill, shares) if account else None
+    digest = str(rows[0][2] or "") or None
+    return Bill(account, shares[0].bill, shares, digest) if account else None
 
 
 def own_bill(peer: Peer, id_: str) -> Bill | None:

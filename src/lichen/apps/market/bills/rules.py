@@ -1,7 +1,9 @@
 """A bill as a value, and the pure rules for splitting one."""
 
+from collections.abc import Collection
 from decimal import ROUND_CEILING, ROUND_DOWN, Decimal
 
+from lichen.apps.market.accounts.content import people_digest
 from lichen.apps.market.accounts.rules import ZERO, Account, BillTerms, Entry, is_within_limit
 from lichen.apps.market.amounts import VALUE_MAX, Amount
 from lichen.apps.market.units import decimal_places, is_currency
@@ -24,6 +26,8 @@ class Bill(Hidden, frozen=True):
     account: Account
     terms: BillTerms
     shares: list[Entry]
+    people_digest: str | None = None
+    """Identifies who shares it, including those who were left out. Older versions write none."""
 
     @property
     def author(self) -> FeedId:
@@ -47,8 +51,28 @@ class Bill(Hidden, frozen=True):
 
     @property
     def lacks_shares(self) -> bool:
-        """Return whether it is split among more people than its author and those who are asked."""
-        return self.terms.shares > len(self.shares) + 1
+        """Return whether it is certain that somebody was left out."""
+        if self.people_digest is None:
+            return self.terms.shares > len(self.shares) + 1
+        return not self.has_all_shares
+
+    @property
+    def has_all_shares(self) -> bool:
+        """Return whether it is certain that nobody was left out.
+
+        Without a digest, one share too few may be the author's own, or one that was left out.
+        """
+        payers = [share.payer for share in self.shares]
+        if len(payers) >= self.terms.shares:
+            return True
+        return self.people_digest == people_digest([self.author, *payers])
+
+    def may_be_among(self, people: Collection[FeedId]) -> bool:
+        """Return whether it is split among these people, as far as its shares tell."""
+        if self.people_digest is not None:
+            return self.people_digest == people_digest(people)
+        payers = {share.payer for share in self.shares}
+        return self.terms.shares == len(people) and payers <= {*people}
 
     def share_of(self, feed: FeedId) -> Entry | None:
         """Return what somebody is asked to pay."""

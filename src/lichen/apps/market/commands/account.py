@@ -153,6 +153,8 @@ async def show_command(
         header = ("ID", _("When"), _("Received by"), _("Given by"), _("Amount"), _("State"))
         rows = [_row(statement, entry, names) for entry in entries]
         out.table((*header, _("Your balance"), _("What for")), rows)
+    for line in _payments(statement, names):
+        out.info(line)
     for bill in statement.bills:
         progress = describe_open_shares(bill.unconfirmed, bill.disputed, WORDS)
         out.info(f"{bill.note} ({_amount(account, bill.total)}): {progress}")
@@ -359,6 +361,16 @@ def _how_to_take_over(account: Account, own: FeedId) -> str:
     limit = typed(in_hours(account.amount(account.lowest_limit)), WORDS.language)
     command_line = f'lichen market account agree {account.id[:12]} "{limit}"'
     return f"{' '.join(map(WORDS.translate, sentences))}\n  {command_line}"
+
+
+def _payments(statement: Statement, names: Names) -> Iterator[str]:
+    """Yield the owner's part in settling an account."""
+    for sentence, payments in (
+        (_("To settle up: {amount} from you to {name}"), statement.to_pay),
+        (_("To settle up: {amount} from {name} to you"), statement.to_get),
+    ):
+        for person, value in payments.items():
+            yield sentence.format(amount=_amount(statement.account, value), name=names.name(person))
 
 
 def _warnings(statement: Statement, names: Names, own: FeedId) -> Iterator[str]:

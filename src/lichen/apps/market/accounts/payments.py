@@ -1,0 +1,141 @@
+"""Who should pay whom in an account, as pure functions of its balances.
+
+An account has one balance for each person, and anybody can be paid. Every peer computes the
+payments of all debtors, and shows its owner's. So people who are in sync never overpay a creditor
+between them.
+
+The *direct* plan divides each debt by itself, first among those who paid for the debtor. It is used
+unless its payments together overpay somebody, or send a leaver more than the debtor owes that
+leaver. Then ``settling.settle_up`` decides.
+
+A repayment counts as made as soon as it is entered, or it would be proposed again while it waits.
+Amounts are thousandths of the account's unit.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
+
+from lichen.apps.market.settling import Pair, Turn, settle_up
+
+Plan = dict[Pair, int]
+
+
+class Books(NamedTuple):
+    """What the plan of an account depends on. A person is named by their newest key."""
+
+    balances: Mapping[str, int]
+    """From confirmed entries. A debt is below zero."""
+    received: Counter[Pair]
+    """The total that the first person got from the second in confirmed entries."""
+    waiting: Counter[Pair]
+    """What the first person says they gave the second, who has not answered yet."""
+    turns: Sequence[Turn]
+    present: Collection[str]
+    """Who takes part. Everybody else is a *leaver*."""
+
+    def owed(self, debtor: str, creditor: str) -> int:
+        """Return what the confirmed entries between two people leave the first one owing."""
+        return self.received[debtor, creditor] - self.received[creditor, debtor]
+
+
+def plan_of(books: Books) -> Plan:
+    """Return the payments that are still to be entered, each debtor's likeliest first."""
+    balances, counted = _after_waiting(books)
+    direct = _direct_plan(books)
+    if _settles(direct, balances) and not _passes_debts_to_leavers(direct, books):
+        return direct
+    return _plan_by_turns(books, balances, counted)
+
+
+def divide_debt(debt: int, claims: Mapping[str, int], between: Mapping[str, int]) -> dict[str, int]:
+    """Divide one debt so that it gives nobody more than their claim, which is their balance.
+
+    Each creditor first gets what the entries ``between`` them and the debtor add up to.
+    """
+    creditors = [person for person in claims if claims[person] > 0]
+    creditors.sort(key=lambda person: (-max(between.get(person, 0), 0), -claims[person]))
+    parts = dict.fromkeys(creditors, 0)
+    for most in (between, claims):
+        for creditor in creditors:
+            room = min(most.get(creditor, 0), claims[creditor]) - parts[creditor]
+            more = max(min(room, debt), 0)
+            parts[creditor] += more
+            debt -= more
+    return {creditor: part for creditor, part in parts.items() if part}
+
+
+def _direct_plan(books: Books) -> Plan:
+    entered: Counter[str] = Counter()
+    for (debtor, _creditor), amount in books.waiting.items():
+        entered[debtor] += amount
+    creditors = [person for person, balance in books.balances.items() if balance > 0]
+    plan: Plan = {}
+    for debtor, balance in books.balances.items():
+        debt = -balance - entered[debtor]
+        if debt <= 0:
+            continue
+        claims, between = {}, {}
+        for creditor in creditors:
+            paid = books.waiting[debtor, creditor]
+            claims[creditor] = books.balances[creditor] - paid
+            between[creditor] = books.owed(debtor, creditor) - paid
+        for creditor, part in divide_debt(debt, claims, between).items():
+            plan[debtor, creditor] = part
+    return plan
+
+
+def _settles(plan: Plan, balances: Mapping[str, int]) -> bool:
+    """Return whether a plan pays every debt, and gives nobody more than their balance."""
+    pays, gets = _totals(plan)
+    return all(
+        pays[person] >= -balance and gets[person] <= max(balance, 0)
+        for person, balance in balances.items()
+    )
+
+
+def _passes_debts_to_leavers(plan: Plan, books: Books) -> bool:
+    """Return whether anybody pays a leaver money that a third person owes that leaver."""
+    return any(
+        amount > books.owed(debtor, creditor) - books.waiting[debtor, creditor]
+        for (debtor, creditor), amount in plan.items()
+        if creditor not in books.present
+    )
+
+
+def _after_waiting(books: Books) -> tuple[Counter[str], Counter[Pair]]:
+    """Return the balances after the waiting repayments, and how much of each repayment counts.
+
+    A waiting entry is one person's word. It counts only up to what its author has to pay and the
+    other person has to get, so that a mistyped one tells nobody to pay what they do not owe.
+    """
+    balances = Counter(books.balances)
+    counted: Counter[Pair] = Counter()
+    if not books.waiting:
+        return balances, counted
+    pays, gets = _totals(_plan_by_turns(books, balances, counted))
+    for (debtor, creditor), amount in sorted(books.waiting.items()):
+        paid = counted[debtor, creditor] = min(amount, pays[debtor])
+        received = min(paid, gets[creditor])
+        pays[debtor] -= paid
+        gets[creditor] -= received
+        balances[debtor] += paid
+        balances[creditor] -= received
+    return balances, counted
+
+
+def _plan_by_turns(books: Books, balances: Mapping[str, int], repaid: Counter[Pair]) -> Plan:
+    def owed(debtor: str, creditor: str) -> int:
+        return books.owed(debtor, creditor) - repaid[debtor, creditor] + repaid[creditor, debtor]
+
+    return settle_up(balances, books.turns, present=books.present, owed=owed)
+
+
+def _totals(plan: Plan) -> tuple[Counter[str], Counter[str]]:
+    """Return how much each person pays in a plan, and how much each gets."""
+    pays: Counter[str] = Counter()
+    gets: Counter[str] = Counter()
+    for (debtor, creditor), amount in plan.items():
+        pays[debtor] += amount
+        gets[creditor] += amount
+    return pays, gets
