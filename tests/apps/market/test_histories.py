@@ -299,10 +299,9 @@ def test_a_replaced_creditor_is_named_beside_every_repayment() -> None:
             ben.call(accounts.Repay(street.money))
 
         impostor.call(accounts.AgreeToAccount(street.money, "1000"))
-        for page in (path, bill_path(share)):
-            assert f"{warning} Make sure that you pay the right person. I paid it back" in text_of(
-                ben.get(page)
-            )
+        for page, payment in ((path, "Pay Eve 20 EUR"), (bill_path(share), "I paid it back")):
+            advice = f"{warning} Make sure that you pay the right person. {payment}"
+            assert advice in text_of(ben.get(page))
         assert WARNING in ben.get(f"{path}?repay=").text.partition('id="new-entry"')[2]
         for command in ("show", "repay"):
             assert warning in ben.run("market", "account", command, street.money).stderr

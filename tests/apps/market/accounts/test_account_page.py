@@ -96,7 +96,7 @@ def test_limits_and_the_statement_are_a_step_away(street: Street, lane: str) -> 
         assert detail not in text_of(page)
         assert f'href="{path}/{step}"' in page.text
         assert detail in text_of(bea.get(f"{path}/{step}"))
-    refusal = text_of(bea.post(path, {"act": "leave"}))
+    refusal = bea.post(path, {"act": "leave"}).text
     assert "You can leave when your balance is zero" in refusal
     assert "Leave the account" in refusal
 
