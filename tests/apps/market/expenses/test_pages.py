@@ -38,7 +38,9 @@ def submit(peer: RunningPeer, page: Response, label: str, **typed: str | None) -
                 tag for tag in tags if " checked" in tag or not re.search("checkbox|radio", tag)
             ]
             fields = re.findall(r'name="([\w-]+)" value="(.*?)"', "".join([*sent, button[0]]))
-            for name, options in re.findall(r'<select[^>]* name="(\w+)"(.*?)</select>', body, re.S):
+            for name, options in re.findall(
+                r'<select[^>]* name="(\w+)"(.*?)</select>', body, re.DOTALL
+            ):
                 chosen = re.search(r'value="([^"]*)"[^>]* selected', options)
                 fields.append((name, chosen[1] if chosen else ""))
             form = {name: html.unescape(text) for name, text in fields} | typed
@@ -52,6 +54,11 @@ def follow(peer: RunningPeer, page: Response, label: str) -> Response:
     link = re.search(f'<a [^>]*href="([^"]*)"[^>]*>(?:<svg.*?</svg>)?{label}<', page.text)
     assert link, f"no link {label}"
     return peer.get(html.unescape(link[1]))
+
+
+def refusal_of(page: Response) -> str:
+    assert page.status == 400
+    return html.unescape(page.text)
 
 
 def field(kind: str, peer: RunningPeer) -> str:
@@ -108,15 +115,14 @@ def test_a_refused_form_keeps_what_was_typed(street: Friends, trip: str) -> None
     assert "Choose who shares" in submit(ana, form, "Save", amount="5", **nobody).text
     exact = {field("amount", bea): "80", "split": "amounts"}
     refused = submit(ana, form, "Save", amount="86", note="Dinner", **exact)
-    assert refused.status == 400
-    assert "6.00 EUR is missing" in text_of(refused)
+    assert "6.00 EUR is missing" in refusal_of(refused)
     submit(ana, refused, "Save", **{field("amount", ana): "6"})
     assert [(bill.note, bill.change) for bill in bea.call(ListBills(trip))] == [("Dinner", -80)]
 
     asked = submit(
         bea, bea.get(f"{expenses_path(trip)}/add"), "Save", amount="86", payer=segment_of(ana.id)
     )
-    assert "Show “Dinner”" in text_of(asked)
+    assert "Show “Dinner”" in refusal_of(asked)
     assert len(bea.call(ListBills(trip))) == 1
     for _tap in range(2):
         submit(bea, asked, "Save a second bill")
@@ -149,7 +155,7 @@ def test_the_page_of_a_bill_edits_objects_and_deletes(street: Friends, trip: str
     stale_form = follow(ana, ana.get(path), "Edit")
     ana.call(EditBill(str(bea.call(ListBills(trip))[0].key), note="Kayaks"))
     warned = submit(ana, stale_form, "Save", amount="90")
-    assert "changed meanwhile" in text_of(warned)
+    assert "changed meanwhile" in refusal_of(warned)
     edited = text_of(submit(ana, warned, "Save"))
     assert "Bea objects." in edited
     assert re.search("History You changed it .* 90.00 EUR .* You entered it .* 900.00 EUR", edited)
@@ -191,7 +197,7 @@ def test_an_equal_payment_asks_and_then_counts_once(street: Friends, trip: str) 
     ana.call(PayBack(trip, payer=bea.id, amount="5 EUR"))
     form = bea.get(f"{expenses_path(trip)}/pay")
     asked = submit(bea, form, "Save", amount="5", person=segment_of(ana.id))
-    assert "An equal payment is entered already" in text_of(asked)
+    assert "An equal payment is entered already" in refusal_of(asked)
     for _tap in range(2):
         submit(bea, asked, "Save a second payment")
     assert balances(ana, trip) == {ana.id: -10, bea.id: 10}

@@ -9,7 +9,6 @@ import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from functools import partial
-from itertools import islice
 
 from msgspec.structs import replace
 
@@ -17,13 +16,10 @@ from lichen.appkit.loops import app_loop
 from lichen.apps.market.accounts import debts, old_keys, queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.view import AccountsView
+from lichen.apps.market.blocks import GAPS_MAX, block_gaps
 from lichen.apps.market.deals.view import DealsView, sql_for
 from lichen.feed.message import FeedId
-from lichen.people.network import public_blockers
 from lichen.sdk import ApiError, Peer, StoreError, as_list
-
-GAPS_MAX = 5
-"""The most gaps of one kind that are reported; more would add nothing."""
 
 _MISSING = """
 SELECT value FROM json_each(?2) j
@@ -69,23 +65,14 @@ def gaps_of(peer: Peer, account: Account) -> list[Gap]:
     if queries.lacks_key(peer, account):
         return [Gap("key", peer.id)]
     members = [feed for feed in account.balances if feed in account.limits or feed == peer.id]
-    blockers = public_blockers(peer, [feed for feed in members if feed != peer.id])
-    # The owner cannot know whether a blocked person has joined since.
-    blocks = [Gap("block", peer.id, f) for f in account.balances if _is_cut_off(peer, f)]
-    blocks += [Gap("block", by, feed) for feed in members for by in blockers.get(feed, ())]
     kind = "outside" if account.circle else "left"
     left = [Gap(kind, feed) for feed in account.traders if feed not in account.people]
     return [
-        *islice((each for each in blocks if each.person != each.other), GAPS_MAX),
+        # The owner cannot know whether a blocked person has joined since.
+        *block_gaps(peer, account.balances, members),
         *_asked_for(peer, "missing", account, members),
         *([Gap("minutes", account.author)] if account.lacks_minutes else left),
     ]
-
-
-def _is_cut_off(peer: Peer, feed: FeedId) -> bool:
-    """Return whether the owner's block stops messages to or from somebody."""
-    replication = peer.replication
-    return replication.is_stopped_by_block(feed) or replication.blocks_publicly(peer.id, feed)
 
 
 def _asked_for(

@@ -7,6 +7,8 @@ const form = document.querySelector(".expense-form");
 const { amount, currency, date, payer, split } = form.elements;
 const rows = [...form.querySelectorAll("[data-person]")];
 const rest = form.querySelector("[data-rest]");
+const now = new Date();
+const today = new Date(Date.UTC(now.getFullYear(), now.getMonth(), now.getDate())).toISOString().slice(0, 10);
 const WEIGHT_PLACES = 2;
 
 const fieldOf = (row, way) => row.querySelector(`[data-for=${way}]`);
@@ -73,15 +75,14 @@ function showPayer() {
 function update() {
   form.dataset.split = split.value;
   amount.style.inlineSize = `${Math.max(amount.value.length, 4) + 0.5}ch`;
+  date.parentElement.classList.toggle("expense-today", date.value === today);
   showShares();
   showPayer();
 }
 
 // A phone that is offline shows the form as it kept it, perhaps days ago.
-if ("today" in date.dataset && date.value === date.defaultValue) {
-  const now = new Date();
-  date.valueAsDate = new Date(Date.UTC(now.getFullYear(), now.getMonth(), now.getDate()));
-}
+if ("today" in date.dataset && date.value === date.defaultValue) date.value = today;
+date.addEventListener("click", () => date.value === today && date.showPicker?.());
 form.addEventListener("input", update);
 addEventListener("pageshow", update);
 update();
