@@ -24,6 +24,7 @@ CLOSED = {
     "GET /circles/{circle}/minutes.csv",
     "GET /market/export",
     *(f"GET /market/export/{file}" for file in ("entries.csv", "deals.csv", "due.ics")),
+    "GET /market/export/expenses.csv",
     "GET /market/export/market.jsonld",
     "GET /moderation/{feed}/remove",
     "POST /moderation/{feed}/remove",

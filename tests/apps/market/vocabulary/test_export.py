@@ -18,6 +18,7 @@ from commanding import run_command
 from rdflib import RDF, Graph, Literal, Namespace, URIRef
 
 from lichen.api.client import OfflineClient
+from lichen.api.tokens import create_token
 from lichen.apps.market.accounts.content import (
     encode_account,
     encode_answer,
@@ -37,7 +38,7 @@ from lichen.words import words_for
 
 VF = Namespace("https://w3id.org/valueflows/ont/vf#")
 TERMS = Path(__file__).with_name("terms.txt")
-FILES = ("entries.csv", "deals.csv", "due.ics", "market.jsonld")
+FILES = ("entries.csv", "deals.csv", "expenses.csv", "due.ics", "market.jsonld")
 TITLE, PRICE = "=Ladder; groß, " + "ü" * 60, Amount(Decimal("2.5"), "h")
 
 
@@ -156,9 +157,12 @@ def test_tables_and_calendar_are_downloaded_with_a_session_only(visit: Any, writ
                 await anext(client.source("market.export", wrong))
         page = (await site.get("/market/export")).text
         site.browser.cookies.clear()
+        token, _ = await create_token(site.service.store.local, "public", 0, ["read"])
+        public = {"authorization": f"Bearer {token}"}
         for file in FILES:
             assert f'href="/market/export/{file}"' in page
             assert (await site.get(f"/market/export/{file}")).is_client_error
+            assert (await site.get(f"/market/export/{file}", public)).is_client_error
 
     visit(scene)
 

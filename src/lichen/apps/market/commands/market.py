@@ -521,22 +521,31 @@ def _amount(amount: Amount | None) -> str:
     "export",
     examples=(
         "lichen market export entries entries.csv",
+        'lichen market export expenses trip.csv --circle "Lisbon trip"',
         "lichen market export due due.ics",
         "lichen market export all",
     ),
     exits=FINDS,
 )
-@click.argument("what", type=click.Choice(["entries", "deals", "due", "all"], case_sensitive=False))
+@click.argument(
+    "what", type=click.Choice(["entries", "deals", "expenses", "due", "all"], case_sensitive=False)
+)
 @click.argument("file", type=click.Path(path_type=Path, dir_okay=False), required=False)
 @click.option("--account", metavar="ID", help=_("Only the entries of this account."))
+@click.option("--circle", metavar="CIRCLE", help=_("Only the expenses of this circle."))
 @click.option("--force", is_flag=True, help=_("Replace the file if it exists."))
 async def export_command(
-    session: Session, what: str, file: Path | None, account: str | None, force: bool
+    session: Session,
+    what: str,
+    file: Path | None,
+    account: str | None,
+    circle: str | None,
+    force: bool,
 ) -> None:
-    """Export your deals and accounts, also the private ones.
+    """Export your deals, accounts and expenses, also the private ones.
 
-    "entries" and "deals" are CSV, "due" is iCalendar, "all" is JSON-LD. Without FILE, the text is
-    written to standard output.
+    "entries", "deals" and "expenses" are CSV, "due" is iCalendar, "all" is JSON-LD. Without FILE,
+    the text is written to standard output.
 
     The export names your private circles and their members.
     """
@@ -545,13 +554,13 @@ async def export_command(
         refuse_existing(file, _("Choose another name, or replace it with --force."))
     async with session.client() as client:
         key = "" if account is None else await cli.resolve_id(client, account, cli.MESSAGE)
-        pieces = ExportMarket(what, key, WORDS.language).stream(client)
+        pieces = ExportMarket(what, key, WORDS.language, circle or "").stream(client)
         if file:
             with atomic_file(file) as opened:
                 async for piece in pieces:
                     opened.write(piece.encode())
             session.out.value({"file": str(file)}, _("Saved."))
-            if what in {"all", "entries"}:
+            if what in {"all", "entries", "expenses"}:
                 session.out.info(_("The export names your private circles and their members."))
         elif session.out.is_json:
             session.out.line_of_json({"text": "".join([piece async for piece in pieces])})

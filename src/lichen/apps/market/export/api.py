@@ -6,14 +6,16 @@ from lichen.sdk import StreamRequest
 class ExportMarket(StreamRequest[str]):
     """Stream a file in pieces of text, which the caller joins.
 
-    It contains private deals and accounts, and names private circles, all unencrypted.
+    It contains private deals, accounts and expenses, and names private circles, all unencrypted.
     """
 
     METHOD = "market.export"
     IS_PRIVATE = True
     what: str = ""
-    """Required: ``entries`` or ``deals`` as CSV, ``due`` as iCalendar, or ``all`` as JSON-LD."""
+    """Required. CSV: ``entries``, ``deals``, ``expenses``. iCalendar: ``due``. JSON-LD: ``all``."""
     account: str = ""
     """With ``entries``: only those of this account."""
     language: str = "en"
     """Decides the decimal mark and separator of CSV, and the language of calendar entries."""
+    circle: str = ""
+    """With ``expenses``: only those of the private circle with this id, id prefix or name."""

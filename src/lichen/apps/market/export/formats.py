@@ -5,7 +5,7 @@ Numbers use the reader's decimal separator.
 
 import asyncio
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from decimal import Decimal
 
@@ -18,11 +18,12 @@ from lichen.apps.market.accounts.view import TIME_MS_MAX
 from lichen.apps.market.amounts import Amount, decimal_mark, encode_value
 from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals.rules import Deal
+from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import own_offers, read_offers
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.uris import to_uri
-from lichen.sdk import Peer
+from lichen.sdk import Face, Peer
 from lichen.sdk.web import segment_of
 from lichen.text.calendars import encode_line, encode_text, encode_time
 from lichen.text.spreadsheets import encode_cell
@@ -36,7 +37,7 @@ ALARM = "-PT15H"
 
 
 class Records(Struct, frozen=True):
-    """The owner's offers, deals and accounts, and the offers that these deals name.
+    """The owner's offers, deals, accounts and expenses, and the offers that these deals name.
 
     Entries can be numerous, so the formats read them as they write.
     """
@@ -49,14 +50,20 @@ class Records(Struct, frozen=True):
     names: Mapping[FeedId, str]
     """Public names only: an export may be passed on."""
     circles: Mapping[MsgId, str]
-    """The names of the private circles that have one of the accounts."""
+    """The names of the private circles that have one of the accounts or books."""
+    books: Sequence[Book]
+    """The expenses of private circles."""
+    member_names: Mapping[FeedId, str]
+    """What the people in ``books`` are called in their circles, or else their ids."""
 
     def name(self, feed: FeedId) -> str:
         """Return a person's public name, or their id."""
         return self.names.get(feed) or feed
 
 
-async def read_records(peer: Peer, words: Words, account: object = None) -> Records:
+async def read_records(
+    peer: Peer, words: Words, account: object = None, books: Sequence[Book] = ()
+) -> Records:
     """Return the data to export, with all accounts or only one. Raises ApiError."""
     await deals.folded(peer)
     await accounts.folded(peer)
@@ -67,10 +74,22 @@ async def read_records(peer: Peer, words: Words, account: object = None) -> Reco
     offers, mine = await asyncio.to_thread(_offers_and_deals, peer)
     people = {peer.id, *(offer.author for offer in offers.values())}
     people.update((deal.other(peer.id) for deal in mine), *(each.balances for each in kept))
+    members = {person for book in books for person in book.roster.person_by_key.values()}
+    people |= members
     faces = await peer.faces(people, unpictured=people)
     names = {feed: face.public_name or "" for feed, face in faces.items()}
-    circles = await asyncio.to_thread(_circle_names, peer, kept)
-    return Records(peer, words, offers, mine, kept, names, circles)
+    member_names = {feed: _name_in_circles(faces[feed]) or feed for feed in members}
+    circles = {book.id: book.home.name for book in books}
+    circles |= await asyncio.to_thread(_circle_names, peer, kept)
+    return Records(peer, words, offers, mine, kept, names, circles, books, member_names)
+
+
+def _name_in_circles(face: Face) -> str | None:
+    """Return a name that a person's circles know, and not the owner's private name for them.
+
+    Many members have no public name, and a table of their ids would help nobody.
+    """
+    return (face.own_name if face.is_petname else face.name) or face.public_name
 
 
 def _circle_names(peer: Peer, kept: Iterable[Account]) -> dict[MsgId, str]:
@@ -91,7 +110,7 @@ def encode_entries(records: Records) -> Iterator[str]:
     # A file without bills stays exactly as scripts know it from earlier versions.
     has_bills = any(accounts.has_bills(peer, each) for each in records.accounts)
     names = f"{_ENTRIES} id account_id payer_id payee_id corrects deal"
-    yield _head(f"{names} bill" if has_bills else names, words)
+    yield encode_head(f"{names} bill" if has_bills else names, words)
     for account in records.accounts:
         for each in all_entries(peer, account):
             people = (each.payer, each.payee)
@@ -106,7 +125,7 @@ def encode_entries(records: Records) -> Iterator[str]:
 
 def encode_deals(records: Records) -> Iterator[str]:
     """Yield the deals, newest first."""
-    yield _head(f"{_DEALS} id offer giver_id taker_id", records.words)
+    yield encode_head(f"{_DEALS} id offer giver_id taker_id", records.words)
     for deal in records.deals:
         terms = deal.terms
         cells: list[Cell] = [_day(deal.steps[0].at_ms), terms.title, terms.mode]
@@ -122,7 +141,8 @@ def encode_row(cells: Iterable[Cell], words: Words) -> str:
     return (";" if mark == "," else ",").join(_cell(cell, mark) for cell in cells) + "\r\n"
 
 
-def _head(names: str, words: Words) -> str:
+def encode_head(names: str, words: Words) -> str:
+    """Return the first line of a table, given its column names with spaces between them."""
     return "\ufeff" + encode_row(names.split(), words)  # Excel needs the BOM to read UTF-8
 
 

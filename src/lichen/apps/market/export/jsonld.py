@@ -1,10 +1,14 @@
-"""Offers, deals, accounts and bills as JSON-LD in the terms of Value Flows 1.0.
+"""Offers, deals, accounts and expenses as JSON-LD in the terms of Value Flows 1.0.
 
-Only what both sides have signed becomes an agreement or an economic event. The file contains its
-context and every node that it refers to, so it can be read without a network.
+Of deals and accounts, only what both sides have signed becomes an agreement or an economic event.
+Of expenses, only the shares that count do. The file contains its context and every node that it
+refers to, so it can be read without a network.
+
+An event in an account or in expenses moves credit, not cash: it lowers its provider's balance and
+raises its receiver's. So whoever has paid money is the receiver.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from decimal import Decimal
 from typing import NamedTuple
 
@@ -15,12 +19,17 @@ from lichen.apps.market.accounts.rules import Account, Entry
 from lichen.apps.market.amounts import Amount, encode_value
 from lichen.apps.market.deals.rules import Deal
 from lichen.apps.market.deals.things import MODE_ACTIONS, ONE, events_of, mode_of
+from lichen.apps.market.expenses.bills import Bill
+from lichen.apps.market.expenses.books import Book
+from lichen.apps.market.expenses.queries import value_of
+from lichen.apps.market.export.expenses import bill_uri, currency_uri, kind_of, share_uris
 from lichen.apps.market.export.formats import Records
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.units import UNITS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.uris import to_uri
+from lichen.people.rules import believable_ms
 from lichen.sdk.web import segment_of
 
 Node = dict[str, JsonValue]
@@ -42,6 +51,13 @@ _CONTEXT = {
     "xsd": "http://www.w3.org/2001/XMLSchema#",
     **{term: {"@type": kind} for kind, terms in _TYPED.items() for term in terms.split()},
 }
+_EXPENSE_NOTES = {
+    "bill": "A share of a bill",
+    "refund": "A share of a refund",
+    "payment": "A repayment",
+    "waiver": "A forgiven debt",
+}
+"""All four are a ``transfer`` of credit, so only an event's note tells them apart."""
 
 
 class _Bill(NamedTuple):
@@ -82,6 +98,11 @@ class _Graph:
         yield from map(self._agreement, self._agreed.values())
         for account in self._records.accounts:
             yield from self._account(account)
+        for book in self._records.books:
+            for currency in sorted(book.ledger.units):
+                yield from self._currency(book, currency)
+            for bill in book.ledger.newest_first:
+                yield from self._expense(book, bill)
         for key, name in sorted(self._records.circles.items()):
             yield _node("Organization", to_uri(key), name=name, note="A private circle")
         for feed in sorted(self._people):
@@ -172,22 +193,76 @@ class _Graph:
         for key, (share, events) in bills.items():
             created = self._time(share.at_ms)
             yield _node("Agreement", key, name=share.note, created=created, realizes=events)
-        if account.circle and account.circle in self._records.circles:
+        amounts = {feed: account.amount(balance) for feed, balance in balances.items()}
+        yield from self._balances(uri, f"{uri}#", account.circle, amounts)
+
+    def _currency(self, book: Book, unit: str) -> Iterator[Node]:
+        """Yield a circle's expenses in one currency as an account, without the events."""
+        uri = currency_uri(book, unit)
+        name = f"{book.home.name}: expenses in {unit}"
+        yield _node("ResourceSpecification", uri, name=name, mediumOfExchange=True)
+        balances = book.ledger.balances(unit)
+        amounts = {
+            person: Amount(value_of(balances.get(person, 0), unit), unit)
+            for person in book.roster.person_by_key.values()
+        }
+        yield from self._balances(uri, f"{uri}/", book.id, amounts)
+
+    def _balances(
+        self,
+        specification: str,
+        id_prefix: str,
+        circle: MsgId | None,
+        amounts: Mapping[FeedId, Amount],
+    ) -> Iterator[Node]:
+        """Yield a resource for each person's balance, and for a private circle one around them."""
+        uris = {feed: id_prefix + to_uri(feed) for feed in sorted(amounts)}
+        if circle and circle in self._records.circles:
             # People remain provider and receiver, since a circle signs nothing.
             yield _node(
                 "EconomicResource",
-                f"{uri}#balances",
-                conformsTo=uri,
-                primaryAccountable=to_uri(account.circle),
-                contains=[{"@id": _balance_uri(account, feed)} for feed in sorted(balances)],
+                f"{id_prefix}balances",
+                conformsTo=specification,
+                primaryAccountable=to_uri(circle),
+                contains=[{"@id": uri} for uri in uris.values()],
             )
-        for feed, balance in sorted(balances.items()):
+        for feed, uri in uris.items():
             yield _node(
                 "EconomicResource",
-                _balance_uri(account, feed),
-                conformsTo=uri,
+                uri,
+                conformsTo=specification,
                 primaryAccountable=self._person(feed),
-                accountingQuantity=self._measure(account.amount(balance)),
+                accountingQuantity=self._measure(amounts[feed]),
+            )
+
+    def _expense(self, book: Book, bill: Bill) -> Iterator[Node]:
+        """Yield an event for each counted share of a bill and, if there is any, their agreement."""
+        terms = bill.terms
+        currency = currency_uri(book, terms.unit)
+        note = _EXPENSE_NOTES[kind_of(book, bill)]
+        uris = share_uris(book, bill)
+        for person, share in bill.counted.items():
+            # Only a correction may be negative, so a refund goes the other way.
+            provider, receiver = (person, bill.payer) if share > 0 else (bill.payer, person)
+            event = _node(
+                "EconomicEvent",
+                uris[person],
+                note=note,
+                # A bill has only a day. Noon in UTC falls on that day in most time zones.
+                hasPointInTime=f"{terms.date}T12:00:00Z",
+                resourceConformsTo=currency,
+                resourceInventoriedAs=f"{currency}/{to_uri(provider)}",
+                toResourceInventoriedAs=f"{currency}/{to_uri(receiver)}",
+            )
+            amount = Amount(value_of(abs(share), terms.unit), terms.unit)
+            yield event | self._flow("give", provider, receiver, amount)
+        if uris:
+            yield _node(
+                "Agreement",
+                bill_uri(book, bill),
+                name=terms.note,
+                created=self._time(believable_ms(bill.first.claimed_ms, bill.first.received_ms)),
+                realizes=[{"@id": uri} for uri in uris.values()],
             )
 
     def _first_of(self, entry: Entry) -> Entry:
