@@ -9,7 +9,15 @@ from expense_scenes import balances, friends, written
 from lichen.apps.circles.api import GetCircle
 from lichen.apps.market.expenses import books, ledger
 from lichen.apps.market.expenses.api import CreateBill, GetBill, ListBills
-from lichen.apps.market.expenses.content import NOTE_CHARACTERS_MAX, NUMBER_LIMIT
+from lichen.apps.market.expenses.content import (
+    NOTE_CHARACTERS_MAX,
+    NUMBER_LIMIT,
+    BillName,
+    Terms,
+    Version,
+    tag_of,
+)
+from lichen.apps.market.expenses.roster import roster_of
 from lichen.feed.circles import MEMBERS_MAX, encode_entry
 from lichen.feed.identity import generate_identity
 
@@ -39,6 +47,43 @@ def test_one_more_bill_is_the_only_one_that_is_read_and_counted(
         bea.call(CreateBill(trip, "10 EUR", id="new"))
         assert balances(ana, trip) == balances(bea, trip) == {ana.id: 1, bea.id: -1}
         assert read_ids == counted_ids == {"new"}
+
+
+def test_what_leavers_owe_each_partner_follows_edits_without_a_recount() -> None:
+    ana, bea, cy, debtor, creditor = keys = [
+        generate_identity(bytes([n]) * 32).id for n in range(5)
+    ]
+
+    def version(payer: Any, number: int, day: int, euros: dict[Any, int]) -> Any:
+        weights = {tag_of(person): share for person, share in euros.items()}
+        terms = Terms(
+            unit="EUR", total=str(sum(euros.values())), date=f"2026-01-0{day}", weights=weights
+        )
+        envelope: Any = {"key": f"%{day}{number}", "sequence": 1, "claimed_ms": 0, "received_ms": 0}
+        name = BillName(tag_of(payer), str(day))
+        return Version(**envelope, author=payer, name=name, number=number, terms=terms)
+
+    empty = ledger.Ledger(roster_of(keys, replacements=[], present=keys[:3], updated=keys))
+    before = empty.with_messages(
+        [
+            version(bea, 1, 1, {debtor: 5}),
+            version(creditor, 1, 2, {bea: 9}),
+            version(creditor, 1, 3, {cy: 30}),
+            version(ana, 1, 4, {debtor: 40, cy: 50}),
+        ]
+    )
+    after = before.with_messages(
+        [version(ana, 2, 4, {debtor: 10, cy: 50}), version(creditor, 2, 3, {cy: 3})]
+    )
+    assert after.plan("EUR") == {
+        (debtor, ana): 10_000,
+        (debtor, bea): 5_000,
+        (cy, creditor): 3_000,
+        (bea, creditor): 9_000,
+        (cy, ana): 50_000,
+    }
+    assert before.plan("EUR")[debtor, ana] == 40_000
+    assert [bill.terms.total for bill in after.newest_first] == ["60", "3", "9", "5"]
 
 
 def test_a_bill_for_200_fits_into_a_message_and_a_larger_one_is_refused() -> None:

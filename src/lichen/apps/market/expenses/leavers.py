@@ -49,7 +49,10 @@ def charged_leavers(book: Book, bill: Bill) -> list[FeedId]:
         if departure is None:
             continue
         messages = book.ledger.messages[bill.name]
-        seen = (message for message in messages if _could_see(leaver, message, departure))
+        seen = [message for message in messages if _could_see(leaver, message, departure)]
+        # Most bills are older than the departure, and counting each again would slow every list.
+        if len(seen) == len(messages):
+            continue
         before = count_bill(seen, book.roster)
         is_comparable = before is not None and before.terms.unit == bill.terms.unit
         change_before = before.change_for(leaver) if before and is_comparable else 0

@@ -9,7 +9,7 @@ Each currency is counted by itself. Amounts are integers in thousandths. Nothing
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from decimal import Decimal
-from functools import cache, cached_property
+from functools import cached_property
 from itertools import count
 
 from lichen.apps.market import settling
@@ -34,6 +34,10 @@ class Ledger:
         self._balances: dict[str, Counter[FeedId]] = {}
         self._waiting: Counter[FeedId] = Counter()
         """How many shares wait for each person's program."""
+        self._leavers_debts: Counter[tuple[str, FeedId, FeedId]] = Counter()
+        """By currency, leaver and partner: what the leaver owes through their common bills."""
+        self._by_date: dict[tuple[str, BillName], Bill] = {}
+        """The bills that are not deleted. They stay sorted, so that sorting in one more is fast."""
         self._plans: dict[str, Plan] = {}
 
     def with_messages(self, messages: Iterable[Message]) -> "Ledger":
@@ -49,13 +53,19 @@ class Ledger:
         ledger.bills = dict(self.bills)
         ledger._balances = {unit: sums.copy() for unit, sums in self._balances.items()}
         ledger._waiting = self._waiting.copy()
+        ledger._leavers_debts = self._leavers_debts.copy()
+        ledger._by_date = dict(self._by_date)
         for name, added in new_messages.items():
             ledger.messages[name] = (*self.messages.get(name, ()), *added)
             if old := self.bills.get(name):
                 ledger._add(old, sign=-1)
+                ledger._by_date.pop((old.terms.date, name), None)
             if new := count_bill(ledger.messages[name], self.roster):
                 ledger.bills[name] = new
                 ledger._add(new, sign=1)
+                if not new.is_deleted:
+                    ledger._by_date[new.terms.date, name] = new
+        ledger._by_date = dict(sorted(ledger._by_date.items()))
         return ledger
 
     def _add(self, bill: Bill, *, sign: int) -> None:
@@ -67,11 +77,17 @@ class Ledger:
             for person in {bill.payer, *waiting} - self.roster.updated:
                 self._waiting[person] += sign
 
+        unit, present = bill.terms.unit, self.roster.present
+        for leaver in bill.counted.keys() - present:
+            self._leavers_debts[unit, leaver, bill.payer] += sign * bill.counted[leaver]
+        if bill.payer not in present:
+            for person, share in bill.counted.items():
+                self._leavers_debts[unit, bill.payer, person] -= sign * share
+
     @cached_property
     def newest_first(self) -> list[Bill]:
         """The bills that are not deleted, by date, in the same order on every peer."""
-        bills = [bill for bill in self.bills.values() if not bill.is_deleted]
-        return sorted(bills, key=lambda bill: (bill.terms.date, bill.name), reverse=True)
+        return [*reversed(self._by_date.values())]
 
     @cached_property
     def units(self) -> list[str]:
@@ -95,13 +111,16 @@ class Ledger:
         return self._plans[unit]
 
     def _settle(self, unit: str) -> Plan:
-        bills = [bill for bill in self.newest_first if bill.terms.unit == unit]
-        debts_of = cache(lambda person: _debts_of(person, bills))
+        turns = [
+            settling.Turn(bill.payer, bill.counted)
+            for bill in self.newest_first
+            if (terms := bill.terms).unit == unit and terms.kind == "bill"
+        ]
         return settling.settle_up(
             self.balances(unit),
-            [settling.Turn(b.payer, b.counted) for b in bills if b.terms.kind == "bill"],
+            turns,
             present=self.roster.present,
-            owed=lambda debtor, creditor: debts_of(debtor)[creditor],
+            owed=lambda leaver, partner: self._leavers_debts[unit, leaver, partner],
         )
 
     def next_payment_name(
@@ -120,14 +139,3 @@ class Ledger:
     def paid_by(self, payer: FeedId) -> Iterator[Bill]:
         """Yield the bills of a payer under any of their keys, including deleted ones."""
         return (bill for bill in self.bills.values() if bill.payer == payer)
-
-
-def _debts_of(person: FeedId, bills: Iterable[Bill]) -> Counter[FeedId]:
-    """Return what a person owes each other one through their common bills."""
-    debts: Counter[FeedId] = Counter()
-    for bill in bills:
-        if bill.payer == person:
-            debts.subtract(bill.counted)
-        elif person in bill.counted:
-            debts[bill.payer] += bill.counted[person]
-    return debts
