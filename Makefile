@@ -307,8 +307,9 @@ bench-light: setup chromium $(INSTALLED)/ready $(RELEASED)/ready ## bytes writte
 bench-lines: setup js $(INSTALLED)/ready $(RELEASED_0_4_0)/ready ## measure files, sync and clone on a slow and a far line, beside 0.4.0 and ssb-server; needs root
 	$(BIN)/python bench/lines.py $(PARTS)
 
-bench-market: setup ## measure the market: folding and statement of 100,000 events, an offer at a neighbour
+bench-market: setup ## measure the market: folding and statement of 100,000 events, an offer at a neighbour, a large circle's expenses
 	$(BIN)/python bench/market.py
+	$(BIN)/python bench/expenses.py
 
 bench-network: setup ## the acceptance tests of the network and their baselines, then real processes against the lab
 	$(BIN)/python bench/network.py $(GATES); gates=$$?; $(BIN)/python bench/agreement.py && exit $$gates

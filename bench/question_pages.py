@@ -62,6 +62,8 @@ class Place:
         for first in range(0, size - 1, ADMITTED_MAX):
             added = [each.id for each in self.members[first : first + ADMITTED_MAX]]
             last = self.publish({"type": CIRCLE, "circle": self.key, "after": last, "add": added})
+        self.last = last
+        """The last entry of the minutes."""
 
     def _open_invitation(self, member: SignedFeed) -> Group:
         steward = FeedId(self.peer.feed)
