@@ -18,10 +18,11 @@ from contextlib import ExitStack
 from decimal import Decimal
 from pathlib import Path
 from random import Random
+from typing import NamedTuple
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
-from figures import Row, machine, memory_mib, print_table
+from figures import Row, cpu_s, machine, memory_mib, print_table
 from lichen_peer import LichenPeer
 from question_pages import SERVING, WAIT_S_MAX, Place
 from visitor import Visitor
@@ -37,6 +38,13 @@ SIZES = ((10, 30), (200, 2000))
 RATIO_MAX = 3
 FIRST_DAY = dt.date(2026, 1, 1)
 DAYS = 365
+
+
+class Cost(NamedTuple):
+    """What one view costs: the time until its last byte, and the peer's CPU time meanwhile."""
+
+    ms: float
+    cpu_ms: float
 
 
 class Expenses:
@@ -116,47 +124,71 @@ class Expenses:
         assert len(settlement["currencies"][0]["balances"]) == len(self._place.members) + 1
 
     def restart(self, stack: ExitStack) -> None:
-        """Start the peer anew and sign in, which also loads the code that all pages share."""
+        """Start the peer anew, and sign in."""
         self.peer.stop()
         self.peer.start().wait_until_ready(WAIT_S_MAX)
         self._visitor = stack.enter_context(Visitor(self.peer.open_web()))
 
-    def view_ms(self) -> float:
-        """Return how long the overview takes."""
+    def view(self) -> Cost:
+        """Request the overview."""
         return self._timed(self._newest_note)
 
-    def view_after_bill_ms(self) -> float:
-        """Return how long the overview takes right after a bill for everybody has been stored."""
+    def view_after_bill(self) -> Cost:
+        """Request the overview right after a bill for everybody has been stored."""
         place = self._place
         self._arrivals += 1
         payer, note = place.members[self._arrivals % 8], f"Dinner {self._arrivals}"
         bill = self._bill(payer, note, FIRST_DAY + dt.timedelta(DAYS), self._present)
         place.write(payer, bill)
         place.deliver()
-        view_ms = self._timed(note)
+        cost = self._timed(note)
 
         # Otherwise the small circle would soon have twice its bills, which would flatter the ratio.
         place.write(payer, bill | {"version": 2, "total": "0"})
         place.deliver()
         self.peer.wait_until_ready(WAIT_S_MAX)
-        self.view_ms()
-        return view_ms
+        self.view()
+        return cost
 
-    def _timed(self, note: str) -> float:
+    def _timed(self, note: str) -> Cost:
+        before_s = cpu_s(self.peer.pid)
         page = self._visitor.get(expenses_path(self._place.key))
-        assert note.encode() in page.body, f"the overview lacks {note}"
-        return page.ms
+        cost = Cost(page.ms, 1000 * (cpu_s(self.peer.pid) - before_s))
+        for expected in (note, self._own_debt(), "Settle up"):
+            assert expected.encode() in page.body, f"the overview lacks {expected}"
+        return cost
+
+    def _own_debt(self) -> str:
+        """Return what the plan has the owner pay, as the overview's headline writes it."""
+        settlement = self.peer.call("market.expenses.settle", {"circle": self._place.key})
+        payments = settlement["currencies"][0]["payments"]
+        debt = sum(Decimal(paid["amount"]) for paid in payments if paid["payer"] == self.peer.feed)
+        assert debt, "the owner shares bills, and has paid none"
+        return f"{debt:,.2f}".removesuffix(".00")
 
 
 def compare(
-    subject: str, circles: Sequence[Expenses], view_ms: Callable[[Expenses], float], rounds: int
+    subject: str, circles: Sequence[Expenses], view: Callable[[Expenses], Cost], rounds: int
 ) -> Row:
-    """Return the median times of both circles and their ratio, with a goal unless it is one try."""
-    times_ms = [[view_ms(circle) for circle in circles] for _ in range(rounds)]
-    small_ms, large_ms = map(statistics.median, zip(*times_ms, strict=True))
-    figures = {"small_ms": small_ms, "large_ms": large_ms, "ratio": large_ms / small_ms}
+    """Return the costs in both circles and their ratios, with the goal unless it is one try."""
+    costs = [[view(circle) for circle in circles] for _ in range(rounds)]
+    small, large = map(_typical, zip(*costs, strict=True))
+    figures = {
+        "small_ms": small.ms,
+        "large_ms": large.ms,
+        "ratio": large.ms / small.ms,
+        "small_cpu_ms": small.cpu_ms,
+        "large_cpu_ms": large.cpu_ms,
+        "cpu_ratio": large.cpu_ms / small.cpu_ms,
+    }
     goal = f"goal: at most {RATIO_MAX}" if rounds > 1 else ""
     return Row("the overview of expenses", subject, figures, goal)
+
+
+def _typical(costs: Sequence[Cost]) -> Cost:
+    """Return the median time, and the mean CPU time: the system counts that in ticks."""
+    times_ms, cpu_times_ms = zip(*costs, strict=True)
+    return Cost(statistics.median(times_ms), statistics.mean(cpu_times_ms))
 
 
 def main() -> None:
@@ -174,9 +206,9 @@ def main() -> None:
             circle.restart(stack)
         print_table(
             [
-                compare("the first view after a start", circles, Expenses.view_ms, 1),
-                compare("unchanged", circles, Expenses.view_ms, rounds),
-                compare("right after one more bill", circles, Expenses.view_after_bill_ms, rounds),
+                compare("the first view after a start", circles, Expenses.view, 1),
+                compare("unchanged", circles, Expenses.view, rounds),
+                compare("right after one more bill", circles, Expenses.view_after_bill, rounds),
             ]
         )
         small_mib, large_mib = (memory_mib(circle.peer.pid) for circle in circles)
