@@ -9,6 +9,7 @@ _FILES = {"attach": _ATTACH, "describe": _ATTACH}
 _POST = {"message": "text", "warning": "contentWarning", **_FILES}
 _ISSUE = {"message": "text", "body": "text"}
 _GATHERING = {"place": "location", "picture": "image", "describe": "imageName"}
+_BILL = {"paid-by": "payer", "share": "weights"}
 _REPLACE = "circles.replace {circle, person, old, forGood}"
 _ADMIT = {"new": "asNew", "in-place-of": _REPLACE, "for-good": _REPLACE}
 _REMOVE_FOR_GOOD = "circles.removeForGood {circle, people}"
@@ -67,6 +68,11 @@ FLAGS: dict[str, dict[str, str]] = {
     "market.accounts.repay": {"with": "person"},
     "market.accounts.split": {"without-me": "withoutOwner", "credit-limit": "limit"},
     "market.add": {"description": "text", "picture": "image"},
+    "market.expenses.create": _BILL,
+    "market.expenses.dispute": {"for": "leaver"},
+    "market.expenses.edit": {"total": "amount", "person": "people", **_BILL},
+    "market.expenses.import": {"person": "people"},
+    "market.expenses.pay": {"received": "market.expenses.pay {circle, payer}"},
     "market.step": {"note": "text"},
     "mirror.publish": {"no-daily": "daily: false"},
     "moderation.block": {"remove": _REMOVE},

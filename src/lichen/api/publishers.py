@@ -39,6 +39,7 @@ _BY_PREFIX = {
     "lichen": "allowRadio claimMove drill join move publishMany pushBlob",
     "market": "accept add pay renew step withdraw",
     "market.accounts": "agree charge confirm correct dispute leave pay propose repay split",
+    "market.expenses": "create dispute edit import pay remove",
     "mirror": "publish",
     "moderation": "block mute remove setList setShown setThreshold unblock unmute",
     "polls": "again answer ask change close giveUp keepAnswers outcome passDown takeOver withdraw",

@@ -3,6 +3,7 @@
 import asyncio
 import inspect
 import math
+import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
@@ -29,6 +30,7 @@ PAGE_MAX = 200
 """The most results that the local API returns in one page."""
 GROUP_EXAMPLES_MAX = 4
 """The examples in a group's help. The help of each subcommand has all of its own."""
+_NEGATIVE_AMOUNT = re.compile(r"-(?!-).*\d")
 
 
 class LichenCommand(click.Command):
@@ -36,10 +38,14 @@ class LichenCommand(click.Command):
 
     examples: Sequence[str] = ()
     exits: Sequence[Exit] = ()
+    takes_negative_amounts = False
+    """An argument such as ``-30 EUR`` is no option. It arrives with a space before it."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Save the arguments as typed, for the retry hint; then parse and check them."""
         ctx.meta[TYPED] = tuple(args)
+        if self.takes_negative_amounts:
+            args = [f" {word}" if _NEGATIVE_AMOUNT.match(word) else word for word in args]
         rest = super().parse_args(ctx, args)
         for param in self.params:
             _refuse_nan(ctx, param)

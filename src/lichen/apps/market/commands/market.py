@@ -14,6 +14,7 @@ from lichen.apps.market.accounts.rules import Entry
 from lichen.apps.market.accounts.wording import ADVICE
 from lichen.apps.market.amounts import Amount, format_amount
 from lichen.apps.market.commands.account import FINDS, PUBLISHES, account_command
+from lichen.apps.market.commands.expenses import bill_command
 from lichen.apps.market.deals import api as deals
 from lichen.apps.market.deals import wording
 from lichen.apps.market.deals.content import DealTerms
@@ -575,6 +576,7 @@ market_command = cli.command_group(
     pay_command,
     mine_command,
     history_command,
+    bill_command,
     account_command,
     export_command,
     synonyms={"list": "nearby", "show": "offer", "remove": "withdraw"},

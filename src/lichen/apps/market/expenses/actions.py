@@ -172,13 +172,14 @@ def may_object_for(book: Book, bill: Bill, person: FeedId) -> bool:
 
 def twin_of(book: Book, payer: FeedId, new_terms: Terms) -> Bill | None:
     """Return a bill with the same payer, total and date as a new one."""
+    return next((bill for bill in book.ledger.paid_by(payer) if is_twin(bill, new_terms)), None)
 
-    def is_twin(bill: Bill) -> bool:
-        old = bill.terms
-        is_same_day = (old.kind, old.unit, old.date) == ("bill", new_terms.unit, new_terms.date)
-        return is_same_day and old.value == new_terms.value
 
-    return next(filter(is_twin, book.ledger.paid_by(payer)), None)
+def is_twin(bill: Bill, new_terms: Terms) -> bool:
+    """Return whether a new bill of the same payer may be this one again."""
+    old = bill.terms
+    is_same_day = (old.kind, old.unit, old.date) == ("bill", new_terms.unit, new_terms.date)
+    return is_same_day and old.value == new_terms.value
 
 
 async def repeated(book: Book, bill: Bill) -> api.BillDetails:

@@ -264,3 +264,105 @@ class PayBack(Request[BillDetails]):
     """Enter it even if an equal payment is dated within a week."""
     language: str = "en"
     dry_run: bool = False
+
+
+class Person(Hidden, frozen=True, kw_only=True, rename="camel"):
+    """A past or present member."""
+
+    id: FeedId
+    name: str
+    """What they are called in the circle, or else the start of their id."""
+    has_left: bool
+    earlier_keys: Sequence[FeedId]
+
+
+class CirclePeople(Hidden, frozen=True, kw_only=True):
+    """The people of a circle's expenses."""
+
+    circle: MsgId
+    owner: FeedId
+    """The person who has the owner's place."""
+    people: Sequence[Person]
+
+
+class ListPeople(Request[CirclePeople]):
+    """Return everybody whom a private circle's bills can name, also those who have left."""
+
+    METHOD = "market.expenses.people"
+    IS_PRIVATE = True
+    circle: str = ""
+    """By default the owner's only private circle."""
+
+
+class ImportColumn(Hidden, frozen=True):
+    """A person's column in an imported file."""
+
+    name: str
+    person: FeedId | None
+    """None if it is not known who that is."""
+    totals: Mapping[str, Decimal]
+    """The file's total balance, by currency."""
+
+
+ImportState = Literal["new", "known", "duplicate"]
+
+
+class ImportRow(Hidden, frozen=True, kw_only=True, rename="camel"):
+    """What one payer paid in one row of an imported file."""
+
+    line: int
+    state: ImportState
+    """Only a ``new`` one is entered. A ``known`` one was imported before, whatever became of it."""
+    kind: Literal["bill", "payment", "waiver"]
+    payer: FeedId
+    unit: str
+    total: Decimal
+    date: str
+    note: str
+    duplicate_of: MsgId | None
+    """The bill that it looks like, such as one that was typed in."""
+
+
+class ImportReport(Hidden, frozen=True, kw_only=True, rename="camel"):
+    """What an import has entered, or in a dry run would enter.
+
+    While a column lacks its person, a dry run has only ``circle`` and ``columns``.
+    """
+
+    circle: MsgId
+    columns: Sequence[ImportColumn]
+    """Without those that are zero in every row."""
+    counts: Mapping[ImportState, int] = {}
+    rows: Sequence[ImportRow] = ()
+    """The first 1,000 of each state."""
+    unshared_lines: Sequence[int] = ()
+    """The first 1,000 rows that change nobody's balance. They are left out."""
+    balances: Mapping[str, Mapping[FeedId, Decimal]] = {}
+    """The circle's balances after the import, by currency. Zeros are left out."""
+    awaited: Sequence[FeedId] = ()
+    """The people for whose update of Lichen a share waits after the import."""
+
+
+class ImportBills(Request[ImportReport]):
+    """Enter the bills of Splitwise's CSV export in a private circle: all that are new, or none.
+
+    The bills must give the file's totals. What any member has imported before is skipped. A row
+    that looks like another bill of the circle needs ``skipDuplicates`` or ``allowDuplicate``.
+    """
+
+    METHOD = "market.expenses.import"
+    IS_PRIVATE = True
+    circle: str
+    text: str = ""
+    """The content of the file."""
+    gzip: str = ""
+    """Or its bytes, compressed with gzip and in base64. A request can have about 1 MB."""
+    people: Mapping[str, FeedId] = {}
+    """Who each column is. Other columns are matched to members by name."""
+    skip_duplicates: bool = False
+    allow_duplicate: bool = False
+    """Enter every row that looks like another bill."""
+    allowed_lines: Sequence[int] = ()
+    """Enter the rows in these lines even if they look like other bills."""
+    language: str = "en"
+    dry_run: bool = False

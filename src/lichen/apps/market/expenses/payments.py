@@ -93,15 +93,17 @@ async def _total(
 
 
 def _twin_of(book: Book, payer: FeedId, payee: FeedId, new_terms: Terms) -> Bill | None:
+    bills = book.ledger.paid_by(payer)
+    return next((bill for bill in bills if is_twin(bill, payee, new_terms)), None)
+
+
+def is_twin(bill: Bill, payee: FeedId, new_terms: Terms) -> bool:
+    """Return whether a new payment of the same payer may be this one again."""
+    if bill.terms.kind != new_terms.kind or payee not in bill.shares:
+        return False
     day = dt.date.fromisoformat(new_terms.date)
-
-    def is_twin(bill: Bill) -> bool:
-        if bill.terms.kind != new_terms.kind or payee not in bill.shares:
-            return False
-        is_near = abs((dt.date.fromisoformat(bill.terms.date) - day).days) <= TWIN_DAYS
-        return is_near and _amount_of(bill) == Amount(new_terms.value, new_terms.unit)
-
-    return next(filter(is_twin, book.ledger.paid_by(payer)), None)
+    is_near = abs((dt.date.fromisoformat(bill.terms.date) - day).days) <= TWIN_DAYS
+    return is_near and _amount_of(bill) == Amount(new_terms.value, new_terms.unit)
 
 
 def _amount_of(bill: Bill) -> Amount:

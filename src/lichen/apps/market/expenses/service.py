@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.catch_up import after_catch_up
 from lichen.apps.market.checks import language_or_english
-from lichen.apps.market.expenses import actions, api, books, payments, queries
+from lichen.apps.market.expenses import actions, api, books, importing, payments, people, queries
 from lichen.sdk import Peer, method_table
 from lichen.sdk.checks import check_limit
 
@@ -57,6 +57,16 @@ async def _pay(peer: Peer, request: api.PayBack) -> api.BillDetails:
     return await payments.pay(peer, replace(request, language=language), time.time() * 1000)
 
 
+async def _people(peer: Peer, request: api.ListPeople) -> api.CirclePeople:
+    book = await books.open_book(peer, request.circle or await people.only_circle(peer))
+    return await people.people_of(peer, book)
+
+
+async def _import(peer: Peer, request: api.ImportBills) -> api.ImportReport:
+    language = language_or_english(request.language)
+    return await importing.enter(peer, replace(request, language=language), time.time() * 1000)
+
+
 METHODS = after_catch_up(
-    method_table(_list, _get, _settle, _create, _edit, _remove, _dispute, _pay)
+    method_table(_list, _get, _settle, _create, _edit, _remove, _dispute, _pay, _people, _import)
 )

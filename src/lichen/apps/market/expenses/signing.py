@@ -81,6 +81,11 @@ def leavers_harmed_by(book: Book, drafts: Sequence[Message]) -> list[FeedId]:
     ]
 
 
+def is_too_large(peer: Peer, book: Book, draft: Message) -> bool:
+    """Return whether a draft does not fit into one message."""
+    return excess_of(peer, _content_of(book, draft)) > 0
+
+
 async def check_member(peer: Peer, book: Book) -> None:
     """Raise ApiError unless the owner can change a book."""
     if refusal := await asyncio.to_thread(refusal_to_write, peer, book):
@@ -89,7 +94,7 @@ async def check_member(peer: Peer, book: Book) -> None:
 
 async def check(peer: Peer, book: Book, drafts: Sequence[Version]) -> None:
     """Raise ApiError if a draft is too large, or would raise the debt of somebody who has left."""
-    if any(excess_of(peer, _content_of(book, draft)) > 0 for draft in drafts):
+    if any(is_too_large(peer, book, draft) for draft in drafts):
         hint = N_("Shorten the note, or enter it as two bills with half of the people each.")
         raise ApiError("limit", N_("This bill is too large for one message."), hint)
     if harmed := await asyncio.to_thread(leavers_harmed_by, book, drafts):

@@ -1,6 +1,6 @@
 """The texts about expenses that pages, commands and the chat share."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from lichen.apps.market.accounts.rules import Gap
 from lichen.apps.market.expenses.content import parse_terms
@@ -46,3 +46,21 @@ def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
         name=name,
         other=other,
     )
+
+
+IMPORTED = N_(
+    "Bills from Splitwise were added to Expenses. They are not part of the circle's account. "
+    "If your Lichen has no Expenses, update it: your shares count only from then on."
+)
+"""The post about an import. It has no card, so every version of Lichen shows this text."""
+
+
+def describe_open_columns(names: Iterable[str]) -> Phrase:
+    """Return why an import cannot begin."""
+    return N_("It is not clear which member these columns mean: {names}", names=", ".join(names))
+
+
+def describe_duplicates(lines: Iterable[int]) -> Phrase:
+    """Return why an import needs a decision."""
+    numbers = ", ".join(map(str, dict.fromkeys(lines)))
+    return N_("These lines look like bills that are entered already: {lines}", lines=numbers)

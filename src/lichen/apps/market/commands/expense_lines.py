@@ -1,0 +1,159 @@
+"""How ``lichen market bill`` prints bills and the plan."""
+
+from collections.abc import Iterator, Sequence
+from decimal import Decimal
+
+from lichen.apps.market.amounts import Amount, format_money
+from lichen.apps.market.commands.expense_people import Members
+from lichen.apps.market.expenses import api, wording
+from lichen.feed.message import FeedId
+from lichen.sdk import cli
+from lichen.sdk.cli import WORDS, Output, _
+
+_SHARE_STATES = {
+    "own": "",
+    "counted": "",
+    "waiting": _("waits for an update of Lichen"),
+    "disputed": _("disputed, so it does not count"),
+}
+_VERSION_STATES = {
+    "current": _("counts"),
+    "earlier": "",
+    "lost": _("lost: another edit was made without it"),
+}
+
+
+def money(value: Decimal, unit: str) -> str:
+    """Return an amount with its currency."""
+    return format_money(Amount(value, unit), WORDS)
+
+
+def signed_money(value: Decimal, unit: str) -> str:
+    """Return a balance, or a change of one, with its sign."""
+    return f"+{money(value, unit)}" if value > 0 else money(value, unit)
+
+
+def title_of(bill: api.BillSummary, members: Members) -> str:
+    """Return what a bill was for, safe to print."""
+    note = cli.safe_line(bill.note)
+    if bill.payee is None:
+        return note or WORDS.translate(wording.UNNAMED)
+    title = _("Repayment to {name}") if bill.kind == "payment" else _("Forgiven by {name}")
+    return " · ".join(filter(None, (title.format(name=members.label(bill.payee)), note)))
+
+
+def one_line(bill: api.BillSummary, members: Members) -> str:
+    """Return enough of a bill to recognise it."""
+    total = money(bill.total, bill.unit)
+    facts = (bill.date, total, members.label(bill.payer), title_of(bill, members))
+    return f"{cli.short_id(bill.key or '')}  {' · '.join(facts)}"
+
+
+def print_list(out: Output, bills: Sequence[api.BillSummary], members: Members) -> None:
+    """Print a table of bills, and point out those that have charged a leaver."""
+    header = ("ID", _("Date"), _("Amount"), _("Paid by"), _("For you"), _("What for"))
+    out.table(header, [_list_row(bill, members) for bill in bills])
+    for bill in bills:
+        if bill.charged_leavers:
+            out.warning(f"{cli.short_id(bill.key or '')}  {_charged_leavers(bill, members)}")
+
+
+def _list_row(bill: api.BillSummary, members: Members) -> Sequence[str]:
+    remarks = [signed_money(bill.change, bill.unit)] if bill.change else []
+    if bill.waiting_change:
+        waiting = signed_money(bill.waiting_change, bill.unit)
+        remarks.append(_("{amount} waiting").format(amount=waiting))
+    if bill.is_disputed:
+        remarks.append(_("disputed"))
+    return (
+        cli.short_id(bill.key or ""),
+        bill.date,
+        money(bill.total, bill.unit),
+        members.label(bill.payer),
+        ", ".join(remarks) or "-",
+        title_of(bill, members),
+    )
+
+
+def _charged_leavers(bill: api.BillSummary, members: Members) -> str:
+    warning = _("This was charged to somebody who had left, and could not object: {names}")
+    return warning.format(names=members.labels(bill.charged_leavers))
+
+
+def bill_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
+    """Yield a bill with its shares and objections."""
+    yield f"{_('What for')}: {title_of(bill, members)}"
+    yield f"{_('Amount')}: {money(bill.total, bill.unit) if bill.total else _('deleted')}"
+    payer = _("Received by") if bill.total < 0 else _("Paid by")
+    yield f"{_('Owed by') if bill.kind == 'waiver' else payer}: {members.label(bill.payer)}"
+    yield f"{_('Date')}: {bill.date}"
+    if bill.key:
+        yield f"ID: {bill.key}"
+    # A repayment's only share repeats its title, unless it does not count.
+    shares = [share for share in bill.shares if not bill.payee or share.state != "counted"]
+    if shares:
+        yield f"\n{_('Shares')}"
+    for share in sorted(shares, key=lambda share: members.label(share.person).casefold()):
+        state = _SHARE_STATES[share.state]
+        amount = money(share.amount, bill.unit)
+        yield f"  {members.label(share.person)}: {' · '.join(filter(None, (amount, state)))}"
+    if bill.objections:
+        yield f"\n{_('Objections')}"
+    for objection in bill.objections:
+        who = members.label(objection.author)
+        if objection.person != objection.author:
+            who = _("{name} for {other}").format(name=who, other=members.label(objection.person))
+        facts = (WORDS.moment(objection.at_ms / 1000), who, cli.safe_line(objection.note))
+        yield f"  {' · '.join(filter(None, facts))}"
+    if bill.charged_leavers:
+        yield f"\n{_charged_leavers(bill, members)}"
+
+
+def history_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
+    """Yield the versions of a bill, with the shares of those that do not count."""
+    yield f"\n{_('History')}"
+    for version in bill.history:
+        heading = (
+            WORDS.moment(version.at_ms / 1000),
+            members.label(version.author),
+            _VERSION_STATES[version.state],
+        )
+        yield f"  {' · '.join(filter(None, heading))}"
+        facts = (money(version.total, version.unit), version.date, cli.safe_line(version.note))
+        yield f"    {' · '.join(filter(None, facts)) if version.total else _('deleted')}"
+        if version.state != "current" and version.shares and not bill.payee:
+            shares = (
+                f"{members.label(person)}: {money(share, version.unit)}"
+                for person, share in version.shares.items()
+            )
+            yield f"    {'; '.join(sorted(shares, key=str.casefold))}"
+
+
+def plan_lines(settlement: api.Settlement, members: Members) -> Iterator[str]:
+    """Yield the owner's payments, and then those between the others."""
+    to_pay, to_get, others = [], [], []
+    for currency in settlement.currencies:
+        for payment in currency.payments:
+            values = {
+                "payer": members.label(payment.payer),
+                "payee": members.label(payment.payee),
+                "amount": money(payment.amount, currency.unit),
+            }
+            if payment.payer == members.owner:
+                to_pay.append(_("You pay {amount} to {payee}").format(**values))
+            elif payment.payee == members.owner:
+                to_get.append(_("You get {amount} from {payer}").format(**values))
+            else:
+                others.append(_("{payer} pays {amount} to {payee}").format(**values))
+    yield from to_pay + to_get
+    if not (to_pay or to_get):
+        yield _("You pay and get nothing.") if others else _("Nobody owes anything.")
+    if others:
+        yield ""
+        yield from sorted(others, key=str.casefold)
+
+
+def describe_awaited(awaited: Sequence[FeedId], members: Members) -> str:
+    """Return whose update of Lichen some shares wait for."""
+    sentence = _("Some shares count only once these people have updated Lichen: {names}")
+    return sentence.format(names=members.labels(awaited))

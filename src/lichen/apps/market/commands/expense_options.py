@@ -1,0 +1,18 @@
+"""The options that several commands of ``lichen market bill`` share."""
+
+import click
+
+from lichen.sdk.cli import _
+
+circle_option = click.option(
+    "--circle",
+    metavar="CIRCLE",
+    default="",
+    help=_("The private circle, if you are in several."),
+)
+dry_run_option = click.option(
+    "--dry-run", "is_dry_run", is_flag=True, help=_("Show the result; publish nothing.")
+)
+duplicate_option = click.option(
+    "--allow-duplicate", is_flag=True, help=_("Also enter what looks like a duplicate.")
+)

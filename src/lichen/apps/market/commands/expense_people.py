@@ -1,0 +1,84 @@
+"""How ``lichen market bill`` reads and prints the people of a circle."""
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from lichen.apps.market.expenses import api
+from lichen.apps.market.expenses.naming import people_called
+from lichen.cli.ids import ME
+from lichen.cli.terminal import short_name
+from lichen.feed.message import FeedId
+from lichen.feed.pasted import ELLIPSIS, clean_pasted
+from lichen.sdk import ApiError, cli
+from lichen.sdk.cli import AmbiguousId, Exit, _
+
+if TYPE_CHECKING:
+    from lichen.sdk.cli import Client
+
+
+class Members:
+    """The past and present members of one circle."""
+
+    def __init__(self, listed: api.CirclePeople) -> None:
+        self.circle = listed.circle
+        self.owner = listed.owner
+        self._people = {person.id: person for person in listed.people}
+        self.everybody = [*self._people]
+
+    def label(self, feed: FeedId) -> str:
+        """Return somebody's name and short id, safe to print, with a mark if they have left."""
+        person = self._people.get(feed)
+        is_named = person is not None and not feed.startswith(person.name.removesuffix(ELLIPSIS))
+        label = short_name(feed, person.name if person and is_named else None)
+        return _("{name} [has left]").format(name=label) if person and person.has_left else label
+
+    def labels(self, feeds: Iterable[FeedId]) -> str:
+        """Return the labels of some people, in the order of the alphabet."""
+        return ", ".join(sorted(map(self.label, feeds), key=str.casefold))
+
+    def find(self, text: str) -> FeedId:
+        """Return whom a name, ``me``, or the start of an id means. Raises ApiError."""
+        typed = clean_pasted(text)
+        names = {feed: person.name for feed, person in self._people.items()}
+        matches = people_called(typed.removeprefix("@"), names)
+        if typed.casefold() == ME:
+            matches.append(self.owner)
+        # Names and ids are looked up together, so nobody can take an id by choosing it as a name.
+        if typed.startswith("@") and len(typed) > 1:
+            for feed, person in self._people.items():
+                keys = (feed, *person.earlier_keys)
+                if typed in keys:
+                    return feed
+                if any(key.startswith(typed) for key in keys):
+                    matches.append(feed)
+        matches = [*dict.fromkeys(matches)]
+        if len(matches) == 1:
+            return matches[0]
+
+        shown = cli.safe_line(text, 60)
+        if not matches:
+            hint = _("Choose one of: {choices}").format(choices=self.labels(self._people))
+            reason = _("{name} is not in this circle.").format(name=shown)
+            raise ApiError(Exit.NOT_FOUND.slug, reason, hint)
+        error = AmbiguousId(shown, matches, [f"{feed}  {self.label(feed)}" for feed in matches])
+        error.hint = _("Use one of these ids, or its beginning.")
+        raise error
+
+    def find_each(self, pairs: Iterable[str], example: str) -> dict[FeedId, str]:
+        """Return the value for each person in texts such as ``Bea=2``. Raises ApiError."""
+        values = {}
+        for pair in pairs:
+            # An id has a "=" of its own, so the last one separates.
+            name, _sign, value = pair.rpartition("=")
+            if not (name.strip() and value.strip()):
+                raise cli.usage_error(_("Write it like this: {example}").format(example=example))
+            person = self.find(name)
+            if person in values:
+                raise cli.usage_error(_("{name} is given twice.").format(name=self.label(person)))
+            values[person] = value.strip()
+        return values
+
+
+async def members_of(client: "Client", circle: str) -> Members:
+    """Return the members of a circle or, if none is named, of the owner's only private one."""
+    return Members(await api.ListPeople(circle).call(client))

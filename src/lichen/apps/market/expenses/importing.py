@@ -1,0 +1,360 @@
+"""Entering the bills of a Splitwise export. These functions raise ApiError.
+
+Each column of the file is given to a member, and each bill becomes a draft. The drafts, counted as
+every reader will count them, must give the file's totals. A draft is then
+
+- *known* if its payer has a bill with its id, even a deleted or edited one;
+- a *duplicate* if it looks like a bill with another id, such as one that was typed in; or
+- *new*. All new ones are published together, or none.
+
+The ids come from the rows, so two members who import a file while apart enter the same bills.
+"""
+
+import asyncio
+import base64
+import datetime as dt
+import zlib
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from decimal import Decimal
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from lichen.apps.market.amounts import SCALE
+from lichen.apps.market.expenses import actions, api, books, payments, signing, terms, wording
+from lichen.apps.market.expenses.bills import Bill, divide, shares_of
+from lichen.apps.market.expenses.books import Book
+from lichen.apps.market.expenses.content import (
+    BillName,
+    Terms,
+    Version,
+    encode_message,
+    parse_terms,
+    tag_of,
+)
+from lichen.apps.market.expenses.naming import bare_name, match_columns
+from lichen.apps.market.expenses.queries import value_of
+from lichen.apps.market.expenses.splitwise import (
+    SIZE_MAX,
+    Export,
+    ImportedBill,
+    decode_export,
+    read_export,
+)
+from lichen.apps.market.members import names_in
+from lichen.sdk import ApiError, FeedId, Peer
+from lichen.words import N_, words_for
+
+_GZIP_FORMAT = 16 + zlib.MAX_WBITS
+
+People = Mapping[int, FeedId]
+"""The member for each index into ``Export.names``."""
+Names = Mapping[FeedId, str]
+
+
+class _Row(NamedTuple):
+    """One bill of the file."""
+
+    line: int
+    payer: FeedId
+    draft: Version
+    state: api.ImportState = "new"
+    twin: Bill | None = None
+
+
+async def enter(peer: Peer, request: api.ImportBills, now_ms: float) -> api.ImportReport:
+    """Enter the new bills of a file, and post once in the chat if there are any."""
+    if request.skip_duplicates and request.allow_duplicate:
+        raise ApiError("usage", N_("Either skip the duplicates or enter them."))
+    export = await asyncio.to_thread(_read_file, request)
+    async with signing.locked(peer):
+        book = await books.open_book(peer, request.circle)
+        await signing.check_member(peer, book)
+        if peer.id not in book.roster.present:
+            raise ApiError("refused", wording.ONLY_MEMBERS)
+        names = await names_in(peer, book.home.id, sorted({*book.roster.person_by_key.values()}))
+
+        def prepare() -> tuple[api.ImportReport, list[Version]]:
+            people = _choose_people(book, export, request.people, names)
+            report = api.ImportReport(circle=book.home.id, columns=_columns(export, people))
+            if open_columns := [column.name for column in report.columns if not column.person]:
+                if request.dry_run:
+                    return report, []
+                raise ApiError("usage", wording.describe_open_columns(open_columns))
+            rows = _draft_rows(peer, book, export, people, now_ms)
+            _check_totals(book, export, people, rows)
+            rows = _with_states(book, rows, request)
+            new_rows = [row for row in rows if row.state == "new"]
+            _check_sizes(peer, book, new_rows)
+            _check_leavers(book, new_rows, names)
+            return _with_outcome(report, book, export, rows), [row.draft for row in new_rows]
+
+        report, drafts = await asyncio.to_thread(prepare)
+        if request.dry_run:
+            return report
+        if not request.skip_duplicates:
+            _refuse_duplicates(report)
+        if drafts:
+            await signing.publish(peer, book, drafts)
+            text = words_for(request.language).translate(wording.IMPORTED)
+            await signing.announce(peer, book, text)
+        return report
+
+
+def _read_file(request: api.ImportBills) -> Export:
+    if not request.gzip:
+        return read_export(request.text)
+    reason = N_("Give the file either as text, or compressed with gzip and in base64.")
+    if request.text:
+        raise ApiError("usage", reason)
+    try:
+        packed = base64.b64decode(request.gzip)
+        data = zlib.decompressobj(_GZIP_FORMAT).decompress(packed, SIZE_MAX + 1)
+    except (ValueError, zlib.error):
+        raise ApiError("usage", reason) from None
+    return read_export(decode_export(data))
+
+
+def _used_columns(export: Export) -> list[int]:
+    return sorted({column for bill in export.bills for column in (bill.payer, *bill.shares)})
+
+
+def _choose_people(
+    book: Book, export: Export, requested: Mapping[str, FeedId], names: Names
+) -> People:
+    """Return the member for each column that needs one, as far as that is known."""
+    index_of = {export.names[index]: index for index in _used_columns(export)}
+    chosen: dict[str, FeedId] = {}
+    column_of: dict[FeedId, str] = {}
+    for typed, feed in requested.items():
+        column = _column_named(export, typed)
+        if column not in index_of:
+            continue
+        person = terms.person_of(book, feed)
+        if column_of.setdefault(person, column) != column:
+            reason = N_(
+                "The columns {one} and {other} cannot both be {name}.",
+                one=column_of[person],
+                other=column,
+                name=names[person],
+            )
+            raise ApiError("usage", reason)
+        if chosen.setdefault(column, person) != person:
+            raise ApiError("usage", N_("{name} is given twice.", name=column))
+    matched = match_columns([*index_of], names, chosen)
+    return {index_of[column]: person for column, person in matched.items()}
+
+
+def _column_named(export: Export, typed: str) -> str:
+    if typed in export.names:
+        return typed
+    columns = [name for name in export.names if bare_name(name) == bare_name(typed)]
+    if len(columns) != 1:
+        hint = N_("Choose one of: {choices}", choices=", ".join(export.names))
+        raise ApiError("usage", N_("The file has no column {name}.", name=typed), hint)
+    return columns[0]
+
+
+def _columns(export: Export, people: People) -> list[api.ImportColumn]:
+    return [
+        api.ImportColumn(
+            export.names[index],
+            people.get(index),
+            {unit: totals[index] for unit, totals in export.balances.items()},
+        )
+        for index in _used_columns(export)
+    ]
+
+
+def _draft_rows(
+    peer: Peer, book: Book, export: Export, people: People, now_ms: float
+) -> list[_Row]:
+    # A bill is named after its payer's first key. So it has the same name for a member who
+    # imports it without having heard of the payer's new key.
+    first_keys: dict[FeedId | None, FeedId] = {}
+    for circle in book.circles:
+        for old_key in circle.replaced:
+            first_keys.setdefault(book.roster.person_by_key.get(old_key), old_key)
+
+    envelope = signing.envelope(peer, now_ms)
+    rows = []
+    for bill in export.bills:
+        payer = people[bill.payer]
+        name = BillName(tag_of(first_keys.get(payer, payer)), bill.id)
+        draft = Version(**envelope, name=name, number=1, terms=_terms_of(bill, people))
+        rows.append(_Row(bill.line, payer, draft))
+    return rows
+
+
+def _terms_of(bill: ImportedBill, people: People) -> Terms:
+    """Return a bill as split equally if that gives everybody the same coins, or else by amounts."""
+    exact = Terms(
+        unit=bill.unit,
+        total=f"{bill.total:f}",
+        date=bill.date,
+        weights={tag_of(people[column]): coins for column, coins in bill.shares.items()},
+        note=bill.note,
+        kind="payment" if bill.is_payment else "bill",
+    )
+    equal = replace(exact, weights=dict.fromkeys(exact.weights, 1))
+    return equal if divide(equal) == divide(exact) else exact
+
+
+def _check_totals(book: Book, export: Export, people: People, rows: Iterable[_Row]) -> None:
+    counted: Counter[tuple[str, FeedId]] = Counter()
+    for row in rows:
+        unit = row.draft.terms.unit
+        for person, share in shares_of(row.draft.terms, book.roster).items():
+            counted[unit, person] -= share
+            counted[unit, row.payer] += share
+    for unit, totals in export.balances.items():
+        for column, person in people.items():
+            if counted[unit, person] != totals[column] * SCALE:
+                reason = N_(
+                    "Lichen would count another total for {name} than the file has.",
+                    name=export.names[column],
+                )
+                raise ApiError("failed", reason)
+
+
+def _with_states(book: Book, rows: Sequence[_Row], request: api.ImportBills) -> list[_Row]:
+    in_book = {(bill.payer, bill.name.id) for bill in book.ledger.bills.values()}
+    in_file = {(row.payer, row.draft.name.id) for row in rows}
+    twins = _Twins(b for b in book.ledger.newest_first if (b.payer, b.name.id) not in in_file)
+    unknown = [
+        index for index, row in enumerate(rows) if (row.payer, row.draft.name.id) not in in_book
+    ]
+    twin_by_index: dict[int, Bill] = {}
+    # Of two taxis for the same fare, the one that was typed in is that with the same people.
+    for needs_same_people in (True, False):
+        for index in unknown:
+            if index in twin_by_index:
+                continue
+            if twin := twins.take(book, rows[index], needs_same_people=needs_same_people):
+                twin_by_index[index] = twin
+
+    allowed_lines = set(request.allowed_lines)
+    decided = [row._replace(state="known") for row in rows]
+    for index in unknown:
+        row, twin = rows[index], twin_by_index.get(index)
+        is_new = twin is None or request.allow_duplicate or row.line in allowed_lines
+        decided[index] = row._replace(state="new" if is_new else "duplicate", twin=twin)
+    return decided
+
+
+class _Twins:
+    """The circle's bills that are not the file's own. Each can be the twin of only one row."""
+
+    def __init__(self, bills: Iterable[Bill]) -> None:
+        self._by_id: defaultdict[str, list[Bill]] = defaultdict(list)
+        self._by_day: defaultdict[tuple[FeedId, Decimal, int], list[Bill]] = defaultdict(list)
+        self._taken: set[BillName] = set()
+        for bill in bills:
+            self._by_id[bill.name.id].append(bill)
+            self._by_day[bill.payer, bill.terms.value, _day_of(bill.terms)].append(bill)
+
+    def take(self, book: Book, row: _Row, *, needs_same_people: bool) -> Bill | None:
+        """Return a bill that a row looks like, and that no other row has taken."""
+        new_terms = row.draft.terms
+        sharers = {book.roster.person_by_tag[tag] for tag in new_terms.weights}
+        day = _day_of(new_terms)
+        if new_terms.kind == "bill":
+            same_day = self._by_day.get((row.payer, new_terms.value, day), ())
+            alike = [bill for bill in same_day if actions.is_twin(bill, new_terms)]
+        else:
+            (payee,) = sharers
+            alike = [
+                bill
+                for near_day in range(day - payments.TWIN_DAYS, day + payments.TWIN_DAYS + 1)
+                for bill in self._by_day.get((row.payer, new_terms.value, near_day), ())
+                if payments.is_twin(bill, payee, new_terms)
+            ]
+        # An earlier import may have given the payer's column to another member.
+        for bill in (*alike, *self._by_id.get(row.draft.name.id, ())):
+            if bill.name in self._taken or (needs_same_people and bill.shares.keys() != sharers):
+                continue
+            self._taken.add(bill.name)
+            return bill
+        return None
+
+
+def _day_of(bill_terms: Terms) -> int:
+    return dt.date.fromisoformat(bill_terms.date).toordinal()
+
+
+def _check_sizes(peer: Peer, book: Book, rows: Iterable[_Row]) -> None:
+    for row in rows:
+        is_readable = parse_terms(encode_message(row.draft)) is not None
+        if not is_readable or signing.is_too_large(peer, book, row.draft):
+            reason = N_(
+                "Line {line}, “{description}”, is too large for one message.",
+                line=str(row.line),
+                description=row.draft.terms.note,
+            )
+            hint = N_("Make two bills of it in Splitwise, and export the file again.")
+            raise ApiError("limit", reason, hint)
+
+
+def _check_leavers(book: Book, rows: Iterable[_Row], names: Names) -> None:
+    present = {tag_of(person) for person in book.roster.present}
+    uncounted: list[Version] = []
+    for row in rows:
+        new_terms = row.draft.terms
+        # A leaver can be paid back only what they are owed after the rows above.
+        if new_terms.kind != "bill" and not new_terms.weights.keys() <= present:
+            book = replace(book, ledger=book.ledger.with_messages(uncounted))
+            uncounted = []
+        if harmed := signing.leavers_harmed_by(book, [row.draft]):
+            reason = N_(
+                "Line {line}, “{description}”, would charge {name}, "
+                "who has left the circle and cannot object.",
+                line=str(row.line),
+                description=new_terms.note,
+                name=names[harmed[0]],
+            )
+            raise ApiError("refused", reason, N_("Import the file once they are a member again."))
+        uncounted.append(row.draft)
+
+
+def _with_outcome(
+    report: api.ImportReport, book: Book, export: Export, rows: Sequence[_Row]
+) -> api.ImportReport:
+    ledger = book.ledger.with_messages(row.draft for row in rows if row.state == "new")
+    counts: dict[api.ImportState, int] = {"new": 0, "known": 0, "duplicate": 0}
+    listed = []
+    for row in rows:
+        counts[row.state] += 1
+        if counts[row.state] <= api.LISTED_MAX:
+            listed.append(_listed(row))
+    return replace(
+        report,
+        counts=counts,
+        rows=listed,
+        unshared_lines=export.unshared_lines[: api.LISTED_MAX],
+        balances={
+            unit: {person: value_of(owed, unit) for person, owed in ledger.balances(unit).items()}
+            for unit in ledger.units
+        },
+        awaited=ledger.awaited,
+    )
+
+
+def _listed(row: _Row) -> api.ImportRow:
+    new_terms = row.draft.terms
+    return api.ImportRow(
+        line=row.line,
+        state=row.state,
+        kind=new_terms.kind,
+        payer=row.payer,
+        unit=new_terms.unit,
+        total=new_terms.value,
+        date=new_terms.date,
+        note=new_terms.note,
+        duplicate_of=row.twin.first.key if row.twin else None,
+    )
+
+
+def _refuse_duplicates(report: api.ImportReport) -> None:
+    if lines := [row.line for row in report.rows if row.state == "duplicate"]:
+        raise ApiError("refused", wording.describe_duplicates(lines))
