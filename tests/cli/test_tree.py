@@ -125,11 +125,13 @@ def test_all_promised_commands_are_there() -> None:
         "topology",
     ]
     account = "agree charge confirm correct dispute leave list create pay repay show split"
+    bill = "create dispute edit import list pay remove settle show"
     tracking = "assign close comment edit label list create react reopen show"
     assert {path for path in PATHS if len(path) > 2} == {
         *(("lab", way, name) for way in ("run", "sweep") for name in experiments),
         *(("identity", "backups", name) for name in ("now", "off", "set", "show")),
         *(("market", "account", name) for name in account.split()),
+        *(("market", "bill", name) for name in bill.split()),
         *(("git", kind, name) for kind in ("issue", "pr") for name in tracking.split()),
         *(("git", "pr", name) for name in ("checkout", "diff", "merge", "ready", "review")),
         *(("git", "release", name) for name in ("create", "list")),

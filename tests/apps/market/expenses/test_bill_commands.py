@@ -5,6 +5,7 @@ import base64
 import gzip
 import json
 import random
+import re
 import subprocess
 from collections.abc import Iterator
 from decimal import Decimal
@@ -17,7 +18,9 @@ from commanding import run_command
 from expense_scenes import balances, friends, written
 
 from lichen.apps.circles import api as circles
-from lichen.apps.market.expenses import api, importing, signing
+from lichen.apps.market.accounts.rules import Gap
+from lichen.apps.market.expenses import api, importing, queries, signing, wording
+from lichen.apps.market.expenses.ledger import Ledger
 from lichen.apps.market.expenses.naming import match_columns
 from lichen.cli.output import Output
 from lichen.sdk import FeedId
@@ -39,7 +42,7 @@ def street() -> Iterator[Friends]:
 
 @pytest.fixture
 def strangers() -> Iterator[Friends]:
-    """Peers for one test, since a name that is given in a circle is used in later ones too."""
+    """Peers for one test, since a name that is given in a circle is used in others too."""
     with friends(3) as running:
         yield running
 
@@ -170,6 +173,17 @@ def test_namesakes_leavers_and_typing_errors(strangers: Friends) -> None:
     bill(ana, "pay", bea.id[:8], "--received", *here)
 
 
+def test_the_plan_says_what_may_be_missing(
+    street: Friends, trip: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ana, bea, cy = street
+    monkeypatch.setattr(queries, "gaps_of", lambda _peer, _book: [Gap("block", bea.id, cy.id)])
+    monkeypatch.setattr(Ledger, "awaited", [cy.id])
+    gap, awaited = bill(ana, "settle", "--circle", trip).stderr.splitlines()
+    assert re.match(r"Bea \(.*\) blocks Cy ", gap)
+    assert "have updated Lichen: Cy (" in awaited
+
+
 def test_the_only_private_circle_needs_no_name() -> None:
     with friends(1) as (ana,):
         ana.call(circles.Create("Public"))
@@ -216,12 +230,14 @@ def test_an_import_shows_asks_and_posts_once(street: Friends, trip: str, tmp_pat
 
     bill(ana, *command, answers="Dan\nCy\nBea\ny")
     assert written(ana) == before + 3 + 1
+    chat = cy.call("groups.threads", {"group": cy.call(circles.GetCircle(trip)).group})
+    assert str(chat).count(wording.IMPORTED[:30]) == 1
     assert balances(cy, trip) == {ana.id: 25, bea.id: -20, cy.id: -5}
     repayment, _taxi, dinner = cy.call(api.ListBills(trip))
     assert (repayment.kind, repayment.payee) == ("payment", ana.id)
     # Only a bill that is stored as split equally takes a new total without new amounts.
-    ana.call(api.EditBill(dinner.key, "60"))
-    ana.call(api.RemoveBill(repayment.key))
+    ana.call(api.EditBill(str(dinner.key), "60"))
+    ana.call(api.RemoveBill(str(repayment.key)))
     before = written(bea)
     assert result_of(bea, *named)["counts"] == {"new": 0, "known": 3, "duplicate": 0}
     assert written(bea) == before
@@ -299,9 +315,11 @@ def test_one_bad_row_stops_the_whole_import(
 def test_a_file_may_be_larger_than_a_request(street: Friends, trip: str, tmp_path: Path) -> None:
     noise = random.Random(1).randbytes(200_000).hex()
     remarks = [noise[start : start + 100] + " " * 300 for start in range(0, len(noise), 100)]
-    header, rest = export_of(DINNER).split("\n", 1)
+    header, rest = export_of(*[DINNER] * 300).split("\n", 1)
     file = saved(tmp_path, "\n".join([header, *remarks, rest]))
-    assert result_of(street[0], "import", file, "--circle", trip, "--yes")["counts"]["new"] == 1
+    before = written(street[0])
+    bill(street[0], "import", file, "--circle", trip, "--yes")
+    assert written(street[0]) == before + 300 + 1
 
 
 def test_the_trip_ends_at_zero() -> None:

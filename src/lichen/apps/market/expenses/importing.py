@@ -271,7 +271,7 @@ class _Twins:
                 if payments.is_twin(bill, payee, new_terms)
             ]
         # An earlier import may have given the payer's column to another member.
-        for bill in (*alike, *self._by_id.get(row.draft.name.id, ())):
+        for bill in alike + self._by_id.get(row.draft.name.id, []):
             if bill.name in self._taken or (needs_same_people and bill.shares.keys() != sharers):
                 continue
             self._taken.add(bill.name)
