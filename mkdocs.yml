@@ -53,6 +53,7 @@ nav:
       - guides/poster.md
       - guides/private.md
       - guides/gatherings.md
+      - guides/expenses.md
       - guides/market.md
       - guides/posts.md
       - guides/reading.md

@@ -138,7 +138,7 @@ def fold_while_running(peer: LichenPeer, events: int) -> Row:
 
 def statement(peer: LichenPeer, account: MsgId, entries: list[MsgId]) -> Row:
     """Ask for the first page and for pages at random depths, over HTTP."""
-    path = f"/market/accounts/{segment_of(account)}"
+    path = f"/market/accounts/{segment_of(account)}/statement"
     older = [f"{path}?after={segment_of(key)}" for key in Random(1).choices(entries[30:], k=PAGES)]
     with Visitor(peer.open_web()) as visitor:
         pages = [visitor.get(each) for each in [path] * 20 + older]

@@ -202,7 +202,7 @@ def test_the_table_of_one_circle_or_of_all(street: Friends, trip: str) -> None:
     assert {"'=Flat", "Mill Lane"} <= {row["circle"] for row in rows_of(ana)}
     assert ana.call(ExportMarket("entries")) == entries
 
-    download = ana.get(f"/market/export/expenses.csv?circle={segment_of(trip)}").text
+    download = ana.get(f"/market/circles/{segment_of(trip)}/expenses.csv").text
     assert [line.partition(',"ssb:')[0] for line in download.splitlines()[1:]] == [
         '2026-05-17,"Mill Lane","bill","\'=1+1","Ana","Ana",2.5,0,2.5,"EUR","own"',
         '2026-05-17,"Mill Lane","bill","\'=1+1","Ana","Bea",0,2.5,-2.5,"EUR","counted"',
@@ -210,7 +210,7 @@ def test_the_table_of_one_circle_or_of_all(street: Friends, trip: str) -> None:
     assert ";0;2,5;-2,5;" in "".join(ana.call(ExportMarket("expenses", "", "de", trip)))
     printed = ana.run("market", "export", "expenses", "--circle", trip).stdout
     assert printed.splitlines() == download.splitlines()
-    assert ana.get("/market/export/expenses.csv?circle=nowhere").status == 404
+    assert ana.get("/market/circles/nowhere/expenses.csv").status == 404
     with refused("Only expenses can be exported for one circle"):
         ana.call(ExportMarket("entries", circle=trip))
     with refused("Only a private circle"):
