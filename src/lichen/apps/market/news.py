@@ -1,6 +1,8 @@
-"""The app's items in Activity: news of deals and accounts, and what unknown people propose."""
+"""The app's items in Activity: news of deals, accounts and expenses, and strangers' proposals."""
 
 import asyncio
+from bisect import bisect_right
+from operator import attrgetter
 
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.news import PROPOSES, waiting_items
@@ -8,6 +10,7 @@ from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.app import account_path, deal_path
 from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals.news import NAMES_WITNESS, news_of
+from lichen.apps.market.expenses.view import ExpensesView, has_expenses
 from lichen.apps.market.lending.news import hidden_offers, lapse_of
 from lichen.apps.market.offers.content import DAY_MS
 from lichen.apps.market.offers.scopes import read_scopes, scope_of
@@ -15,12 +18,17 @@ from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.sdk import ActivityItem, Peer, cached, network_of
 
 NEWS_MS = 30 * DAY_MS
-"""How long the news of a deal is listed."""
+"""How long the news of a deal or of expenses is listed."""
+EXPENSE_ITEMS_MAX = 400
+"""The newest items of expenses. Activity lists 500 of an app, and deals need room too."""
+_TIME = attrgetter("at_ms")
 
 
 async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
-    """Return the news of each deal, what waits in accounts, and the requests."""
-    await peer.private.folded(AccountsView.name, deals.PRIVATE, CircleOffersView.name)
+    """Return the news of each deal and of expenses, what waits in accounts, and the requests."""
+    await peer.private.folded(
+        AccountsView.name, deals.PRIVATE, CircleOffersView.name, ExpensesView.name
+    )
 
     def read() -> list[ActivityItem]:
         basis = accounts.proposals(peer), deals.my_deals(peer)
@@ -34,7 +42,25 @@ async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         found = cached(peer, _items, *basis, blocks, changes, peer.circles.version())
         return [each for each in found if each.is_request or now_ms < each.at_ms + NEWS_MS]
 
-    return await asyncio.to_thread(lambda: [*read(), *waiting_items(peer)])
+    return await asyncio.to_thread(
+        lambda: [*read(), *waiting_items(peer), *_recent_expenses(peer, now_ms)]
+    )
+
+
+def _recent_expenses(peer: Peer, now_ms: float) -> list[ActivityItem]:
+    changes = peer.private.views.changes
+    if not cached(peer, has_expenses, changes(ExpensesView.name)):
+        return []
+    basis = changes(ExpensesView.name), changes("groups"), peer.circles.version()
+    news = cached(peer, _expense_items, *basis, network_of(peer, peer.id).hidden)
+    return news[bisect_right(news, now_ms - NEWS_MS, key=_TIME) :]
+
+
+def _expense_items(peer: Peer) -> list[ActivityItem]:
+    """Return the newest items of expenses, the oldest of them first."""
+    from lichen.apps.market.expenses.news import expense_items  # noqa: PLC0415 (only with a bill)
+
+    return sorted(expense_items(peer), key=_TIME)[-EXPENSE_ITEMS_MAX:]
 
 
 def _items(peer: Peer) -> list[ActivityItem]:

@@ -16,7 +16,7 @@ from lichen.apps.market.expenses.content import (
     parse_message,
 )
 from lichen.feed.refs import is_msg_id
-from lichen.sdk import FoldRow, Visibility
+from lichen.sdk import FoldRow, Peer, Visibility
 from lichen.words import N_
 
 _SCHEMA = """
@@ -62,3 +62,8 @@ class ExpensesView:
             place = row.key, row.group, str(content["circle"]), row.is_silenced
             origin = row.author, row.sequence, float(row.timestamp), row.received_ms
             db.execute(_ADD, (*place, *origin, orjson.dumps(checked).decode()))
+
+
+def has_expenses(peer: Peer) -> bool:
+    """Return whether any message is stored. Without one, callers need not import the rules."""
+    return bool(peer.private.views.read("SELECT 1 FROM market_expenses LIMIT 1", ()))

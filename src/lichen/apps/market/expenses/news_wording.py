@@ -1,0 +1,150 @@
+"""What Activity says about expenses: what happened, and what that means for the owner.
+
+``{name}`` is left for Activity to fill in. The sentences have amounts, so their items are private.
+"""
+
+from functools import reduce
+
+from lichen.apps.market.amounts import Amount, phrase_of
+from lichen.apps.market.expenses.bills import Bill
+from lichen.apps.market.expenses.changes import Change, Gains, Step
+from lichen.apps.market.expenses.content import Objection, Version
+from lichen.apps.market.expenses.queries import value_of
+from lichen.apps.market.expenses.roster import Roster
+from lichen.feed.message import FeedId
+from lichen.words import N_, N_many, Phrase
+
+LOST = N_("Your change to a bill was overruled by one that {name} made meanwhile", name="{name}")
+CHARGED = N_("{name} has left and cannot object, but a bill has raised their debt", name="{name}")
+TAKEN_OVER = N_("Your old identity's bills and balance in Expenses are now yours")
+_OBJECTED = N_("{name} objected to a bill that you paid", name="{name}")
+
+
+def describe_change(change: Change, owner: FeedId, roster: Roster) -> Phrase | None:
+    """Return the news of a step in a bill; None if the step means nothing for the owner."""
+    step, bill = change.step, change.new
+    effect = describe_effect(change.gains(owner), change.expected_gains(owner))
+    if bill is None:
+        return None
+    if step.kind == "earlier":
+        effect = effect or N_("it left your balance as it was")
+        return N_("A bill was changed many times: {effect}", effect=effect)
+    if effect is None:
+        is_in_force = any(standing.objection is step.cause for standing in bill.objections)
+        return _OBJECTED if is_in_force and bill.payer == owner and not bill.is_deleted else None
+    if isinstance(step.cause, Objection):
+        return _describe_objection(step.cause, bill, effect)
+    if not isinstance(step.cause, Version):
+        return describe_circle_step(step, owner, effect)
+    if bill.terms.kind == "bill" or len(bill.terms.weights) > 1:
+        return _describe_version(change.old, bill, owner, effect)
+    author = roster.person_by_key[step.subject]
+    return _describe_payment(change.old, bill, author, owner, effect)
+
+
+def describe_effect(gains: Gains, expected_gains: Gains) -> Phrase | None:
+    """Return what happens to the owner's balance now, or else later; None if nothing does."""
+    if gains:
+        parts = [_describe_gain(unit, gains[unit]) for unit in sorted(gains)]
+        return reduce(lambda a, b: Phrase("{first}; {second}", {"first": a, "second": b}), parts)
+    if later := expected_gains and describe_effect(expected_gains, {}):
+        return N_("once the waiting shares count, {effect}", effect=later)
+    return None
+
+
+def describe_run(count: int, effect: Phrase | None) -> Phrase:
+    """Return the news of many bills that were entered at once, and that the owner has a part in."""
+    return N_many(
+        "{name} added {n} bill with you: {effect}",
+        "{name} added {n} bills with you: {effect}",
+        count,
+        name="{name}",
+        effect=effect or N_("your balance stays as it is"),
+    )
+
+
+def describe_circle_step(step: Step, owner: FeedId, effect: Phrase) -> Phrase:
+    """Return the news of a change in the circle that has changed the owner's balance."""
+    parts = {"name": "{name}", "effect": effect}
+    if step.kind == "removed":
+        return N_("{name} was removed for good, so their last changes are void: {effect}", **parts)
+    if step.subject == owner and step.kind == "updated":
+        return N_("Shares that waited for your Lichen count now: {effect}", effect=effect)
+    if step.subject == owner and step.kind == "returned":
+        return N_("You are back, so an objection made for you has ended: {effect}", effect=effect)
+    if step.subject == owner and step.kind == "left":
+        return N_("You have left, so an objection made for you holds: {effect}", effect=effect)
+    return {
+        "updated": N_("{name} has updated Lichen, so waiting shares count: {effect}", **parts),
+        "downgraded": N_("Shares wait until {name} updates Lichen: {effect}", **parts),
+        "returned": N_("{name} is back, so an objection for them has ended: {effect}", **parts),
+        "left": N_("{name} has left, so an objection for them holds: {effect}", **parts),
+    }[step.kind]
+
+
+def _describe_version(old: Bill | None, bill: Bill, owner: FeedId, effect: Phrase) -> Phrase:
+    parts = {"name": "{name}", "effect": effect}
+    owed = 0 if owner == bill.payer else -bill.expected_change_for(owner)
+    share = {"name": "{name}", "amount": _amount(bill.terms.unit, owed)}
+    if bill.is_deleted:
+        return N_("{name} deleted a bill: {effect}", **parts)
+    if old and old.is_deleted:
+        return N_("{name} brought back a deleted bill: {effect}", **parts)
+    if old is None:
+        if bill.terms.value < 0:
+            return N_("{name} added a refund: {effect}", **parts)
+        if owner == bill.payer:
+            return N_("{name} entered a bill as paid by you: {effect}", **parts)
+        return N_("{name} added a bill: your share is {amount}", **share)
+    if owner != bill.payer and owner not in bill.shares:
+        return N_("{name} took you off a bill: {effect}", **parts)
+    if owed > 0:
+        return N_("{name} changed a bill: your share is now {amount}", **share)
+    return N_("{name} changed a bill: {effect}", **parts)
+
+
+def _describe_payment(
+    old: Bill | None, bill: Bill, author: FeedId, owner: FeedId, effect: Phrase
+) -> Phrase:
+    parts = {"name": "{name}", "effect": effect}
+    is_waiver = bill.terms.kind == "waiver"
+    is_between_both = {bill.payer, *bill.shares} == {author, owner}
+    if old is None and is_between_both and bill.terms.value > 0:
+        paid = {"name": "{name}", "amount": phrase_of(Amount(bill.terms.value, bill.terms.unit))}
+        if is_waiver and owner == bill.payer:
+            return N_("{name} forgave you a debt of {amount}", **paid)
+        if is_waiver:
+            return N_("{name} says that you forgave them a debt of {amount}", **paid)
+        if owner == bill.payer:
+            return N_("{name} says that you paid them back {amount}", **paid)
+        return N_("{name} paid you back {amount}", **paid)
+    if is_waiver:
+        return N_("{name} changed what is forgiven: {effect}", **parts)
+    if bill.is_deleted:
+        return N_("{name} deleted a repayment: {effect}", **parts)
+    if old is None:
+        return N_("{name} entered a repayment: {effect}", **parts)
+    return N_("{name} changed a repayment: {effect}", **parts)
+
+
+def _describe_objection(objection: Objection, bill: Bill, effect: Phrase) -> Phrase:
+    parts = {"name": "{name}", "effect": effect}
+    if not objection.objects:
+        return N_("{name} took back an objection: {effect}", **parts)
+    if objection.for_leaver:
+        return N_("{name} objected to a share for somebody who has left: {effect}", **parts)
+    if bill.terms.kind == "payment":
+        return N_("{name} objected to a repayment: {effect}", **parts)
+    if bill.terms.kind == "waiver":
+        return N_("{name} objected to the forgiving of a debt: {effect}", **parts)
+    return N_("{name} objected to a bill: {effect}", **parts)
+
+
+def _describe_gain(unit: str, gain: int) -> Phrase:
+    if gain > 0:
+        return N_("your balance goes up by {amount}", amount=_amount(unit, gain))
+    return N_("your balance goes down by {amount}", amount=_amount(unit, gain))
+
+
+def _amount(unit: str, thousandths: int) -> Phrase:
+    return phrase_of(Amount(value_of(abs(thousandths), unit), unit))
