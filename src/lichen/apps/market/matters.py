@@ -1,4 +1,4 @@
-"""What somebody would leave unsettled in a group: accounts and running loans.
+"""What somebody would leave unsettled in a group: accounts, expenses and running loans.
 
 A person's earlier keys count as theirs. That rests on a steward's word, which is enough to warn.
 """
@@ -14,10 +14,13 @@ from lichen.apps.market.accounts.old_keys import is_of_old_circle
 from lichen.apps.market.accounts.rules import Account
 from lichen.apps.market.accounts.wording import old_circle_title
 from lichen.apps.market.amounts import Amount, phrase_of
-from lichen.apps.market.app import account_path, offer_path
+from lichen.apps.market.app import account_path, expenses_path, offer_path
 from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals import stages
 from lichen.apps.market.deals.api import Case
+from lichen.apps.market.expenses import books
+from lichen.apps.market.expenses.books import Book
+from lichen.apps.market.expenses.queries import value_of
 from lichen.apps.market.members import names_in
 from lichen.apps.market.offers import queries as offers
 from lichen.sdk import FeedId, Peer
@@ -43,10 +46,12 @@ async def open_in_group(peer: Peer, group: str) -> list[Phrase]:
     """Return a sentence for each of the owner's open matters, also under their earlier keys."""
     await accounts.folded(peer)
     await deals.folded(peer)
+    await books.folded(peer)
     own_circles = await asyncio.to_thread(peer.circles.of, peer.id)
     circles = [circle for circle in own_circles if circle.group == group]
     earlier = await asyncio.to_thread(own_earlier_keys, peer, circles)
     matters = await asyncio.to_thread(_own_accounts, peer, group)
+    matters += await asyncio.to_thread(_own_expenses, peer, group)
     matters += await _loans(peer, group, peer.id)
     if earlier:
         matters += await asyncio.to_thread(_old_accounts, peer, group, earlier)
@@ -58,8 +63,10 @@ async def open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]
     """Return a sentence for each open matter of a member, as far as the owner can read it."""
     await accounts.folded(peer)
     await deals.folded(peer)
+    await books.folded(peer)
     earlier = await asyncio.to_thread(_earlier_keys_of, peer, group, feed)
     matters = await asyncio.to_thread(_unsettled_accounts, peer, group, {feed, *earlier})
+    matters += await asyncio.to_thread(_unsettled_expenses, peer, group, feed)
     return [*matters, *await _loans(peer, group, feed, earlier)]
 
 
@@ -76,6 +83,54 @@ def open_in_account(peer: Peer, account: Account) -> list[Phrase]:
     if accounts.statement_of(peer, account, count=1).waiting:
         found.append(N_("The account “{name}” has open entries with you.", name=name))
     return found
+
+
+def open_in_expenses(peer: Peer, book: Book) -> list[Phrase]:
+    """Return a sentence for each of the owner's balances in a book.
+
+    A key that was replaced gets none, since its successor has taken the balances over.
+    """
+    sentences = []
+    for balance in balances_of(book, peer.id):
+        parts = {"amount": phrase_of(balance), "name": book.home.name or N_("Circle")}
+        if balance.value < 0:
+            sentences.append(N_("You owe {amount} in the expenses of “{name}”.", **parts))
+        else:
+            sentences.append(N_("You are owed {amount} in the expenses of “{name}”.", **parts))
+    return sentences
+
+
+def balances_of(book: Book, person: FeedId) -> list[Amount]:
+    """Return a person's balances in a book that are not zero."""
+    by_unit = {unit: book.ledger.balances(unit).get(person, 0) for unit in book.ledger.units}
+    return [Amount(value_of(balance, unit), unit) for unit, balance in by_unit.items() if balance]
+
+
+def _books_in(peer: Peer, group: str) -> list[Book]:
+    return [book for book in books.own_books(peer) if book.home.group == group]
+
+
+def _own_expenses(peer: Peer, group: str) -> list[Phrase]:
+    return [
+        Matter.at(expenses_path(book.home.id), sentence)
+        for book in _books_in(peer, group)
+        for sentence in open_in_expenses(peer, book)
+    ]
+
+
+def _unsettled_expenses(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
+    """Return a sentence for each book in which the person who has or had a key is not even."""
+    return [
+        Matter.at(
+            expenses_path(book.home.id),
+            N_(
+                "This person has an open balance in the expenses of “{name}”.",
+                name=book.home.name or N_("Circle"),
+            ),
+        )
+        for book in _books_in(peer, group)
+        if balances_of(book, book.roster.person_by_key.get(feed, feed))
+    ]
 
 
 def _title_of(peer: Peer, account: Account) -> str:

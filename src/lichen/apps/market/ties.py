@@ -1,18 +1,26 @@
-"""The accounts and deals that the owner has with somebody."""
+"""The accounts, expenses and deals that the owner has with somebody."""
 
 import time
 
 from lichen.apps.market.accounts.queries import accounts_of
-from lichen.apps.market.app import account_path, deal_path
+from lichen.apps.market.app import account_path, deal_path, expenses_path
 from lichen.apps.market.deals.queries import cases_of, my_deals
-from lichen.apps.market.matters import open_in_account
+from lichen.apps.market.expenses.books import Book, own_books
+from lichen.apps.market.matters import balances_of, open_in_account, open_in_expenses
 from lichen.feed.message import FeedId
 from lichen.sdk import Peer, Tie
 from lichen.words import N_
 
+_TAKEOVER = N_(
+    "Your new identity takes that over once the circle's steward admits it in your place."
+)
+
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return accounts and deals. Those only proposed to the owner are not ``is_exempt``."""
+    """Return accounts, deals, and the expenses in which the owner or the feed is not even.
+
+    What is only proposed to the owner is not ``is_exempt``.
+    """
     accounts = [
         Tie(
             "account",
@@ -39,4 +47,21 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
         )
         for deal in shared
     ]
-    return [*accounts, *deals]
+    expenses = [
+        _expenses_tie(peer, book, feed)
+        for book in own_books(peer)
+        if feed in book.roster.person_by_key
+        if balances_of(book, peer.id) or balances_of(book, feed)
+    ]
+    return [*accounts, *expenses, *deals]
+
+
+def _expenses_tie(peer: Peer, book: Book, feed: FeedId) -> Tie:
+    balances = open_in_expenses(peer, book) if feed == peer.id else []
+    return Tie(
+        "expenses",
+        N_("Expenses"),
+        book.home.name,
+        expenses_path(book.home.id),
+        unsettled=(*balances, _TAKEOVER) if balances else (),
+    )
