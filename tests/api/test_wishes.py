@@ -43,6 +43,7 @@ lichen.revokeDevice lichen.revokeToken lichen.saveSetting lichen.setBackups lich
 lichen.setReach lichen.shares lichen.signInMember lichen.startHosting lichen.stepAside lichen.stop
 lichen.storage lichen.sync lichen.tellStrangers lichen.trust lichen.trustWifi links2.read
 market.accounts.list market.accounts.statement market.deal market.export market.mine market.thing
+market.expenses.get market.expenses.list market.expenses.settle
 mirror.add mirror.copies mirror.list mirror.quota mirror.remove moderation.hidden moderation.preview
 moderation.previewBlock moderation.previewRemoval moderation.settings polls.get polls.list
 invitation.end invitation.nearby invitation.show

@@ -19,11 +19,13 @@ import pytest
 from circle_scenes import answer, ask, found_circle, poll, text_of, until
 
 from lichen.apps import load_apps
+from lichen.apps.activity.api import ListActivity
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path
 from lichen.apps.market.accounts.api import AgreeToAccount, ConfirmEntry, ListAccounts
 from lichen.apps.market.app import account_path
 from lichen.apps.market.bills.api import SplitBill
+from lichen.apps.market.expenses.api import CreateBill, GetSettlement, ListBills
 from lichen.apps.market.export.api import ExportMarket
 from lichen.apps.social.search.people import members_matching
 from lichen.feed.circles import encode_entry
@@ -48,6 +50,7 @@ class Street:
         self.steward, self.ben, self.bea, self.eve, self.deputy, *self.spare_keys = everybody
         self.first_key = self.bea
         self.standing = "here"
+        self.rivals: list[MsgId] = []
         self.circle = found_circle(self.steward, self.ben, self.bea, self.eve, is_private=True)
         self.first_circle = self.circle
         self.group = self.minutes(self.steward).group
@@ -63,6 +66,7 @@ class Street:
         bill = ben.call(soup)
         bea.call(ConfirmEntry(bill.shares[0].entry, limit="1000"))
         self.account = bill.account
+        ben.call(CreateBill(self.circle, "17 CHF", "Taxi", people=[bea.id]))
         self.repo = bea.call("git.create", {"name": "rota", **there})["id"]
         self.pledge = ask(ben, self.circle, "pledge", "3")
         answer(bea, self.pledge, 0)
@@ -100,6 +104,7 @@ class Street:
     def rivalled(self) -> None:
         """Eve continues the circle on her own, Ben joins that too, and Eve says that she is Bea."""
         rival = self.eve.call(api.Create("Rival", group=self.group, continues=self.circle)).id
+        self.rivals.append(rival)
         self.ben.call(api.Join(rival))
         until(lambda: self.ben.id in self.minutes(self.eve, rival).members)
         # No command makes this claim, but an altered program can.
@@ -128,6 +133,10 @@ def always(_street: Street) -> bool:
 
 def is_here(street: Street) -> bool:
     return street.standing == "here"
+
+
+def is_gone(street: Street) -> bool:
+    return not is_here(street)
 
 
 def is_not_removed(street: Street) -> bool:
@@ -205,6 +214,34 @@ def shown_balance(reader: RunningPeer) -> Decimal:
     return sum((account.balances.get(reader.id, 0) for account in accounts), Decimal(0))
 
 
+def owes_for_taxi(street: Street) -> bool:
+    """Only a deputy's continuation shares expenses, so Eve cannot take Bea's place in them."""
+    expected = [{street.ben.id: 17, street.bea.id: -17}]
+    return all(
+        [plan.balances for plan in street.ben.call(GetSettlement(circle)).currencies] == expected
+        for circle in (street.first_circle, street.circle)
+    )
+
+
+def counts_as_leaver(street: Street) -> bool:
+    return street.bea.id in street.ben.call(GetSettlement(street.circle)).leavers
+
+
+def rivals_have_no_bills(street: Street) -> bool:
+    return not any(street.ben.call(ListBills(rival)) for rival in street.rivals)
+
+
+def has_taxi_in_activity(street: Street) -> bool:
+    items = street.bea.call(ListActivity(limit=200)).items
+    return [item.text for item in items if "your share is 17" in item.detail] == ["Taxi"]
+
+
+def warns_of_her_balance(street: Street) -> bool:
+    groups = street.ben._service.peer_for("").groups
+    matters = street.ben._network.step(lambda: groups.unsettled_of(street.group, street.bea.id))
+    return any("open balance in the expenses" in matter for matter in matters)
+
+
 def has_host(street: Street) -> bool:
     details = street.ben.call("gatherings.get", {"id": street.picnic})
     return not details.get("gathering", details).get("hasHostLeft")
@@ -277,6 +314,18 @@ LOOKS = [
         "market",
         "moving away names her debt",
         lambda street: "30 EUR" in farewell(street),
+        always,
+        is_asked=is_here,
+    ),
+    Look("market", "her share of a bill is hers", owes_for_taxi, always),
+    Look("market", "she settles as a leaver", counts_as_leaver, is_gone),
+    Look("market", "a member's continuation starts empty", rivals_have_no_bills, always),
+    Look("market", "her Activity has her share", has_taxi_in_activity, always, is_asked=is_here),
+    Look("market", "a removal for good names her balance", warns_of_her_balance, always),
+    Look(
+        "market",
+        "moving away names her balance in expenses",
+        lambda street: "You owe 17 CHF in the expenses" in farewell(street),
         always,
         is_asked=is_here,
     ),

@@ -35,6 +35,9 @@ REASONS = {
         "apps/circles/membership/news.py",
         "apps/circles/membership/results.py",
     ],
+    "all members must get the same balances, whatever each of them has joined": [
+        "apps/market/expenses/roster.py",
+    ],
     "the circles of an invitation are not stored yet": ["apps/groups/invitations.py"],
 }
 
