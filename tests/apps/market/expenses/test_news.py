@@ -3,6 +3,7 @@
 import time
 from collections.abc import Iterator
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 from circle_scenes import found_circle, refused, until
@@ -18,6 +19,7 @@ from lichen.apps.market.expenses.api import CreateBill, DisputeBill, EditBill, P
 from lichen.apps.market.expenses.content import BILL, tag_of
 from lichen.apps.market.expenses.partners import feeds_to_settle
 from lichen.apps.market.ties import ties_with
+from lichen.feed.circles import READS_BILLS, READS_KEYS
 from lichen.sdk import Peer
 from lichen.sdk.testing import RunningPeer
 from lichen.words import words_for
@@ -192,6 +194,23 @@ def test_a_leaver_who_is_charged_and_comes_back(street: Friends, trip: str) -> N
     ]
 
 
+def test_an_update_makes_a_waiting_share_count(street: Friends) -> None:
+    ana, bea, _cy = street
+    with patch("lichen.feed.circles.READS", READS_KEYS):
+        trip = found_circle(ana, bea, is_private=True)
+    group = ana.call(circles.GetCircle(trip)).group
+    update: Any = {"type": "circle-member", "circle": trip, "reads": READS_BILLS, "recps": [group]}
+    ana.publish(update)
+    payer = Reader(ana)
+    with bea.offline():
+        enter(ana, trip, "5 EUR", people=[bea.id])
+        assert payer.news() == []
+        bea.publish(update)
+    assert until(payer.news) == [
+        "{name} has updated Lichen, so waiting shares count: your balance goes up by 5 EUR"
+    ]
+
+
 def test_a_new_key_hears_of_its_balance(street: Friends, trip: str) -> None:
     ana, old, new = street
     enter(old, trip, "20 EUR", people=[ana.id])
@@ -201,12 +220,12 @@ def test_a_new_key_hears_of_its_balance(street: Friends, trip: str) -> None:
     assert expenses_path(trip) not in {tie.path for tie in ties_with(market_of(old), old.id)}
 
 
-def test_a_muted_author_and_a_removal_for_good() -> None:
+def test_a_blocked_author_and_a_removal_for_good() -> None:
     with friends(3) as (ana, bea, cy):
         trip = found_circle(ana, bea, cy, is_private=True)
         reader = Reader(bea)
         enter(cy, trip, "30 EUR")
-        bea.call("moderation.mute", {"id": cy.id})
+        bea.call("moderation.block", {"id": cy.id, "private": True})
         (item,) = reader.new_items()
         assert (item.author, item.text) == (cy.id, "Mill Lane")
 
