@@ -183,7 +183,8 @@ def _count_after(
     steps: Sequence[Step], index: int, silenced_keys: set[MsgId], roster: Roster
 ) -> Bill | None:
     """Return the bill as it was after the step with an index."""
-    past, future = steps[: index + 1], steps[index + 1 :]
+    past = steps[: index + 1]
+    future = steps[index + 1 :]
     removed = {step.subject for step in past if step.kind == "removed"}
     messages = [
         step.cause

@@ -87,7 +87,8 @@ class BookNews:
         if silenced_by_bill != self._silenced:
             changed |= silenced_by_bill.keys() | self._silenced.keys()
         self._replay(changed, silenced_by_bill)
-        self._bills, self._silenced = bills, silenced_by_bill
+        self._bills = bills
+        self._silenced = silenced_by_bill
 
         later_news = self._later_news.values()
         return [

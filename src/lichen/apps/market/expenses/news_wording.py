@@ -22,7 +22,8 @@ _OBJECTED = N_("{name} objected to a bill that you paid", name="{name}")
 
 def describe_change(change: Change, owner: FeedId, roster: Roster) -> Phrase | None:
     """Return the news of a step in a bill; None if the step means nothing for the owner."""
-    step, bill = change.step, change.new
+    step = change.step
+    bill = change.new
     effect = describe_effect(change.gains(owner), change.expected_gains(owner))
     if bill is None:
         return None
