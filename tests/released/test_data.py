@@ -30,7 +30,7 @@ def test_a_start_publishes_only_that_the_peer_has_updated(
     with machine.peer("anna") as peer:
         (circle,) = (each for each in peer.call("circles.list") if each["group"])
         (said,) = until(lambda: peer.published_after(release.ids["clock"][peer.id]))
-    assert (said["type"], said["reads"]) == ("circle-member", 2)
+    assert (said["type"], said["reads"]) == ("circle-member", 3)
     assert (said["circle"], said["recps"]) == (circle["id"], [circle["group"]])
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 from decimal import Decimal
+from unittest.mock import patch
 
 from lichen.apps.market.expenses import api
 from lichen.sdk import FeedId
@@ -18,6 +19,17 @@ def friends(count: int) -> Iterator[list[RunningPeer]]:
         for peer, name in zip(running, NAMES, strict=False):
             peer.call("social.introduce", name)
         yield running
+
+
+@contextmanager
+def before_the_update() -> Iterator[None]:
+    """Let all peers say ``reads: 2`` and no more, as Lichen 0.5.0 does."""
+    with (
+        patch("lichen.feed.circles.READS", 2),
+        patch("lichen.apps.circles.membership.actions.READS", 2),
+        patch("lichen.node.interface.circles.Circles._due_reads", return_value=[]),
+    ):
+        yield
 
 
 def balances(peer: RunningPeer, circle: str, unit: str = "EUR") -> dict[FeedId, Decimal]:

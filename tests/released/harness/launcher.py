@@ -69,6 +69,12 @@ def withhold_update() -> None:
         patch("lichen.apps.circles.membership.access.should_say_updated", lambda *_: False).start()
 
 
+def withhold_reads() -> None:
+    """Keep ``reads: 3`` from preceding a message to a group, which would shift every sequence."""
+    if find_spec("lichen.feed.shared_expenses"):
+        patch("lichen.node.interface.circles.Circles._due_reads", lambda *_: []).start()
+
+
 def withhold_additions() -> None:
     """Leave out a founder's second message and the new kinds of item in Activity.
 
@@ -173,6 +179,8 @@ if __name__ == "__main__":
         withhold_repositories()
     if "RELEASED_NO_ADDITIONS" in os.environ:
         withhold_additions()
+    if "RELEASED_NO_READS" in os.environ:
+        withhold_reads()
     if "RELEASED_NO_UPDATE" in os.environ:
         withhold_update()
         withhold_copies()

@@ -83,6 +83,7 @@ class Machine(ExitStack):
             self._repo_with_proposal = release.ids["almanac"]
         else:
             self.environment["RELEASED_NO_REPOSITORIES"] = "1"
+        self.environment["RELEASED_NO_READS"] = "1"
         if release not in since("a7f43747"):
             self.environment["RELEASED_NO_ADDITIONS"] = "1"
         if release not in since("b76538dc"):

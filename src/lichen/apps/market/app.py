@@ -1,6 +1,7 @@
 """The market app: the views, methods and pages of its parts, and the paths of its pages."""
 
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager
 from itertools import chain
 from pkgutil import resolve_name
 from typing import Any
@@ -75,6 +76,16 @@ def _may_have_cards(peer: Peer) -> bool:
     return bool(read(any_share, ()) or read(repaid, (peer.id,)))
 
 
+@asynccontextmanager
+async def _work(peer: Peer) -> AsyncIterator[None]:
+    async with _gaps.replicate_while_running(peer), _updating.tell_while_running(peer):
+        yield
+
+
+async def _on_sync(peer: Peer) -> object:
+    return await _gaps.request_feeds(peer), await _updating.tell_on_sync(peer)
+
+
 def offer_path(key: str) -> str:
     """Return the path of an offer or need."""
     return f"/market/offers/{segment_of(key)}"
@@ -125,6 +136,8 @@ _WATCHES = later(
     )
 )
 _show_bills = later("lichen.apps.market.bills.pages:show_home_part")
+_gaps = later("lichen.apps.market.accounts.gaps")
+_updating = later("lichen.apps.market.expenses.updating")
 _OFFER_CARD = "market/offers/kind.html"
 _WAITING = Watch("market.waiting", _count_waiting, is_everyday=True, ignores_chat=True)
 _USED = Watch("market.used", _count_use, is_everyday=True)
@@ -144,8 +157,9 @@ APP = App(
     ties=later("lichen.apps.market.ties:ties_with"),
     watches=later(lambda: (_WAITING, _USED, *_WATCHES)),
     places=(NavItem("/market", N_("Market"), "basket", 36, _WAITING.name, used=_USED.name),),
-    work=later("lichen.apps.market.accounts.gaps:replicate_while_running"),
-    on_sync=later("lichen.apps.market.accounts.gaps:request_feeds"),
+    work=_work,
+    on_sync=_on_sync,
+    duties=later("lichen.apps.market.expenses.updating:duties"),
     open_in_group=later("lichen.apps.market.matters:open_in_group"),
     open_with_member=later("lichen.apps.market.matters:open_with_member"),
     on_moving_away=later("lichen.apps.market.offers.departure:remove_offers"),

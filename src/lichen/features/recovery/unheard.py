@@ -60,6 +60,8 @@ async def read_unheard(service: "Service") -> Unheard:
         has_duties=(
             any(_has_office(each, peer.id) for each in circles)
             or _may_have_switched(joined, peer.id)
+            # A bill that is missing here may have named the owner, whose peer then sent ``reads``.
+            or bool(await asyncio.to_thread(peer.circles.due_reads))
             or await peer.shared(_OwnDuties).has_any(service)
             or bool(await due_duties(service))
         ),

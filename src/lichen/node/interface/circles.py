@@ -6,7 +6,7 @@ The rules are in ``feed/circles.py``. The app ``circles`` has the pages and the 
 import asyncio
 import time
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import islice
 from operator import attrgetter
 from typing import Final, TypeVar
@@ -23,6 +23,7 @@ from lichen.feed.hosts import encode_introduction, host_at, latest
 from lichen.feed.member_profiles import MemberProfile, encode_profile
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.feed.shared_expenses import sharing_circles
 from lichen.feed.short_links import parse_code
 from lichen.feed.statements import Statement, addressed
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
@@ -449,7 +450,7 @@ class Circles:
         terms = self._terms()
         if self._context.keyring.earlier:
             name = name or self.names_in(circle).get(own, "")
-        if circle.group is None or not (name or self._needs_introductions()):
+        if circle.group is None or not (name or self._needs_introductions(self.of(own))):
             return {}
         host = terms.host if terms else None
         said = circle.introductions.get(own)
@@ -465,28 +466,66 @@ class Circles:
         fields = await asyncio.to_thread(self.due_introduction, circle, name)
         return await self.publish({"type": MEMBER, **fields}, circle) if fields else None
 
-    async def _due_introductions(self, group: str) -> list[dict[str, JsonValue]]:
-        """Return the introductions that precede the owner's next message to a group."""
-        if not await asyncio.to_thread(self._needs_introductions):
+    def due_reads(self) -> list[Circle]:
+        """Return the private circles that have not been told that this peer can show expenses.
+
+        The owner has joined them with an earlier release, and may have left since. Of circles that
+        share their expenses, only the one that the owner joined last is listed.
+        """
+        return self._due_reads(self.of(self._context.keyring.id))
+
+    def _due_reads(self, own_circles: Iterable[Circle]) -> list[Circle]:
+        own = self._context.keyring.id
+        due_by_original = {}
+        for circle in own_circles:
+            if circle.group is None or own in circle.reading_bills:
+                continue
+            has_part = own in circle.ever_members or circle.has_joined(own)
+            if not (has_part and self.is_open(circle)):
+                continue
+            sharing = sharing_circles(circle, self.in_group(circle.group))
+            if not any(own in other.reading_bills for other in sharing):
+                due_by_original[sharing[0].id] = circle
+        return [*due_by_original.values()]
+
+    async def _due_introductions(
+        self, group: str, sent_fields: Collection[str]
+    ) -> list[dict[str, JsonValue]]:
+        """Return the introductions and the ``reads`` that precede the next messages to a group.
+
+        ``sent_fields`` are those of any ``circle-member`` among these messages. They are not due.
+        """
+        if not await asyncio.to_thread(self._may_have_preface, group):
             return []
         await self.folded()
-        return await asyncio.to_thread(self._introductions_in, group)
+        return await asyncio.to_thread(self._introductions_in, group, sent_fields)
 
-    def _needs_introductions(self) -> bool:
+    def _may_have_preface(self, group: str) -> bool:
+        own_circles = self.of(self._context.keyring.id)
+        in_group = (circle for circle in own_circles if circle.group == group)
+        return self._needs_introductions(own_circles) or bool(self._due_reads(in_group))
+
+    def _needs_introductions(self, known: Iterable[Circle]) -> bool:
         """Return whether the owner is or was hosted, or has a name for circles only."""
         if self._context.unsigned_name:
             return True
         own = self._context.keyring.id
-        known = self.of(own)
         return bool(self._terms()) or any(own in e.introductions or own in e.hosted for e in known)
 
-    def _introductions_in(self, group: str) -> list[dict[str, JsonValue]]:
-        if not self.has_feed(self._context.keyring.id):  # a newer name may not be indexed yet
+    def _introductions_in(
+        self, group: str, sent_fields: Collection[str]
+    ) -> list[dict[str, JsonValue]]:
+        # A newer name or ``reads`` may not be indexed yet.
+        if not self.has_feed(self._context.keyring.id):
             return []
-        due = {
-            each.id: self.due_introduction(each) for each in self.joined() if each.group == group
-        }
-        return [{"type": MEMBER, "circle": key, **fields} for key, fields in due.items() if fields]
+        due: list[tuple[Circle, dict[str, JsonValue]]] = []
+        if "host" not in sent_fields:
+            joined = (circle for circle in self.joined() if circle.group == group)
+            due += [(circle, self.due_introduction(circle)) for circle in joined]
+        if "reads" not in sent_fields:
+            untold = (circle for circle in self.due_reads() if circle.group == group)
+            due += [(circle, {"reads": circles.READS}) for circle in untold]
+        return [{"type": MEMBER, "circle": circle.id, **fields} for circle, fields in due if fields]
 
     def awaited(self) -> dict[MsgId, FeedId]:
         """Return the founder of each circle that the owner has joined, but that is missing here."""

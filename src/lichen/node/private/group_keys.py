@@ -6,7 +6,7 @@ one transaction, so a crash leaves nothing half done.
 
 import asyncio
 import os
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Sequence
 from functools import partial
 from math import inf
 from typing import Final
@@ -38,8 +38,8 @@ _ALWAYS_WRITTEN: Final = (
     MEMBER, EXCLUDE, "market/entry", "market/entry-answer", "market/account-limit",
 )  # fmt: skip
 """The types with which somebody who is no member asks to join, leaves, or settles an account."""
-Introductions = Callable[[str], Awaitable[list[dict[str, JsonValue]]]]
-"""Returns the contents that would tell a group's circles of the owner's new host or name."""
+Introductions = Callable[[str, Collection[str]], Awaitable[list[dict[str, JsonValue]]]]
+"""Returns the contents that would tell a group's circles of the owner's host, name or update."""
 _LACKS_KEY: Final = N_("This circle has a new key, which you do not have.")
 _LACKS_KEY_HINT: Final = N_("The steward sends it to the members.")
 _OTHERS_AHEAD: Final = N_(
@@ -234,11 +234,14 @@ class GroupKeys:
         return key
 
     async def _prepare(
-        self, group: Group, kinds: Iterable[JsonValue], *, introduces: bool = True
+        self, group: Group, kinds: Iterable[JsonValue], sent_fields: Collection[str] = ()
     ) -> tuple[Recipient, list[Letter]]:
-        """Like ``recipient``, but publish nothing, and also return the preface of the messages."""
+        """Like ``recipient``, but publish nothing, and also return the preface of the messages.
+
+        The preface does not repeat the ``sent_fields`` of a ``circle-member`` among the messages.
+        """
         key, switch = await self._choose(group, kinds)
-        introductions = await self._introductions(group.id) if introduces else []
+        introductions = await self._introductions(group.id, sent_fields)
         return key, [*switch, *(_letter(each, group, key) for each in introductions)]
 
     async def _choose(

@@ -119,7 +119,9 @@ class Invitation(Hidden, frozen=True):
 
 class _Circles(Protocol):
     def pending(self) -> list[PendingCircle]: ...
-    async def _due_introductions(self, group: str) -> list[dict[str, JsonValue]]: ...
+    async def _due_introductions(
+        self, group: str, sent_fields: Collection[str]
+    ) -> list[dict[str, JsonValue]]: ...
 
 
 class _Peer(Protocol):
@@ -150,8 +152,10 @@ class Groups:
         self.memberships = Memberships(service.context)
         self.keys = GroupKeys(service.context, self.memberships, self._due_introductions)
 
-    async def _due_introductions(self, group: str) -> list[dict[str, JsonValue]]:
-        return await self._service.peer_for("").circles._due_introductions(group)
+    async def _due_introductions(
+        self, group: str, sent_fields: Collection[str]
+    ) -> list[dict[str, JsonValue]]:
+        return await self._service.peer_for("").circles._due_introductions(group, sent_fields)
 
     def all(self) -> list[GroupInfo]:
         """Return the groups that the owner has joined, including those left; oldest first."""
@@ -511,8 +515,9 @@ class Groups:
             if group.id not in tips:
                 theirs = _contents_for(group, contents)
                 kinds = [each.get("type") for each in theirs]
-                is_told = any(each.get("type") == MEMBER and "host" in each for each in theirs)
-                keys[group.id], due = await self.keys._prepare(group, kinds, introduces=not is_told)
+                of_member = (other for other in theirs if other.get("type") == MEMBER)
+                sent_fields = {field for other in of_member for field in other}
+                keys[group.id], due = await self.keys._prepare(group, kinds, sent_fields)
                 preface += due
                 tips[group.id] = await self._tips(group)
             data = encode_for_group(content, group, tips[group.id], feeds)

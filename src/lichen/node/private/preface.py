@@ -1,4 +1,4 @@
-"""The messages that precede the owner's next one in a group: a key switch, and introductions.
+"""The messages that precede the owner's next one in a group: a key switch, introductions, ``reads``.
 
 The owner does not know of them. If they could be the newest in the feed, then after a restore the
 owner would recognise their last message although some are missing. So they are signed in one

@@ -190,7 +190,7 @@ async def tried(book: Book, draft: Version, twin: Bill | None = None) -> api.Bil
     """Return the result of a dry run."""
 
     def read() -> api.BillDetails:
-        after = replace(book, ledger=book.ledger.with_messages([draft]))
+        after = signing.book_after(book, [draft])
         return queries.details_of(after, after.ledger.bills[draft.name])
 
     details = await asyncio.to_thread(read)
@@ -204,7 +204,7 @@ async def carried_out(peer: Peer, book: Book, drafts: Sequence[Message]) -> api.
     # The view may lag behind under load, and the caller must not take that for a failure.
     def read() -> api.BillDetails:
         signed = [replace(draft, key=key) for draft, key in zip(drafts, keys, strict=True)]
-        after = replace(book, ledger=book.ledger.with_messages(signed))
+        after = signing.book_after(book, signed)
         return queries.details_of(after, after.ledger.bills[drafts[-1].name])
 
     return await asyncio.to_thread(read)

@@ -16,6 +16,7 @@ from lichen.apps.market.expenses.content import BillName, Envelope, Message, par
 from lichen.apps.market.expenses.ledger import Ledger
 from lichen.apps.market.expenses.view import ExpensesView
 from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.shared_expenses import sharing_circles
 from lichen.sdk import ApiError, Circle, FeedId, MsgId, Peer, as_list
 from lichen.words import N_
 
@@ -165,7 +166,7 @@ def _with_new_roster(
     """Read a book's circles again. Return it with the keys of the messages that it has counted."""
     in_group = peer.circles.in_group(circle.readers)
     fresh = next((other for other in in_group if other.id == circle.id), circle)
-    circles = rosters.sharing_circles(fresh, in_group)
+    circles = sharing_circles(fresh, in_group)
     undone = {other.id for other in circles if peer.circles.reverted_to(other)}
     roster = rosters.read_roster(circles, undone)
     home = _home(peer, [other for other in circles if other.id not in undone] or circles)

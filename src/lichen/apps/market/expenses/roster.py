@@ -55,21 +55,6 @@ def roster_of(
     )
 
 
-def sharing_circles(circle: Circle, in_group: Sequence[Circle]) -> list[Circle]:
-    """Return the circles that share their expenses with one, the original first.
-
-    ``in_group`` are all circles of its group. The order is the same on every peer.
-    """
-    by_id = {other.id: other for other in in_group}
-    original = circle
-    while original.continues in by_id and _is_by_deputy(original, by_id[original.continues]):
-        original = by_id[original.continues]
-    circles = [original]
-    for earlier in circles:  # the list grows while it is read
-        circles += [by_id[key] for key in sorted(by_id) if _is_by_deputy(by_id[key], earlier)]
-    return circles
-
-
 def read_roster(circles: Sequence[Circle], undone: Collection[MsgId]) -> Roster:
     """Return the roster of ``sharing_circles``, of which those in ``undone`` no longer hold."""
     return roster_of(
@@ -91,10 +76,6 @@ def departure_of(circles: Sequence[Circle], leaver: FeedId) -> Statement | None:
             )
             return circle.minutes[min(last_listed + 1, len(circle.minutes) - 1)].statement
     return None
-
-
-def _is_by_deputy(circle: Circle, earlier: Circle) -> bool:
-    return circle.continues == earlier.id and circle.founder in earlier.ever_deputies
 
 
 def _present(circles: Sequence[Circle]) -> set[FeedId]:

@@ -7,6 +7,9 @@ will, so a refusal or a dry run says exactly what publishing would do.
 import asyncio
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager, suppress
+from itertools import chain
+
+from msgspec.structs import replace
 
 from lichen.apps.market.checks import lock_when_folded
 from lichen.apps.market.expenses import books, content
@@ -14,6 +17,8 @@ from lichen.apps.market.expenses.bills import Bill, count_bill
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.content import DRAFT_KEY, BillName, Message, Terms, Version
 from lichen.apps.market.expenses.leavers import harmed_leavers
+from lichen.apps.market.expenses.ledger import Ledger
+from lichen.apps.market.expenses.updating import reads_content
 from lichen.apps.market.expenses.view import ExpensesView
 from lichen.apps.market.expenses.wording import NO_KEY, ONLY_MEMBERS
 from lichen.apps.market.members import names_in
@@ -105,9 +110,20 @@ async def check(peer: Peer, book: Book, drafts: Sequence[Version]) -> None:
 
 async def publish(peer: Peer, book: Book, drafts: Sequence[Message]) -> list[MsgId]:
     """Publish all drafts or none, and return their ids. Raises ApiError."""
-    stored = await peer.publish([_content_of(book, draft) for draft in drafts])
+    # The group's own preface would leave out a member whom the steward has listed unasked.
+    preface = [] if peer.id in book.roster.updated else [reads_content(book.home)]
+    stored = await peer.publish([*preface, *(_content_of(book, draft) for draft in drafts)])
     await books.folded(peer)
-    return [message.key for message in stored]
+    return [message.key for message in stored[len(preface) :]]
+
+
+def book_after(book: Book, messages: Sequence[Message]) -> Book:
+    """Return a book as ``publish`` leaves it: with the messages, and the owner's side counted."""
+    ledger = book.ledger
+    if book.owner not in book.roster.updated:
+        roster = replace(book.roster, updated=book.roster.updated | {book.owner})
+        ledger = Ledger(roster).with_messages(chain.from_iterable(ledger.messages.values()))
+    return replace(book, ledger=ledger.with_messages(messages))
 
 
 async def announce(peer: Peer, book: Book, text: str, card: MsgId | None = None) -> None:

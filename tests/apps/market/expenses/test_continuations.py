@@ -1,0 +1,49 @@
+"""Which continuations of a circle share its expenses, between real peers."""
+
+from circle_scenes import found_circle, until
+from expense_scenes import balances, friends
+
+from lichen.apps.circles import api as circles
+from lichen.apps.market.expenses.api import CreateBill, ListBills
+
+
+def test_a_deputys_continuation_shares_the_expenses_also_after_an_undoing() -> None:
+    with friends(3) as (ana, bea, cy):
+        old = found_circle(ana, bea, cy, is_private=True)
+        ana.call(CreateBill(old, "90 EUR"))
+        ana.call(circles.NameDeputy(old, bea.id))
+        new = bea.call(circles.Continue(old)).id
+        until(lambda: bea.call(circles.GetCircle(new)).member_count == 3)
+        until(lambda: cy._service.peer_for("").circles.get(new).has_joined(cy.id))
+        assert cy.call(CreateBill(new, "30 EUR")).circle == new
+        expected = {ana.id: 50, bea.id: -40, cy.id: -10}
+        for peer in (ana, bea, cy):
+            assert balances(peer, old) == balances(peer, new) == expected
+
+        ana.call(circles.RemoveForGood(old, [bea.id], anyway=True))
+        until(lambda: not cy.call(circles.GetCircle(old)).is_continued)
+        assert balances(ana, old) == balances(cy, old) == expected
+        later = cy.call(CreateBill(old, "8 EUR"))
+        assert (later.circle, len(later.shares)) == (old, 2)
+        assert balances(ana, old) == {ana.id: 46, bea.id: -40, cy.id: -6}
+
+
+def test_a_members_continuation_starts_empty_and_its_replacement_moves_no_credit() -> None:
+    with friends(4) as (ana, bea, cy, dan):
+        old = found_circle(ana, bea, cy, dan, is_private=True)
+        dan.call(CreateBill(old, "90 EUR", people=[ana.id, bea.id]))
+        dan.call(circles.Leave(old))
+        group = cy.call(circles.GetCircle(old)).group
+        rival = cy.call(circles.Create("Rival", group=group, continues=old)).id
+        ana.call(circles.Join(rival))
+        cy.call(circles.Admit(rival, everybody=True))
+        after = cy.call(circles.Minutes(rival))[-1].message
+        replacement = {"remove": [dan.id], "replaces": {cy.id: dan.id}, "recps": [group]}
+        cy.publish({"type": "circle", "circle": rival, "after": after, **replacement})
+        until(lambda: ana._service.peer_for("").circles.get(rival).replaced == {dan.id: cy.id})
+        assert cy.call(ListBills(rival)) == []
+
+        cy.call(CreateBill(rival, "10 EUR"))
+        for peer in (ana, bea, cy):
+            assert balances(peer, old) == {ana.id: -45, bea.id: -45, dan.id: 90}
+            assert balances(peer, rival) == {ana.id: -5, cy.id: 5}
