@@ -151,4 +151,5 @@ nav:
       - explanation/social.md
       - explanation/together.md
       - explanation/market.md
+      - explanation/expenses.md
       - explanation/lab.md

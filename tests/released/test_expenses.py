@@ -70,7 +70,7 @@ def test_the_release_is_steward_and_its_share_waits_until_it_updates(tmp_path: P
         group = {"group": ana.call(circles.GetCircle(lane)).group}
         post = "New in Expenses: Dinner. Update Lichen to see it."
         until(lambda: post in str([*mal.client.source("groups.threads", group)]))
-        assert [*mal.client.source("market.accounts.list", {})] == []
+        assert mal.client.call("market.accounts.list", {}) == []
 
         before = mal.clock()[mal.id]
         street.update(mal)

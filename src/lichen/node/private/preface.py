@@ -1,4 +1,4 @@
-"""The messages that precede the owner's next one in a group: a key switch, introductions, ``reads``.
+"""What precedes the owner's next message to a group: a key switch, introductions and ``reads``.
 
 The owner does not know of them. If they could be the newest in the feed, then after a restore the
 owner would recognise their last message although some are missing. So they are signed in one
