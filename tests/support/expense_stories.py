@@ -2,6 +2,7 @@
 
 from collections import Counter
 from dataclasses import dataclass
+from itertools import pairwise
 from random import Random
 from typing import Any
 
@@ -70,7 +71,7 @@ def random_people(rng: Random) -> tuple[People, list[tuple[FeedId, FeedId]]]:
     for _ in range(rng.randint(2, 8)):
         keys = crowd(rng.choice([1, 1, 1, 2, 3]), rng.random())
         person_by_key |= dict.fromkeys(keys, keys[-1])
-        replacements += zip(keys, keys[1:], strict=False)
+        replacements += pairwise(keys)
     rng.shuffle(replacements)
     persons = sorted(set(person_by_key.values()))
     leaving, outdated = rng.choice([0, 0.2, 0.5]), rng.choice([0, 0, 0.2])

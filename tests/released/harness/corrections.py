@@ -81,11 +81,16 @@ AFTER_A7F43747 = (
     # The pages of a poster show people as its circle knows them.
     r'/(poster|requests)\.json .* -> \.data\.faces\.\S+\.circle: was null, is "%',
 )
+AFTER_F7EBB7A9 = (
+    # Founding or joining a private circle says that the peer can show expenses too.
+    r" -> \.published\[\d+\]\.reads: was 2, is 3$",
+)
 CORRECTIONS = {
     "385b0c59": AFTER_385B0C59,
     "d883760c": AFTER_D883760C,
     "b76538dc": AFTER_B76538DC,
     "a7f43747": AFTER_A7F43747,
+    "f7ebb7a9": AFTER_F7EBB7A9,
 }
 
 
