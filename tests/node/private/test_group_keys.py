@@ -102,7 +102,7 @@ class Street:
         await self.ana.groups.invite(self.group, [peer.keyring.id])
         await copy(peer, self.ana)
         await peer.groups.accept(self.group)
-        await self.write(peer, type="circle-member", circle=self.circle, joined=True, reads=2)
+        await self.write(peer, type="circle-member", circle=self.circle, joined=True, reads=3)
         await copy(self.ana, peer)
         return peer
 

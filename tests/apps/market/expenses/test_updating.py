@@ -140,6 +140,17 @@ def test_a_sync_tells_the_circle_without_background_work(street: Friends, trip: 
         assert balances(ana, trip) == {ana.id: 30, bea.id: -30}
 
 
+def test_a_chat_message_is_no_reason_to_look_for_bills(street: Friends, trip: str) -> None:
+    ana, bea, _cy = street
+    ana.call(CreateBill(trip, "30 EUR"))
+    until(lambda: len(balances(bea, trip)) == 3)
+    market = bea._service.peer_for("market")
+    version = updating._version(market)
+    chat(ana, trip)
+    assert balances(bea, trip)
+    assert updating._version(market) == version
+
+
 def test_after_a_restore_it_is_a_duty_that_waits_for_the_owner() -> None:
     with friends(2) as (ana, bea):
 

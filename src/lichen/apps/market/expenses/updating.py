@@ -80,7 +80,7 @@ def _version(peer: Peer) -> object:
     views = peer.private.views
     if not views.read(_ANY_MESSAGE, ()):
         return None
-    return views.changes(ExpensesView.name), views.changes("groups"), peer.circles.version()
+    return views.changes(ExpensesView.name), peer.circles.version()
 
 
 async def _tell(peer: Peer) -> bool:
@@ -122,7 +122,9 @@ async def _waiting_circles(peer: Peer) -> list[Circle]:
 def _is_heard(peer: Peer, circle: Circle) -> bool:
     """Return whether the members would read a message of the owner."""
     status = peer.groups.keys.status(circle.readers)
-    return not (status.lacks_key or peer.id in status.removed)
+    # A change of key silences everybody who has left.
+    is_shut_out = status.lacks_key and circle.has_left(peer.id)
+    return not (is_shut_out or peer.id in status.removed)
 
 
 def _is_named(peer: Peer, circle: Circle) -> bool:
