@@ -152,4 +152,5 @@ nav:
       - explanation/social.md
       - explanation/together.md
       - explanation/market.md
+      - explanation/expenses.md
       - explanation/lab.md
