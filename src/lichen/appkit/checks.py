@@ -1,8 +1,11 @@
 """Checks of members that the requests of several apps have."""
 
+import datetime as dt
+
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.peer import Peer
+from lichen.node.times.moments import find_day
 from lichen.sdk.checks import excess_of
 from lichen.words import N_
 
@@ -20,6 +23,14 @@ def check_number(name: str, number: int | None) -> int | None:
 def fits(peer: Peer, *contents: dict[str, JsonValue]) -> bool:
     """Return whether contents fit into the owner's next messages. Raises ApiError for bad recps."""
     return all(excess_of(peer, content, place) <= 0 for place, content in enumerate(contents))
+
+
+def find_past_day(text: str, today: dt.date) -> dt.date | None:
+    """Parse a date; None if the text is none. A weekday or a date without a year lies in the past.
+
+    Raises ApiError for a date that does not exist or is ambiguous.
+    """
+    return find_day(text, today, direction=-1)
 
 
 def parse_warning(given: str) -> str:

@@ -18,6 +18,8 @@ from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.blocks import GAPS_MAX, block_gaps
 from lichen.apps.market.deals.view import DealsView, sql_for
+from lichen.apps.market.expenses import partners as expense_partners
+from lichen.apps.market.expenses.view import ExpensesView
 from lichen.feed.message import FeedId
 from lichen.sdk import ApiError, Peer, StoreError, as_list
 
@@ -87,9 +89,10 @@ async def request_feeds(peer: Peer) -> set[FeedId] | None:
     """Request and return the feeds that open balances and deals need; None if a view fails."""
     with suppress(ApiError, StoreError):
         await queries.folded(peer)
-        await peer.private.folded(_PRIVATE_DEALS, _PUBLIC_DEALS)
+        await peer.private.folded(_PRIVATE_DEALS, _PUBLIC_DEALS, ExpensesView.name)
         feeds = await asyncio.to_thread(_feeds_to_settle, peer)
         feeds |= await asyncio.to_thread(_deal_partners, peer)
+        feeds |= await asyncio.to_thread(expense_partners.feeds_to_settle, peer)
         peer.replication.sync_with(feeds)
         return feeds
     return None
@@ -113,7 +116,7 @@ async def _poll(peer: Peer) -> None:
 
 
 def _version(peer: Peer) -> object:
-    names = AccountsView.name, _PRIVATE_DEALS, "groups"
+    names = AccountsView.name, ExpensesView.name, _PRIVATE_DEALS, "groups"
     views = [*map(peer.private.views.changes, names), peer.views.changes(_PUBLIC_DEALS)]
     return views, peer.circles.version(), dict(peer.relations()), time.time() // REFRESH_S
 

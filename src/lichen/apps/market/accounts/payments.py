@@ -75,7 +75,8 @@ def _direct_plan(books: Books) -> Plan:
         debt = -balance - entered[debtor]
         if debt <= 0:
             continue
-        claims, between = {}, {}
+        claims = {}
+        between = {}
         for creditor in creditors:
             paid = books.waiting[debtor, creditor]
             claims[creditor] = books.balances[creditor] - paid

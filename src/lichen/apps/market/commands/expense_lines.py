@@ -131,7 +131,9 @@ def history_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
 
 def plan_lines(settlement: api.Settlement, members: Members) -> Iterator[str]:
     """Yield the owner's payments, and then those between the others."""
-    to_pay, to_get, others = [], [], []
+    to_pay = []
+    to_get = []
+    others = []
     for currency in settlement.currencies:
         for payment in currency.payments:
             values = {

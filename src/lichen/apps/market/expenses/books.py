@@ -139,7 +139,8 @@ def read_book(peer: Peer, circle: Circle) -> Book:
         if known is None or known.circles_version != circles_version:
             book, keys = _with_new_roster(peer, circle, known)
         elif known.view_changes != view_changes:
-            book, keys = known.book, known.keys
+            book = known.book
+            keys = known.keys
         else:
             return known.book
 
@@ -147,7 +148,8 @@ def read_book(peer: Peer, circle: Circle) -> Book:
         ledger = book.ledger
         # A removal for good has silenced messages, or their feed was deleted.
         if not keys <= stored_keys:
-            ledger, keys = Ledger(book.roster), frozenset()
+            ledger = Ledger(book.roster)
+            keys = frozenset()
         ledger = ledger.with_messages(_read_messages(peer, stored_keys - keys))
         book = Book(book.circles, book.home, ledger, book.owner)
         known = _Known(book, stored_keys, circles_version, view_changes)

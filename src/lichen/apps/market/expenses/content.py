@@ -150,17 +150,20 @@ def encode_message(message: Message) -> Content:
 
 def parse_message(content: Mapping[str, JsonValue], envelope: Envelope) -> Message | None:
     """Return the version or objection that a content holds; None if it is invalid."""
-    payer, bill_id = content.get("payer"), content.get("id")
+    payer = content.get("payer")
+    bill_id = content.get("id")
     if not (_matches(payer, _TAG) and is_bill_id(bill_id)):
         return None
     name = BillName(payer, bill_id)
     if content.get("type") == BILL:
-        number, terms = content.get("version"), parse_terms(content)
+        number = content.get("version")
+        terms = parse_terms(content)
         if terms is None or not _is_number(number):
             return None
         return Version(**envelope, name=name, number=number, terms=terms)
 
-    objects, for_leaver = content.get("objects"), content.get("for")
+    objects = content.get("objects")
+    for_leaver = content.get("for")
     if content.get("type") != OBJECTION or not isinstance(objects, bool):
         return None
     if for_leaver is not None and not _matches(for_leaver, _TAG):
@@ -172,7 +175,9 @@ def parse_message(content: Mapping[str, JsonValue], envelope: Envelope) -> Messa
 
 def parse_terms(content: Mapping[str, JsonValue]) -> Terms | None:
     """Return what the content of a bill says; None if any of it is invalid."""
-    unit, total, date = content.get("unit"), content.get("total"), content.get("date")
+    unit = content.get("unit")
+    total = content.get("total")
+    date = content.get("date")
     if not (_matches(unit, _CURRENCY) and _matches(total, _TOTAL) and _matches(date, _DATE)):
         return None
     shares = content.get("shares")

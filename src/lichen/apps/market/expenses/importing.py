@@ -237,7 +237,8 @@ def _with_states(book: Book, rows: Sequence[_Row], request: api.ImportBills) -> 
     allowed_lines = set(request.allowed_lines)
     decided = [row._replace(state="known") for row in rows]
     for index in unknown:
-        row, twin = rows[index], twin_by_index.get(index)
+        row = rows[index]
+        twin = twin_by_index.get(index)
         is_new = twin is None or request.allow_duplicate or row.line in allowed_lines
         decided[index] = row._replace(state="new" if is_new else "duplicate", twin=twin)
     return decided
@@ -320,7 +321,7 @@ def _check_leavers(book: Book, rows: Iterable[_Row], names: Names) -> None:
 def _with_outcome(
     report: api.ImportReport, book: Book, export: Export, rows: Sequence[_Row]
 ) -> api.ImportReport:
-    ledger = book.ledger.with_messages(row.draft for row in rows if row.state == "new")
+    ledger = signing.book_after(book, [row.draft for row in rows if row.state == "new"]).ledger
     counts: dict[api.ImportState, int] = {"new": 0, "known": 0, "duplicate": 0}
     listed = []
     for row in rows:

@@ -77,7 +77,8 @@ class Ledger:
             for person in {bill.payer, *waiting} - self.roster.updated:
                 self._waiting[person] += sign
 
-        unit, present = bill.terms.unit, self.roster.present
+        unit = bill.terms.unit
+        present = self.roster.present
         for leaver in bill.counted.keys() - present:
             self._leavers_debts[unit, leaver, bill.payer] += sign * bill.counted[leaver]
         if bill.payer not in present:

@@ -8,12 +8,12 @@ from msgspec.structs import replace
 from lichen.appkit.catch_up import after_catch_up
 from lichen.apps.market.checks import language_or_english
 from lichen.apps.market.expenses import actions, api, books, importing, payments, people, queries
-from lichen.sdk import Peer, method_table
-from lichen.sdk.checks import check_limit
+from lichen.sdk import Peer, check_limit, method_table
 
 
 async def _list(peer: Peer, request: api.ListBills) -> list[api.BillSummary]:
-    limit, offset = check_limit(request.limit, api.LISTED_MAX), max(request.offset, 0)
+    limit = check_limit(request.limit, api.LISTED_MAX)
+    offset = max(request.offset, 0)
     book = await books.open_book(peer, request.circle)
 
     def read() -> list[api.BillSummary]:

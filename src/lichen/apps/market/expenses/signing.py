@@ -11,6 +11,7 @@ from itertools import chain
 
 from msgspec.structs import replace
 
+from lichen.appkit.checks import fits
 from lichen.apps.market.checks import lock_when_folded
 from lichen.apps.market.expenses import books, content
 from lichen.apps.market.expenses.bills import Bill, count_bill
@@ -24,7 +25,6 @@ from lichen.apps.market.expenses.wording import NO_KEY, ONLY_MEMBERS
 from lichen.apps.market.members import names_in
 from lichen.feed.statements import addressed
 from lichen.sdk import ApiError, FeedId, MsgId, Peer
-from lichen.sdk.checks import excess_of
 from lichen.words import N_, N_many
 
 
@@ -88,7 +88,7 @@ def leavers_harmed_by(book: Book, drafts: Sequence[Message]) -> list[FeedId]:
 
 def is_too_large(peer: Peer, book: Book, draft: Message) -> bool:
     """Return whether a draft does not fit into one message."""
-    return excess_of(peer, _content_of(book, draft)) > 0
+    return not fits(peer, _content_of(book, draft))
 
 
 async def check_member(peer: Peer, book: Book) -> None:

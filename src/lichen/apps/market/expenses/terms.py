@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from decimal import Decimal
 
+from lichen.appkit.checks import find_past_day
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts.api import ExactAmount
 from lichen.apps.market.checks import check_line, require_amount
@@ -10,7 +11,6 @@ from lichen.apps.market.expenses.api import CreateBill, EditBill
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.content import NOTE_CHARACTERS_MAX, NUMBER_LIMIT, Tag, tag_of
 from lichen.apps.market.units import decimal_places, is_currency
-from lichen.node.times.moments import find_day
 from lichen.sdk import ApiError, FeedId
 from lichen.words import N_, Phrase, words_for
 from lichen.words.dates import moment_at
@@ -58,7 +58,7 @@ def read_date(typed: str, now_ms: float) -> str:
     """Parse the day of a bill. A weekday or a date without a year lies in the past."""
     today = moment_at(now_ms / 1000).date()
     try:
-        day = find_day(typed, today, direction=-1) if typed.strip() else today
+        day = find_past_day(typed, today) if typed.strip() else today
     except ApiError as error:
         raise FieldError("date", error.message, error.hint) from None
     if day is None:

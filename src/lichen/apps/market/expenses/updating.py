@@ -16,7 +16,7 @@ from functools import partial
 
 from lichen.appkit.loops import app_loop
 from lichen.apps.market.app import expenses_path
-from lichen.apps.market.expenses.view import ExpensesView
+from lichen.apps.market.expenses.view import ExpensesView, has_expenses
 from lichen.feed.circles import MEMBER, READS
 from lichen.feed.statements import addressed
 from lichen.sdk import ApiError, Circle, Duty, JsonValue, MsgId, Peer, StoreError, later, log
@@ -27,7 +27,6 @@ PAUSE_S = 0.5
 RETRY_S = 60.0
 """The longest pause while the duty is held up, since it can be resumed without a new message."""
 
-_ANY_MESSAGE = "SELECT 1 FROM market_expenses LIMIT 1"
 _books = later("lichen.apps.market.expenses.books")
 
 
@@ -69,7 +68,8 @@ async def _watch(peer: Peer) -> None:
             if not is_indexed:  # a view that catches up does not make the log grow
                 pause_s = PAUSE_S
             elif is_finished:
-                finished_version, pause_s = version, None
+                finished_version = version
+                pause_s = None
         with suppress(TimeoutError):
             async with asyncio.timeout(pause_s):
                 await grown.wait()
@@ -77,10 +77,9 @@ async def _watch(peer: Peer) -> None:
 
 def _version(peer: Peer) -> object:
     """Return a value that changes when a bill may have begun to wait; None without any bill."""
-    views = peer.private.views
-    if not views.read(_ANY_MESSAGE, ()):
+    if not has_expenses(peer):
         return None
-    return views.changes(ExpensesView.name), peer.circles.version()
+    return peer.private.views.changes(ExpensesView.name), peer.circles.version()
 
 
 async def _tell(peer: Peer) -> bool:
@@ -104,7 +103,7 @@ async def _tell(peer: Peer) -> bool:
 async def _waiting_circles(peer: Peer) -> list[Circle]:
     """Return the circles that have not been told, and in which a bill names the owner."""
     await peer.private.folded(ExpensesView.name)
-    if not peer.private.views.read(_ANY_MESSAGE, ()):
+    if not has_expenses(peer):
         return []
     await _books.folded(peer)
     # The owner's own ``reads`` could be among the messages that are not indexed yet.

@@ -48,7 +48,9 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
 
 async def act(visit: Visit) -> Answer:
     """Delete a bill, bring it back, object to it, or take an objection back."""
-    peer, form, now_ms = visit.peer, visit.form, visit.now * 1000
+    peer = visit.peer
+    form = visit.form
+    now_ms = visit.now * 1000
     key = message_at(visit, "bill")
     version = bill_form.version_in(form)
     wanted = form.get("act")

@@ -24,7 +24,8 @@ async def render(
     error: ApiError | None = None,
 ) -> Shown:
     """Return a page of a book that can name ``people``. With an error, its status is 400."""
-    peer, words = visit.peer, visit.words
+    peer = visit.peer
+    words = visit.words
     today = moment_at(visit.now).date()
 
     def day(date: str) -> str:

@@ -63,7 +63,9 @@ async def show_payment(visit: Visit, error: ApiError | None = None, next_id: str
 
 async def save_payment(visit: Visit) -> Answer:
     """Enter that the owner has ``paid``, has ``received`` or has ``forgiven`` an amount."""
-    peer, form, now_ms = visit.peer, visit.form, visit.now * 1000
+    peer = visit.peer
+    form = visit.form
+    now_ms = visit.now * 1000
     other = bill_form.feed_in(form.get("person", ""))
     is_paying = form.get("way") == "paid"
     try:
