@@ -67,7 +67,7 @@ def audit_page(page: Page) -> None:
         load_axe(page)
     for size, main_light in ((WIDE, "light"), (NARROW, "dark")):
         page.set_viewport_size(size)
-        assert page.evaluate(TOO_WIDE) == []
+        assert (too_wide := page.evaluate(TOO_WIDE)) == [], (page.url, size, too_wide)
         for light in sized((main_light,), ("light", "dark")):
             page.emulate_media(color_scheme=light, reduced_motion="reduce")
             # The other rules do not depend on the theme.
@@ -77,5 +77,5 @@ def audit_page(page: Page) -> None:
             _passed_paints.update(found["paints"])
     for size in (NARROWEST, ZOOMED):
         page.set_viewport_size(size)
-        assert page.evaluate(TOO_WIDE) == []
+        assert (too_wide := page.evaluate(TOO_WIDE)) == [], (page.url, size, too_wide)
     page.set_viewport_size(WIDE)

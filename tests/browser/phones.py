@@ -96,7 +96,7 @@ class Phone:
         if self._effort is not None:
             self._effort.add_tap(target)
         if self._by_keyboard:
-            self._tab_to(target)
+            self.tab_to(target)
             self.page.keyboard.press("Enter")
         else:
             target.click()
@@ -118,7 +118,7 @@ class Phone:
             self._effort.taps += not field.evaluate(HAS_FOCUS)
             self._effort.typed.append(label)
         if self._by_keyboard:
-            self._tab_to(field)
+            self.tab_to(field)
         field.fill(text)
 
     def answer(self, title: str, *rows: int) -> None:
@@ -138,7 +138,7 @@ class Phone:
         audit_page(self.page)
         self.page.set_viewport_size(NARROW)
 
-    def _tab_to(self, target: Locator) -> None:
+    def tab_to(self, target: Locator) -> None:
         element = target.element_handle()
         for _tab in range(TABS_MAX):
             if element.evaluate(HAS_FOCUS):

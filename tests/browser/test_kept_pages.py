@@ -14,6 +14,7 @@ from playwright.sync_api import Browser, Response, expect
 from ports import reserve_port
 from public_sites import own_address, trusting
 
+from lichen.apps.market.app import expenses_path
 from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
 
 pytestmark = [pytest.mark.unix("Windows cannot host"), pytest.mark.needs("whole-chromium")]
@@ -234,3 +235,26 @@ def test_kept_pages_go_with_their_reader(lane: Lane) -> None:
     page.get_by_role("button", name="Sign out").click()
     page.wait_for_url("**/sign-in")
     wait_until(lambda: lane.kept_text() == "")
+
+
+def test_a_member_sees_the_expenses_and_adds_a_bill_while_the_host_is_off(lane: Lane) -> None:
+    page, circle = lane.page, {"circle": lane.circle}
+    lane.ana.call("market.expenses.create", circle | {"amount": "90 EUR", "note": "Paint"})
+    lane.go(expenses_path(lane.circle))
+    lane.sees("You owe Ana 45.00 EUR")
+    lane.keep()
+    lane.ana.kill()
+    page.context.new_cdp_session(page).send("Network.clearBrowserCache")
+    lane.go(expenses_path(lane.circle))
+    lane.sees("As of", "You owe Ana 45.00 EUR")
+    page.get_by_role("link", name="Add a bill").click()
+    page.get_by_label("Amount", exact=True).fill("30")
+    page.get_by_label("What for").fill("Brushes")
+    expect(page.locator("[data-share]")).to_have_text(["15.00", "15.00"])
+    page.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("region", name="Outbox")).to_contain_text("Brushes")
+
+    lane.ana.start()
+    wait_until(lambda: len(lane.ana.call("market.expenses.list", circle)) == 2)
+    lane.go(expenses_path(lane.circle))
+    lane.sees("You owe Ana 30.00 EUR")
