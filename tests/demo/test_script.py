@@ -1,6 +1,7 @@
 """The neighbours of the demo fill every page, talk, and answer the visitor."""
 
 import asyncio
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -12,6 +13,8 @@ from demo_tours import run_tour
 
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import api
+from lichen.apps.market.app import expenses_path
+from lichen.apps.market.expenses.api import GetSettlement
 from lichen.demo import circles, script
 from lichen.demo.tour import Tour
 from lichen.node.errors import ApiError
@@ -57,6 +60,7 @@ def test_neighbours_fill_the_pages_write_and_answer(tmp_path: Path) -> None:
         await read_the_pages(tour)
         await talk(tour)
         await take_part_in_circles(tour.peers.visitor)
+        await split_a_bill(tour)
         await see_totals_go_up(tour)
 
     run_tour(tmp_path, visit)
@@ -105,6 +109,27 @@ async def read_the_pages(tour: Tour) -> None:
         for path, text in PAGES.items():
             page = await browser.get(path.format(repo=segment_of(tour.repository.id)))
             assert text in page.text, path
+
+
+async def split_a_bill(tour: Tour) -> None:
+    """Follow "Split a bill" in the street, and check that a neighbour counts every share."""
+    peers = tour.peers
+    street = await peers.act(script.VISITOR, api.GetCircle(script.STREET))
+    web_app = await peers[script.VISITOR].web_app()
+    async with httpx.AsyncClient(
+        base_url=web_app.origin, headers={"origin": web_app.origin}, trust_env=False, timeout=60
+    ) as browser:
+        await browser.get(web_app.open_link().url)
+        page = await browser.get(f"/circles/{segment_of(street.id)}")
+        (form,) = [form for form in page.text.split("<form") if "Split a bill" in form]
+        action = re.findall(r'action="(.*?)"', form)[0]
+        add_path = (await browser.post(action, data={"circle": street.id})).headers["location"]
+        assert add_path == f"{expenses_path(street.id)}/add"
+        everybody = {f"to-{segment_of(member)}": "yes" for member in street.members}
+        await browser.post(add_path, data={"amount": "60 EUR", **everybody})
+    settlement = await peers.act(script.HOST, GetSettlement(street.id), script.VISITOR)
+    assert settlement.awaited == []
+    assert settlement.currencies[0].balances.keys() == {*street.members}
 
 
 async def talk(tour: Tour) -> None:

@@ -15,6 +15,7 @@ import pytest
 from access import expose
 from starlette.routing import compile_path
 
+from lichen.apps.market.app import expense_path, expenses_path
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.interface.paths import segment_of
 from lichen.program.web_app import WEB_APP
@@ -137,7 +138,7 @@ async def furnish(site: Any, writer: Any) -> list[str]:
         *(f"/people/{segment_of(feed)}" for feed in people),
         "/channels", "/moderation", "/?show=nearby", "/?show=channels", "/?hidden",
         *(f"/moderation/{segment_of(anna.id)}{end}" for end in ("", "/list", "/remove")),
-        "/storage", *circles,
+        "/storage", *circles, *await enter_bills(site),
         *(f"/people/{segment_of(feed)}/edit" for feed in people),
         *(f"/thread/{segment_of(key)}" for key in threads),
         *(f"/message/{segment_of(own)}{page}" for page in ("", "/edit", "/delete", "/history")),
@@ -168,6 +169,18 @@ async def found_circle(site: Any, member: Any, applicant: Any) -> list[str]:
     pages = ("", "/minutes", "/settings", "/invite", f"/members/{segment_of(member.id)}")
     paths += [f"/circles/{segment_of(circle)}{page}" for page in pages]
     return [*paths, f"/questions/{segment_of(key)}/close"]
+
+
+async def enter_bills(site: Any) -> list[str]:
+    """Found a private circle with an edited and a deleted bill, and return their paths."""
+    circle = (await site.call("circles.create", {"name": "Ж5", "private": True}))["id"]
+    paths = [expenses_path(circle) + page for page in ("", "/add", "/settle", "/pay")]
+    for amount, method, change in (("5 EUR", "edit", {"note": "Ж7"}), ("6 EUR", "remove", {})):
+        request = {"circle": circle, "amount": amount, "note": "Ж6"}
+        bill = (await site.call("market.expenses.create", request))["key"]
+        await site.call(f"market.expenses.{method}", {"bill": bill, **change})
+        paths.append(expense_path(bill))
+    return paths
 
 
 FAULTY_FORMS = (
