@@ -2,7 +2,7 @@
 
 import os
 from base64 import b64encode
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from io import BytesIO
 from pathlib import Path
 
@@ -15,6 +15,7 @@ from windows import PAINTING_FLAGS
 
 COMMITTED = Path(__file__).resolve().parents[2] / "docs" / "screenshots"
 BYTES_MAX = 150_000
+GAP = 8
 COLOURS_MIN = 32
 """The edges of any painted text have more."""
 BOX_IN_VIEW = """([part]) => {
@@ -57,6 +58,17 @@ def save_picture(name: str, data: bytes, scratch: Path) -> None:
     assert len(reduced.getcolors()) >= COLOURS_MIN, "the browser does not paint"
     reduced.save(path, optimize=True)
     assert path.stat().st_size <= BYTES_MAX
+
+
+def side_by_side(screenshots: Sequence[bytes]) -> bytes:
+    """Return screenshots of one size in a row, with a line between them."""
+    images = [Image.open(BytesIO(screenshot)) for screenshot in screenshots]
+    step = images[0].width + GAP
+    row = Image.new("RGB", (step * len(images) - GAP, images[0].height), "#a9b5ad")
+    for index, image in enumerate(images):
+        row.paste(image, (step * index, 0))
+    row.save(saved := BytesIO(), "PNG")
+    return saved.getvalue()
 
 
 def on_devices(browser: Browser, computer: bytes, phone: bytes) -> bytes:

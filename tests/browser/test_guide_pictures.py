@@ -7,11 +7,12 @@ from typing import Any
 
 import pytest
 from lichen_room import LichenRoom
-from manual_pictures import browser, picture_of, save_picture
+from manual_pictures import browser, picture_of, save_picture, side_by_side
 from peers import wait_until
 from playwright.sync_api import expect
 from scenes import befriend
 
+from lichen.apps.market.app import expenses_path
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window, deliver
 
@@ -32,6 +33,12 @@ OFFERS = {
     "Wanjirũ": {"side": "need", "title": "Jam jars", "area": STREET},
     "Petter": {"title": "Long ladder", "way": "lend", "kind": "tools", "area": STREET},
 }
+BILLS = (
+    ("Petter", "148.50 EUR", "Marquee", "yesterday"),
+    ("Wanjirũ", "36 EUR", "Lanterns", "yesterday"),
+    ("Maren", "112.40 EUR", "Food and drinks", "today"),
+    ("Salma", "12 EUR", "Charcoal", "today"),
+)
 
 
 class Street:
@@ -144,3 +151,28 @@ def test_the_pages_show_the_life_of_a_street(
     steward.go(f"/circles/{segment_of(street.circle['id'])}/poster")
     page.get_by_role("button", name="Make a poster", exact=True).click()
     save_picture("poster", screen_with("Print", steward), tmp_path)
+
+
+@pytest.mark.campaign
+def test_the_pages_show_the_expenses_of_a_street_party(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow, tmp_path: Path
+) -> None:
+    street = Street(make_web_peer)
+    for name, amount, note, date in BILLS:
+        street.do(
+            name, "market.expenses.create", circle=STREET, amount=amount, note=note, date=date
+        )
+    deliver(*street.peers.values())
+    phone = open_window(street.peers["Salma"], viewport={**PHONE, "height": 740}, has_touch=True)
+    turn_public_network_off(phone)
+    path = expenses_path(street.circle["id"])
+    phone.go(path)
+    overview = screen_with("Charcoal", phone)
+    phone.go(f"{path}/add")
+    phone.page.get_by_label("Amount", exact=True).fill("24.00")
+    phone.page.get_by_label("What for").fill("Ice cream")
+    phone.page.get_by_role("checkbox", name="Petter").uncheck()
+    form = screen_with("6.00", phone)
+    phone.go(f"{path}/settle")
+    plan = screen_with("I have paid", phone)
+    save_picture("expenses", side_by_side([overview, form, plan]), tmp_path)
