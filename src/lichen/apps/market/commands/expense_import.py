@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import click
 from msgspec.structs import replace
 
+from lichen.appkit.commands.files import read_start
 from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.market.commands import expense_lines as lines
 from lichen.apps.market.commands.account import PUBLISHES
@@ -20,9 +21,7 @@ from lichen.apps.market.commands.expense_options import (
 )
 from lichen.apps.market.commands.expense_people import Members, members_of
 from lichen.apps.market.expenses import api, wording
-from lichen.cli.retry import BATCH_BYTES_MAX
 from lichen.feed.message import FeedId
-from lichen.node.errors import cannot_read
 from lichen.sdk import ApiError, cli
 from lichen.sdk.cli import WORDS, Exit, Output, Session, _, ngettext
 
@@ -130,13 +129,9 @@ def _read_packed(file: Path) -> str:
     """Return a file as ``ImportBills.gzip`` takes it. Plain text would fit only up to 1 MB."""
     from lichen.apps.market.expenses.splitwise import SIZE_MAX  # noqa: PLC0415 (not for --help)
 
-    try:
-        with file.open("rb") as opened:
-            data = opened.read(SIZE_MAX + 1)
-    except OSError as error:
-        raise cannot_read(file, error) from error
+    data = read_start(file, SIZE_MAX + 1)
     packed = base64.b64encode(gzip.compress(data, compresslevel=6)).decode()
-    if len(packed) > BATCH_BYTES_MAX:
+    if len(packed) > api.GZIP_CHARACTERS_MAX:
         raise ApiError(Exit.LIMIT.slug, _("The file is too large to be imported."))
     return packed
 

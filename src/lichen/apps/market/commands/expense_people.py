@@ -5,8 +5,6 @@ from typing import TYPE_CHECKING
 
 from lichen.apps.market.expenses import api
 from lichen.apps.market.expenses.naming import people_called
-from lichen.cli.ids import ME
-from lichen.cli.terminal import short_name
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import ELLIPSIS, clean_pasted
 from lichen.sdk import ApiError, cli
@@ -28,8 +26,9 @@ class Members:
     def label(self, feed: FeedId) -> str:
         """Return somebody's name and short id, safe to print, with a mark if they have left."""
         person = self._people.get(feed)
-        is_named = person is not None and not feed.startswith(person.name.removesuffix(ELLIPSIS))
-        label = short_name(feed, person.name if person and is_named else None)
+        label = cli.short_id(feed)
+        if person and not feed.startswith(person.name.removesuffix(ELLIPSIS)):
+            label = f"{cli.safe_line(person.name, 40)} ({label})"
         return _("{name} [has left]").format(name=label) if person and person.has_left else label
 
     def labels(self, feeds: Iterable[FeedId]) -> str:
@@ -41,7 +40,7 @@ class Members:
         typed = clean_pasted(text)
         names = {feed: person.name for feed, person in self._people.items()}
         matches = people_called(typed.removeprefix("@"), names)
-        if typed.casefold() == ME:
+        if typed.casefold() == "me":
             matches.append(self.owner)
         # Names and ids are looked up together, so nobody can take an id by choosing it as a name.
         if typed.startswith("@") and len(typed) > 1:

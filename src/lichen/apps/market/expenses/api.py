@@ -16,6 +16,8 @@ from lichen.sdk import Request
 
 LISTED_MAX = 1000
 """The most bills that one request lists."""
+GZIP_CHARACTERS_MAX = 1_000_000
+"""The largest packed file that fits into one call over the local socket."""
 
 
 class BillShare(Hidden, frozen=True):

@@ -1,0 +1,14 @@
+"""Reading a file that a command names."""
+
+from pathlib import Path
+
+from lichen.node.errors import cannot_read
+
+
+def read_start(file: Path, bytes_max: int) -> bytes:
+    """Return a file's content, up to ``bytes_max``. Raises ApiError, which says why it cannot."""
+    try:
+        with file.open("rb") as opened:
+            return opened.read(bytes_max)
+    except OSError as error:
+        raise cannot_read(file, error) from error
