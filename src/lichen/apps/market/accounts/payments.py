@@ -17,6 +17,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
 from lichen.apps.market.settling import Pair, Turn, settle_up
+from lichen.feed.message import FeedId
 
 Plan = dict[Pair, int]
 
@@ -24,17 +25,17 @@ Plan = dict[Pair, int]
 class Books(NamedTuple):
     """What the plan of an account depends on. A person is named by their newest key."""
 
-    balances: Mapping[str, int]
+    balances: Mapping[FeedId, int]
     """From confirmed entries. A debt is below zero."""
     received: Counter[Pair]
     """The total that the first person got from the second in confirmed entries."""
     waiting: Counter[Pair]
     """What the first person says they gave the second, who has not answered yet."""
     turns: Sequence[Turn]
-    present: Collection[str]
+    present: Collection[FeedId]
     """Who takes part. Everybody else is a *leaver*."""
 
-    def owed(self, debtor: str, creditor: str) -> int:
+    def owed(self, debtor: FeedId, creditor: FeedId) -> int:
         """Return what the confirmed entries between two people leave the first one owing."""
         return self.received[debtor, creditor] - self.received[creditor, debtor]
 
@@ -48,7 +49,9 @@ def plan_of(books: Books) -> Plan:
     return _plan_by_turns(books, balances, counted)
 
 
-def divide_debt(debt: int, claims: Mapping[str, int], between: Mapping[str, int]) -> dict[str, int]:
+def divide_debt(
+    debt: int, claims: Mapping[FeedId, int], between: Mapping[FeedId, int]
+) -> dict[FeedId, int]:
     """Divide one debt so that it gives nobody more than their claim, which is their balance.
 
     Each creditor first gets what the entries ``between`` them and the debtor add up to.
@@ -66,7 +69,7 @@ def divide_debt(debt: int, claims: Mapping[str, int], between: Mapping[str, int]
 
 
 def _direct_plan(books: Books) -> Plan:
-    entered: Counter[str] = Counter()
+    entered: Counter[FeedId] = Counter()
     for (debtor, _creditor), amount in books.waiting.items():
         entered[debtor] += amount
     creditors = [person for person, balance in books.balances.items() if balance > 0]
@@ -86,7 +89,7 @@ def _direct_plan(books: Books) -> Plan:
     return plan
 
 
-def _settles(plan: Plan, balances: Mapping[str, int]) -> bool:
+def _settles(plan: Plan, balances: Mapping[FeedId, int]) -> bool:
     """Return whether a plan pays every debt, and gives nobody more than their balance."""
     pays, gets = _totals(plan)
     return all(
@@ -104,7 +107,7 @@ def _passes_debts_to_leavers(plan: Plan, books: Books) -> bool:
     )
 
 
-def _after_waiting(books: Books) -> tuple[Counter[str], Counter[Pair]]:
+def _after_waiting(books: Books) -> tuple[Counter[FeedId], Counter[Pair]]:
     """Return the balances after the waiting repayments, and how much of each repayment counts.
 
     A waiting entry is one person's word. It counts only up to what its author has to pay and the
@@ -125,17 +128,17 @@ def _after_waiting(books: Books) -> tuple[Counter[str], Counter[Pair]]:
     return balances, counted
 
 
-def _plan_by_turns(books: Books, balances: Mapping[str, int], repaid: Counter[Pair]) -> Plan:
-    def owed(debtor: str, creditor: str) -> int:
+def _plan_by_turns(books: Books, balances: Mapping[FeedId, int], repaid: Counter[Pair]) -> Plan:
+    def owed(debtor: FeedId, creditor: FeedId) -> int:
         return books.owed(debtor, creditor) - repaid[debtor, creditor] + repaid[creditor, debtor]
 
     return settle_up(balances, books.turns, present=books.present, owed=owed)
 
 
-def _totals(plan: Plan) -> tuple[Counter[str], Counter[str]]:
+def _totals(plan: Plan) -> tuple[Counter[FeedId], Counter[FeedId]]:
     """Return how much each person pays in a plan, and how much each gets."""
-    pays: Counter[str] = Counter()
-    gets: Counter[str] = Counter()
+    pays: Counter[FeedId] = Counter()
+    gets: Counter[FeedId] = Counter()
     for (debtor, creditor), amount in plan.items():
         pays[debtor] += amount
         gets[creditor] += amount
