@@ -30,7 +30,7 @@ SELECT key, author, sequence, claimed_ms, received_ms, content FROM market_expen
 WHERE key IN (SELECT value FROM json_each(?))
 """
 _PLACE = "SELECT group_id, circle, content FROM market_expenses WHERE key = ?"
-_USED_CIRCLES = "SELECT DISTINCT group_id, circle FROM market_expenses"
+_USED_CIRCLES = "SELECT group_id, circle FROM market_expense_circles WHERE group_id > ''"
 
 
 class Book(Hidden, frozen=True):

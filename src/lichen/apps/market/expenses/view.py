@@ -25,8 +25,12 @@ CREATE TABLE market_expenses(
     is_silenced INTEGER NOT NULL, author TEXT NOT NULL, sequence INTEGER NOT NULL,
     claimed_ms REAL NOT NULL, received_ms REAL NOT NULL, content TEXT NOT NULL) STRICT;
 CREATE INDEX market_expenses_by_circle ON market_expenses(group_id, circle, is_silenced, key);
+CREATE TABLE market_expense_circles(
+    group_id TEXT NOT NULL, circle TEXT NOT NULL,
+    PRIMARY KEY (group_id, circle)) STRICT, WITHOUT ROWID;
 """
 _ADD = "INSERT OR REPLACE INTO market_expenses VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
+_ADD_CIRCLE = "INSERT OR IGNORE INTO market_expense_circles VALUES (?, ?)"
 
 
 class ExpensesView:
@@ -62,8 +66,10 @@ class ExpensesView:
             place = row.key, row.group, str(content["circle"]), row.is_silenced
             origin = row.author, row.sequence, float(row.timestamp), row.received_ms
             db.execute(_ADD, (*place, *origin, orjson.dumps(checked).decode()))
+            db.execute(_ADD_CIRCLE, (row.group, str(content["circle"])))
 
 
 def has_expenses(peer: Peer) -> bool:
     """Return whether any message is stored. Without one, callers need not import the rules."""
-    return bool(peer.private.views.read("SELECT 1 FROM market_expenses LIMIT 1", ()))
+    any_circle = "SELECT 1 FROM market_expense_circles WHERE group_id > '' LIMIT 1"
+    return bool(peer.private.views.read(any_circle, ()))
