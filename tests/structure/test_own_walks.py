@@ -6,7 +6,7 @@ from pathlib import Path
 import lichen
 
 WALK = re.compile(
-    r"\.(predecessors|newest_key|earlier_keys)\(|circles\.successors\b|circle\.continuation\("
+    r"\.(predecessors|newest_key|earlier_keys)\(|circles\.successors\b|(circle|\])\.continuation\("
     r"|get\(\w+\.continues\b|while .*\.continues\b"
 )
 REASONS = {

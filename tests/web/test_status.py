@@ -19,7 +19,7 @@ TITLES = {
         "Private issues and pull requests",
         "Offers and needs", "Public deals", "Private deals", "Accounts", "Copies for others",
         "Circles", "Questions", "Delivery of private messages", "Moves to new identities",
-        "Lend and give", "Mentions",
+        "Lend and give", "Mentions", "Expenses",
     },
     "de": {
         "Nachrichtentypen und Verweise", "Wer wem folgt und wen blockiert", "Threads",
@@ -30,7 +30,7 @@ TITLES = {
         "Issues und Pull-Requests", "Private Issues und Pull-Requests",
         "Angebote und Gesuche", "Öffentliche Abmachungen", "Private Abmachungen", "Konten",
         "Kopien für andere", "Kreise", "Fragen", "Zustellung privater Nachrichten",
-        "Umzüge zu neuen Identitäten", "Leihen und schenken", "Erwähnungen",
+        "Umzüge zu neuen Identitäten", "Leihen und schenken", "Erwähnungen", "Ausgaben",
     },
 }  # fmt: skip
 
