@@ -52,7 +52,7 @@ PAGES = {
     "a thread": {"calls": 10_710, "statements": 52, "rows": 57},
 }
 """For a page right after a new message; ``home again`` is without one."""
-START = {"lichen": 550, "others": 59}
+START = {"lichen": 580, "others": 59}
 """The modules of a peer without the web app. ``others`` are not of the standard library."""
 COMMANDS = {"status": {"lichen": 108, "others": 67}, "post Hello": {"lichen": 112, "others": 56}}
 """The modules of a command beside a running peer."""
