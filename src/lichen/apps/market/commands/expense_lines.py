@@ -149,7 +149,7 @@ def plan_lines(settlement: api.Settlement, members: Members) -> Iterator[str]:
                 others.append(_("{payer} pays {amount} to {payee}").format(**values))
     yield from to_pay + to_get
     if not (to_pay or to_get):
-        yield _("You pay and get nothing.") if others else _("Nobody owes anything.")
+        yield _("You are even.") if others else _("Nobody owes anything.")
     if others:
         yield ""
         yield from sorted(others, key=str.casefold)

@@ -117,15 +117,19 @@ class Ledger:
             self._plans[unit] = self._settle(unit)
         return self._plans[unit]
 
+    @cached_property
+    def _turns(self) -> dict[str, list[settling.Turn]]:
+        """The turns of each currency's plan."""
+        turns: dict[str, list[settling.Turn]] = {unit: [] for unit in self.units}
+        for bill in self.newest_first:
+            if bill.terms.kind == "bill":
+                turns[bill.terms.unit].append(settling.Turn(bill.payer, bill.counted))
+        return turns
+
     def _settle(self, unit: str) -> Plan:
-        turns = [
-            settling.Turn(bill.payer, bill.counted)
-            for bill in self.newest_first
-            if (terms := bill.terms).unit == unit and terms.kind == "bill"
-        ]
         return settling.settle_up(
             self.balances(unit),
-            turns,
+            self._turns.get(unit, ()),
             present=self.roster.present,
             owed=lambda leaver, partner: self._leavers_debts[unit, leaver, partner],
         )
