@@ -94,7 +94,14 @@ class History:
         gone = latest.left | (set().union(*(street.left for street in line)) - latest.joined)
         known = set().union(*(street.ever_members for street in line))
         newcomers = set().union(*(street.members - street.left for street in in_force)) - known
-        return (latest.members - gone) | newcomers
+        # Whoever no later circle has listed stays what they were in the last one that did.
+        unmoved = set()
+        for key in known - latest.ever_members:
+            last = next(street for street in line if key in street.ever_members)
+            has_left = any(key in street.left for street in line[line.index(last) :])
+            if key in last.members - last.left and (key in last.joined or not has_left):
+                unmoved.add(key)
+        return (latest.members - gone) | unmoved | newcomers
 
     def _found(
         self, steward: FeedId, members: list[FeedId], parent: Street | None, group: str

@@ -302,7 +302,7 @@ def test_one_bad_row_stops_the_whole_import(
     with refused("larger than"):
         ana.call(api.ImportBills(trip, gzip=base64.b64encode(gzip.compress(bytes(2**24))).decode()))
     with monkeypatch.context() as patch, refused("Line 3, “Tickets”, is too large"):
-        patch.setattr(signing, "excess_of", lambda _peer, content: content["note"] == "Tickets")
+        patch.setattr(signing, "fits", lambda _peer, content: content["note"] != "Tickets")
         ana.call(api.ImportBills(trip, export_of(TAXI, lent)))
     with monkeypatch.context() as patch, refused("another total"):
         patch.setattr(importing, "divide", lambda _terms: {})  # every bill then seems equal

@@ -4,7 +4,7 @@ from circle_scenes import found_circle, until
 from expense_scenes import balances, friends
 
 from lichen.apps.circles import api as circles
-from lichen.apps.market.expenses.api import CreateBill, ListBills
+from lichen.apps.market.expenses.api import CreateBill, GetSettlement, ListBills
 
 
 def test_a_deputys_continuation_shares_the_expenses_also_after_an_undoing() -> None:
@@ -26,6 +26,19 @@ def test_a_deputys_continuation_shares_the_expenses_also_after_an_undoing() -> N
         later = cy.call(CreateBill(old, "8 EUR"))
         assert (later.circle, len(later.shares)) == (old, 2)
         assert balances(ana, old) == {ana.id: 46, bea.id: -40, cy.id: -6}
+
+
+def test_whoever_has_yet_to_follow_a_deputy_has_not_left() -> None:
+    with friends(3) as (ana, bea, cy):
+        old = found_circle(ana, bea, cy, is_private=True)
+        ana.call(CreateBill(old, "90 EUR"))
+        ana.call(circles.NameDeputy(old, bea.id))
+        with ana.offline():
+            new = bea.call(circles.Continue(old)).id
+            assert len(bea.call(CreateBill(new, "30 EUR")).shares) == 3
+            assert bea.call(GetSettlement(new)).leavers == []
+            bea.call(circles.Remove(new, [ana.id]))
+            assert bea.call(GetSettlement(new)).leavers == [ana.id]
 
 
 def test_a_members_continuation_starts_empty_and_its_replacement_moves_no_credit() -> None:

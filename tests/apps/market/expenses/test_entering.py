@@ -229,8 +229,44 @@ def test_a_leaver_keeps_their_balance_and_is_not_billed(street: Friends, trip: s
         bea.call(DisputeBill(paid_by_cy, leaver=cy.id))
     bea.call(DisputeBill(shared_by_cy, leaver=cy.id))
     assert balances(ana, trip) == {ana.id: -20, bea.id: -40, cy.id: 60}
-    bea.call(PayBack(trip, payee=cy.id))
+    with refused("Only Bea can take this objection back"):
+        ana.call(DisputeBill(shared_by_cy, leaver=cy.id, take_back=True))
+    assert bea.call(PayBack(trip, payee=cy.id)).charged_leavers == []
     assert balances(ana, trip) == {ana.id: -20, bea.id: -10, cy.id: 30}
+
+
+def test_a_mistake_in_favour_of_a_leaver_can_be_undone(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    paid_by_cy = enter(ana, trip, "3 EUR", payer=cy.id)
+    enter(ana, trip, "30 EUR")
+    leave(cy, trip, ana, bea)
+    with refused("Cy has left the circle"):
+        ana.call(RemoveBill(paid_by_cy))
+    ana.call(RemoveBill(str(ana.call(PayBack(trip, payer=cy.id)).key)))
+    assert balances(bea, trip)[cy.id] == -8
+
+
+def test_only_the_creditor_says_how_much_is_forgiven(street: Friends, trip: str) -> None:
+    ana, bea, _cy = street
+    enter(ana, trip, "80 EUR", people=[bea.id])
+    with refused("at most 80 EUR"):
+        ana.call(PayBack(trip, payer=bea.id, amount="500", forgive=True))
+    waiver = str(ana.call(PayBack(trip, payer=bea.id, amount="10", forgive=True)).key)
+    with refused("Only the person who is owed"):
+        bea.call(EditBill(waiver, "78"))
+    ana.call(EditBill(waiver, "20"))
+    assert balances(bea, trip)[bea.id] == -60
+
+
+def test_a_disputed_payment_can_be_made_again(street: Friends, trip: str) -> None:
+    ana, bea, _cy = street
+    enter(ana, trip, "12 EUR", people=[bea.id])
+    ana.call(DisputeBill(str(bea.call(PayBack(trip, payee=ana.id)).key)))
+    enter(ana, trip, "300 JPY", people=[bea.id])
+    with refused("300 JPY"):
+        bea.call(PayBack(trip, payee=ana.id))
+    bea.call(PayBack(trip, payee=ana.id, amount="12 EUR"))
+    assert balances(ana, trip) == {}
 
 
 def test_a_bill_for_a_leaver_is_pointed_out(street: Friends, trip: str) -> None:

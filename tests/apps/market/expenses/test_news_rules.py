@@ -32,7 +32,7 @@ CIRCLE: Any = SimpleNamespace(
     id=MsgId(f"%{'c' * 43}=.sha256"),
     name="Trip",
     notice_of=lambda _leaver: None,
-    has_left=lambda _leaver: False,
+    minutes=(),
 )
 
 

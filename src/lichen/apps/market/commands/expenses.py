@@ -96,7 +96,7 @@ async def create_command(
     The PERSONs share it equally, or else all members. Write "me" for yourself: whoever paid has a
     share only if they are named. By default you have paid it today.
 
-    A bare AMOUNT is in the currency of the latest bill. A negative one is a refund.
+    A bare AMOUNT is in the currency of your latest bill. A negative one is a refund.
     """
     async with session.client() as client:
         members = await members_of(client, circle)

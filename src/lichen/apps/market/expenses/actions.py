@@ -97,6 +97,8 @@ async def edit(peer: Peer, request: api.EditBill, now_ms: float) -> api.BillDeta
         book, bill = await books.open_bill(peer, request.bill)
         await signing.check_member(peer, book)
         payer = terms.person_of(book, request.payer or bill.payer)
+        if not may_edit(peer, book, bill):
+            raise await _not_the_editor(peer, book, bill)
         new_terms = _edited_terms(book, bill, request, now_ms)
         name = bill.name
         if payer != bill.payer:
@@ -106,11 +108,11 @@ async def edit(peer: Peer, request: api.EditBill, now_ms: float) -> api.BillDeta
         if result and result.terms == new_terms and (result is bill or bill.is_deleted):
             return await repeated(book, result)
 
-        await _check_editor(peer, book, bill, request.version)
+        _check_version(bill, request.version)
         drafts = [signing.draft_version(peer, book, name, new_terms, now_ms)]
         if name != bill.name:
-            if result and not may_edit(peer, result):
-                raise await _only_the_payer(peer, book, result)
+            if result and not may_edit(peer, book, result):
+                raise await _not_the_editor(peer, book, result)
             if not bill.is_deleted:
                 drafts.insert(0, draft_deletion(peer, book, bill, now_ms))
         await signing.check(peer, book, drafts)
@@ -130,7 +132,9 @@ async def remove(peer: Peer, request: api.RemoveBill, now_ms: float) -> api.Bill
         if bill.is_deleted:
             return await repeated(book, bill)
         await signing.check_member(peer, book)
-        await _check_editor(peer, book, bill, request.version)
+        if not may_edit(peer, book, bill):
+            raise await _not_the_editor(peer, book, bill)
+        _check_version(bill, request.version)
         deletion = draft_deletion(peer, book, bill, now_ms)
         await signing.check(peer, book, [deletion])
         return await carried_out(peer, book, [deletion])
@@ -145,6 +149,11 @@ async def dispute(peer: Peer, request: api.DisputeBill, now_ms: float) -> api.Bi
         note = terms.read_note(request.note)
         own = bill.objection_by(peer.id, person)
         is_done = own is None if request.take_back else own is not None and note in ("", own.note)
+        others = [standing.speaker for standing in bill.objections if standing.person == person]
+        if request.take_back and own is None and others:
+            names = await names_in(peer, book.home.id, others)
+            reason = N_("Only {name} can take this objection back.", name=names[others[0]])
+            raise ApiError("refused", reason)
         if is_done:
             return await repeated(book, bill)
         if not request.take_back:
@@ -159,8 +168,11 @@ async def dispute(peer: Peer, request: api.DisputeBill, now_ms: float) -> api.Bi
         return await carried_out(peer, book, [objection])
 
 
-def may_edit(peer: Peer, bill: Bill) -> bool:
-    """Return whether the owner's version of a bill would count."""
+def may_edit(peer: Peer, book: Book, bill: Bill) -> bool:
+    """Return whether the owner may write a version of a bill, and that version would count."""
+    # The "payer" of a waiver is the debtor, who must not forgive themselves more.
+    if bill.terms.kind == "waiver":
+        return peer.id == queries.payee_of(bill, book) and not bill.is_by_payer
     return bill.payer == peer.id or not bill.is_by_payer
 
 
@@ -241,15 +253,15 @@ def _edited_terms(book: Book, bill: Bill, request: api.EditBill, now_ms: float) 
     )
 
 
-async def _check_editor(peer: Peer, book: Book, bill: Bill, version: int | None) -> None:
-    if not may_edit(peer, bill):
-        raise await _only_the_payer(peer, book, bill)
+def _check_version(bill: Bill, version: int | None) -> None:
     if version not in (None, bill.current.number):
         hint = N_("Look at the bill again, and repeat your change if it is still needed.")
         raise ApiError("refused", N_("This bill has been changed meanwhile."), hint)
 
 
-async def _only_the_payer(peer: Peer, book: Book, bill: Bill) -> ApiError:
+async def _not_the_editor(peer: Peer, book: Book, bill: Bill) -> ApiError:
+    if bill.terms.kind == "waiver":
+        return ApiError("refused", N_("Only the person who is owed can forgive."))
     names = await names_in(peer, book.home.id, [bill.payer])
     reason = N_("Only {name}, who paid, can change this.", name=names[bill.payer])
     return ApiError("refused", reason, N_("You can object to your share."))

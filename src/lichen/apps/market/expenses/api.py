@@ -96,6 +96,8 @@ class BillDetails(BillSummary, frozen=True, kw_only=True, rename="camel"):
     """The request had been carried out before, so nothing was published."""
     duplicate_of: MsgId | None = None
     """In a dry run: the bill because of which the request needs ``allowDuplicate``."""
+    due: Decimal | None = None
+    """In a dry run of a payment: the most that can be paid without overpaying."""
 
 
 class Payment(Hidden, frozen=True):
@@ -173,7 +175,10 @@ class CreateBill(Request[BillDetails]):
     IS_PRIVATE = True
     circle: str
     amount: str | ExactAmount
-    """The total, or below zero a refund. A bare number is in the circle's latest currency."""
+    """The total, or below zero a refund.
+
+    A bare number is in the currency of the owner's latest bill, or else of most bills.
+    """
     note: str = ""
     """What it was for, in up to 100 characters."""
     payer: FeedId | None = None

@@ -12,6 +12,7 @@ zero. Somebody who has left cannot object, so any member may object to a leaver'
 The result depends on no clock and on no order of arrival. Amounts are integers in thousandths.
 """
 
+import datetime as dt
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal
@@ -20,6 +21,9 @@ from lichen.apps.market.expenses.content import BillName, Message, Objection, Ta
 from lichen.apps.market.expenses.roster import Roster
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
+
+TWIN_DAYS = 7
+"""Two equal payments whose dates are at most this far apart may be the same one."""
 
 ShareState = Literal["own", "counted", "waiting", "disputed"]
 """``own`` is the payer's share, which nobody owes."""
@@ -191,6 +195,12 @@ def shares_of(terms: Terms, roster: Roster) -> dict[FeedId, int]:
     return dict(shares)
 
 
+def are_near(terms: Terms, other: Terms) -> bool:
+    """Return whether the dates of two payments are at most ``TWIN_DAYS`` apart."""
+    distance = dt.date.fromisoformat(terms.date) - dt.date.fromisoformat(other.date)
+    return abs(distance.days) <= TWIN_DAYS
+
+
 def _standing(objections: Sequence[Objection], roster: Roster) -> list[Standing]:
     """Return each speaker's last word about each person's share, if that is an objection."""
 
@@ -211,5 +221,5 @@ def _standing(objections: Sequence[Objection], roster: Roster) -> list[Standing]
 def _differs(terms: Terms, other: Terms) -> bool:
     """Return whether two versions disagree. Both people may enter one repayment, on other days."""
     if terms.kind != "bill" or not terms.value:
-        return terms.value != other.value
+        return terms.value != other.value or not are_near(terms, other)
     return terms != other

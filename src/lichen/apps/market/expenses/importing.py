@@ -23,7 +23,7 @@ from msgspec.structs import replace
 
 from lichen.apps.market.amounts import SCALE
 from lichen.apps.market.expenses import actions, api, books, payments, signing, terms, wording
-from lichen.apps.market.expenses.bills import Bill, divide, shares_of
+from lichen.apps.market.expenses.bills import TWIN_DAYS, Bill, divide, shares_of
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.content import (
     BillName,
@@ -267,7 +267,7 @@ class _Twins:
             (payee,) = sharers
             alike = [
                 bill
-                for near_day in range(day - payments.TWIN_DAYS, day + payments.TWIN_DAYS + 1)
+                for near_day in range(day - TWIN_DAYS, day + TWIN_DAYS + 1)
                 for bill in self._by_day.get((row.payer, new_terms.value, near_day), ())
                 if payments.is_twin(bill, payee, new_terms)
             ]

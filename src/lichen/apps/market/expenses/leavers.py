@@ -5,10 +5,11 @@ member who has not heard of the departure yet. Such bills count, but are pointed
 and any member can object for the leaver. The functions here read nothing.
 """
 
+from collections import Counter
+
 from lichen.apps.market.expenses.bills import Bill, count_bill
 from lichen.apps.market.expenses.books import Book
-from lichen.apps.market.expenses.content import Message, Version
-from lichen.apps.market.expenses.ledger import Ledger
+from lichen.apps.market.expenses.content import BillName, Message, Version
 from lichen.apps.market.expenses.roster import departure_of
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
@@ -17,28 +18,27 @@ SAME_SYNC_MS = 10 * 60 * 1000
 """Feeds arrive in any order, so a bill that arrives this soon after a notice may be older."""
 
 
-def harmed_leavers(ledger: Ledger, old: Bill | None, new: Bill) -> list[FeedId]:
-    """Return the leavers who are worse off with the ``new`` state of a bill than with the ``old``.
+def harmed_leavers(book: Book, new: Bill) -> list[FeedId]:
+    """Return the leavers who would be worse off if a bill became ``new``.
 
-    Paying a leaver back, up to what they are owed, harms nobody.
+    Two changes harm nobody: paying a leaver back what they are owed, and undoing what was entered
+    in their favour after they left.
     """
-    people = {new.payer, *new.shares, *(old.shares if old else ())}
+    old = book.ledger.bills.get(new.name)
     harmed = []
-    for leaver in sorted(people - ledger.roster.present):
-        gains = {new.terms.unit: new.expected_change_for(leaver)}
-        if old is not None:
-            unit = old.terms.unit
-            gains[unit] = gains.get(unit, 0) - old.expected_change_for(leaver)
-        if new.terms.kind != "bill" and leaver != new.payer:
-            gains[new.terms.unit] += credit_of(ledger, leaver, new.terms.unit)
-        if min(gains.values()) < 0:
+    for leaver in sorted(
+        {new.payer, *new.shares, *(old.shares if old else ())} - book.roster.present
+    ):
+        gains = _gains(leaver, old, new)
+        if _is_repayment_to(leaver, new):
+            gains[new.terms.unit] += max(_balance_of(book, leaver, new), 0)
+        if min(gains.values()) >= 0:
+            continue
+        departure = departure_of(book.circles, leaver)
+        at_departure = _as_seen_by(book, new.name, leaver, departure) if departure else old
+        if min(_gains(leaver, at_departure, new).values()) < 0:
             harmed.append(leaver)
     return harmed
-
-
-def credit_of(ledger: Ledger, leaver: FeedId, unit: str) -> int:
-    """Return the most that can be paid back to a leaver: their balance, if it is above zero."""
-    return max(ledger.balances(unit).get(leaver, 0), 0)
 
 
 def charged_leavers(book: Book, bill: Bill) -> list[FeedId]:
@@ -46,19 +46,39 @@ def charged_leavers(book: Book, bill: Bill) -> list[FeedId]:
     charged = []
     for leaver in sorted({bill.payer, *bill.counted} - book.roster.present):
         departure = departure_of(book.circles, leaver)
-        if departure is None:
+        is_paid_back = _is_repayment_to(leaver, bill) and _balance_of(book, leaver, bill) >= 0
+        if departure is None or is_paid_back:
             continue
-        messages = book.ledger.messages[bill.name]
-        seen = [message for message in messages if _could_see(leaver, message, departure)]
-        # Most bills are older than the departure, and counting each again would slow every list.
-        if len(seen) == len(messages):
-            continue
-        before = count_bill(seen, book.roster)
-        is_comparable = before is not None and before.terms.unit == bill.terms.unit
-        change_before = before.change_for(leaver) if before and is_comparable else 0
-        if bill.change_for(leaver) < change_before:
+        at_departure = _as_seen_by(book, bill.name, leaver, departure)
+        if at_departure is not bill and min(_gains(leaver, at_departure, bill).values()) < 0:
             charged.append(leaver)
     return charged
+
+
+def _gains(person: FeedId, old: Bill | None, new: Bill) -> Counter[str]:
+    """Return what a person's balance gains in each currency if a bill changes."""
+    gains = Counter({new.terms.unit: new.expected_change_for(person)})
+    if old is not None:
+        gains[old.terms.unit] -= old.expected_change_for(person)
+    return gains
+
+
+def _is_repayment_to(person: FeedId, bill: Bill) -> bool:
+    return bill.terms.kind == "payment" and bill.payer != person and bill.shares.keys() == {person}
+
+
+def _balance_of(book: Book, person: FeedId, bill: Bill) -> int:
+    return book.ledger.balances(bill.terms.unit).get(person, 0)
+
+
+def _as_seen_by(book: Book, name: BillName, leaver: FeedId, departure: Statement) -> Bill | None:
+    """Return a bill without the versions that others wrote after a departure."""
+    messages = book.ledger.messages.get(name, ())
+    seen = [message for message in messages if _could_see(leaver, message, departure)]
+    # Most bills are older than the departure, and counting each again would slow every list.
+    if len(seen) == len(messages):
+        return book.ledger.bills.get(name)
+    return count_bill(seen, book.roster)
 
 
 def _could_see(leaver: FeedId, message: Message, departure: Statement) -> bool:

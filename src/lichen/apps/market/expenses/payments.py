@@ -1,19 +1,18 @@
 """Entering a repayment, or forgiving a debt. Both are bills with one share. Raises ApiError."""
 
 import asyncio
-import datetime as dt
+from decimal import Decimal
 
-from lichen.apps.market.amounts import Amount
+from msgspec.structs import replace
+
+from lichen.apps.market.amounts import Amount, phrase_of, typed
 from lichen.apps.market.expenses import actions, api, books, queries, signing, terms
-from lichen.apps.market.expenses.bills import Bill
+from lichen.apps.market.expenses.bills import Bill, are_near
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.content import BillName, Terms, tag_of
 from lichen.apps.market.members import names_in
 from lichen.sdk import ApiError, FeedId, Peer
 from lichen.words import N_
-
-TWIN_DAYS = 7
-"""An equal payment whose date is at most this far away may be the same one."""
 
 
 async def pay(peer: Peer, request: api.PayBack, now_ms: float) -> api.BillDetails:
@@ -40,12 +39,16 @@ async def pay(peer: Peer, request: api.PayBack, now_ms: float) -> api.BillDetail
         if earlier and not earlier.is_deleted and _amount_of(earlier) == total:
             return await actions.repeated(book, earlier)
 
+        due = await asyncio.to_thread(_due, book, payer, payee, total.unit)
+        if request.forgive and total.value > due:
+            most = phrase_of(Amount(due, total.unit))
+            raise terms.FieldError("amount", N_("You can forgive at most {amount}.", amount=most))
         name = book.ledger.next_payment_name(payer, payee, new_terms.kind, total.unit, total.value)
         draft = signing.draft_version(peer, book, name, new_terms, now_ms)
         await signing.check(peer, book, [draft])
         twin = None if request.allow_duplicate else _twin_of(book, payer, payee, new_terms)
         if request.dry_run:
-            return await actions.tried(book, draft, twin)
+            return replace(await actions.tried(book, draft, twin), due=due)
         if twin:
             reason = N_("An equal payment is entered already, within a week of this one.")
             raise actions.DuplicateError(reason, queries.summary_of(book, twin))
@@ -59,6 +62,14 @@ def _check_people(peer: Peer, payer: FeedId, payee: FeedId, *, is_waiver: bool) 
         raise ApiError("refused", N_("Only one of the two people can enter a payment."))
     if is_waiver and payee != peer.id:
         raise ApiError("refused", N_("Only the person who is owed can forgive."))
+
+
+def _due(book: Book, debtor: FeedId, creditor: FeedId, unit: str) -> Decimal:
+    """Return what the plan proposes for two people, or more if both balances allow that."""
+    balances = book.ledger.balances(unit)
+    proposed = book.ledger.plan(unit).get((debtor, creditor), 0)
+    most = min(-balances.get(debtor, 0), balances.get(creditor, 0))
+    return queries.value_of(max(proposed, most), unit)
 
 
 async def _total(
@@ -86,7 +97,10 @@ async def _total(
     if len(proposals) == 1:
         return proposals[0]
     if proposals:
-        raise ApiError("usage", N_("Write the amount with its currency, such as 20 EUR."))
+        choices = " / ".join(typed(proposal, request.language) for proposal in proposals)
+        raise ApiError(
+            "usage", N_("Several payments are due. Write one: {choices}", choices=choices)
+        )
     names = await names_in(peer, book.home.id, [payer, payee])
     reason = N_("No payment from {name} to {other} is due.", name=names[payer], other=names[payee])
     raise ApiError("refused", reason, N_("To enter one anyway, give its amount."))
@@ -99,11 +113,10 @@ def _twin_of(book: Book, payer: FeedId, payee: FeedId, new_terms: Terms) -> Bill
 
 def is_twin(bill: Bill, payee: FeedId, new_terms: Terms) -> bool:
     """Return whether a new payment of the same payer may be this one again."""
-    if bill.terms.kind != new_terms.kind or payee not in bill.shares:
+    if bill.terms.kind != new_terms.kind or payee not in bill.shares or bill.disputed:
         return False
-    day = dt.date.fromisoformat(new_terms.date)
-    is_near = abs((dt.date.fromisoformat(bill.terms.date) - day).days) <= TWIN_DAYS
-    return is_near and _amount_of(bill) == Amount(new_terms.value, new_terms.unit)
+    is_equal = _amount_of(bill) == Amount(new_terms.value, new_terms.unit)
+    return is_equal and are_near(bill.terms, new_terms)
 
 
 def _amount_of(bill: Bill) -> Amount:

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from lichen.apps.market.expenses.content import Tag, tag_of
 from lichen.feed.boxes.hidden import Hidden
-from lichen.feed.circles import Circle
+from lichen.feed.circles import Circle, feeds_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 
@@ -70,27 +70,30 @@ def departure_of(circles: Sequence[Circle], leaver: FeedId) -> Statement | None:
     for circle in reversed(circles):
         if notice := circle.notice_of(leaver):
             return notice
-        if circle.has_left(leaver):
-            last_listed = max(
-                index for index, entry in enumerate(circle.minutes) if leaver in entry.state.members
-            )
-            return circle.minutes[min(last_listed + 1, len(circle.minutes) - 1)].statement
+        # A continuation can remove somebody who has yet to follow it, and whom it never listed.
+        for entry in reversed(circle.minutes):
+            if leaver in feeds_in(entry.statement.content.get("remove")):
+                return entry.statement
     return None
 
 
 def _present(circles: Sequence[Circle]) -> set[FeedId]:
-    """Return the members of the circle that holds for everybody, and newcomers to the others."""
+    """Return who has not left, going by the continuations that hold for everybody."""
     line = [circles[0]]
     while successor := line[-1].continuation(circles, None):
         line.append(successor)
-    latest = line[-1]
 
-    # A continuation still lists somebody who gave notice in the old circle and never moved.
-    present = {
-        member
-        for member in latest.remaining()
-        if latest.has_joined(member) or not any(old.notice_of(member) for old in line)
-    }
+    present: set[FeedId] = set()
+    for index, circle in enumerate(line):
+        # Whoever has yet to follow a continuation is still a member, until it says otherwise.
+        withdrawn = {person for person, request in circle.requests.items() if not request.is_joined}
+        present -= circle.ever_members | circle.refused | withdrawn
+        # It may list somebody who gave notice in an old circle, and never moved.
+        present.update(
+            member
+            for member in circle.remaining()
+            if circle.has_joined(member) or not any(old.notice_of(member) for old in line[:index])
+        )
     # Some people may have followed a deputy who was dismissed meanwhile, and admitted others there.
     known = {key for circle in line for key in circle.ever_members}
     return present.union(*({*circle.remaining()} - known for circle in circles))

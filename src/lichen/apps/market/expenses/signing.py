@@ -76,11 +76,7 @@ def counted_with(book: Book, draft: Message) -> Bill:
 
 def leavers_harmed_by(book: Book, drafts: Sequence[Message]) -> list[FeedId]:
     """Return the leavers other than the owner whose debt one of some drafts would raise."""
-    ledger = book.ledger
-    harmed = (
-        harmed_leavers(ledger, ledger.bills.get(draft.name), counted_with(book, draft))
-        for draft in drafts
-    )
+    harmed = (harmed_leavers(book, counted_with(book, draft)) for draft in drafts)
     return [
         *dict.fromkeys(leaver for leavers in harmed for leaver in leavers if leaver != book.owner)
     ]
@@ -105,12 +101,12 @@ async def check(peer: Peer, book: Book, drafts: Sequence[Version]) -> None:
     if harmed := await asyncio.to_thread(leavers_harmed_by, book, drafts):
         names = await names_in(peer, book.home.id, harmed)
         reason = N_many(
-            "{names} has left the circle and cannot object, so this cannot be charged to them.",
-            "{names} have left the circle and cannot object, so this cannot be charged to them.",
+            "{names} has left the circle and cannot object, so nothing may change at their cost.",
+            "{names} have left the circle and cannot object, so nothing may change at their cost.",
             len(harmed),
             names=", ".join(names.values()),
         )
-        raise ApiError("refused", reason)
+        raise ApiError("refused", reason, _way_around_leavers(book, drafts[0]))
 
 
 async def publish(peer: Peer, book: Book, drafts: Sequence[Message]) -> list[MsgId]:
@@ -143,3 +139,12 @@ async def announce(peer: Peer, book: Book, text: str, card: MsgId | None = None)
 
 def _content_of(book: Book, draft: Message) -> content.Content:
     return addressed(content.encode_message(draft) | {"circle": book.home.id}, book.home.readers)
+
+
+def _way_around_leavers(book: Book, draft: Version) -> str:
+    """Return what the owner can do instead of a change that harms a leaver, if anything."""
+    if draft.terms.kind != "bill" or draft.name not in book.ledger.bills:
+        return ""
+    if draft.terms.value and book.ledger.bills[draft.name].payer in book.roster.present:
+        return N_("Split it by amounts, and leave their share as it is.")
+    return N_("You can object to your share.")

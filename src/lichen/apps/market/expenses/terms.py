@@ -1,5 +1,6 @@
 """Turning what somebody has typed into the terms of a bill. These functions raise ApiError."""
 
+from collections import Counter
 from collections.abc import Mapping
 from decimal import Decimal
 
@@ -29,9 +30,16 @@ class FieldError(ApiError):
 
 
 def usual_currency(book: Book) -> str:
-    """Return the currency of the latest bill; empty if there is none. Repayments do not count."""
-    bills = (bill for bill in book.ledger.latest_first if bill.terms.kind == "bill")
-    return next((bill.terms.unit for bill in bills), "")
+    """Return the currency of the owner's latest bill, or else of most bills; empty without any.
+
+    So one person's bill from abroad does not change what the others' bare numbers mean.
+    """
+    bills = [bill for bill in book.ledger.latest_first if bill.terms.kind == "bill"]
+    for bill in bills:
+        if book.roster.person_by_key[bill.first.author] == book.owner:
+            return bill.terms.unit
+    most_used = Counter(bill.terms.unit for bill in bills).most_common(1)
+    return most_used[0][0] if most_used else ""
 
 
 def read_money(typed: str | ExactAmount, language: str, currency: str) -> amounts.Amount:

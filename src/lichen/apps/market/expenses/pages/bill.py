@@ -30,7 +30,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "last_total": bill.last_entered.terms.value,
         "shares": [share_by_person[person] for person in sharers],
         "history": history,
-        "may_edit": actions.may_edit(peer, bill),
+        "may_edit": actions.may_edit(peer, book, bill),
         "may_delete": await asyncio.to_thread(_may_delete, peer, book, bill, visit.now * 1000),
         "may_object_for": [p for p in bill.counted if actions.may_object_for(book, bill, p)],
         "is_objecting": "object" in visit.query or visit.form.get("act") == "object",
@@ -71,7 +71,11 @@ async def act(visit: Visit) -> Answer:
 
 
 def _may_delete(peer: Peer, book: Book, bill: Bill, now_ms: float) -> bool:
-    if bill.is_deleted or not actions.may_edit(peer, bill) or signing.refusal_to_write(peer, book):
+    if (
+        bill.is_deleted
+        or not actions.may_edit(peer, book, bill)
+        or signing.refusal_to_write(peer, book)
+    ):
         return False
     try:
         deletion = actions.draft_deletion(peer, book, bill, now_ms)

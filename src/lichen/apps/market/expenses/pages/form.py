@@ -84,7 +84,7 @@ async def save_new(visit: Visit) -> Answer:
 async def show_edit(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the form with what a bill says."""
     book, bill = await books.open_bill(visit.peer, message_at(visit, "bill"))
-    is_editable = actions.may_edit(visit.peer, bill) and queries.payee_of(bill, book) is None
+    is_editable = actions.may_edit(visit.peer, book, bill) and queries.payee_of(bill, book) is None
     if error is None and not is_editable:
         return Moved(expense_path(bill.first.key))
     fields = visit.form or _fields_of(book, bill, visit.words.language)
