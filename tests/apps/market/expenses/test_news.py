@@ -78,24 +78,24 @@ def test_each_change_to_a_bill_is_told_to_those_it_concerns(street: Friends, tri
     bill = enter(ana, trip, "43 EUR", people=[ana.id, bea.id])
     (item,) = sharer.new_items()
     assert item.detail == "{name} added a bill: your share is 21.50 EUR"
-    assert (item.author, item.text, item.link) == (ana.id, "Dinner", expense_path(bill))
+    assert (item.author, item.text, item.link) == (ana.id, "Dinner · Mill Lane", expense_path(bill))
     assert "21.50" in bea.get("/activity").text
 
     ana.call(EditBill(bill, note="Supper"))
     ana.call(EditBill(bill, "50"))
-    assert sharer.news() == ["{name} changed a bill: your share is now 25 EUR"]
+    assert sharer.news() == ["{name} changed a bill: your share is now 25.00 EUR"]
     bea.call(DisputeBill(bill, "I had soup"))
     (item,) = payer.new_items()
-    assert item.detail == "{name} objected to a bill: your balance goes down by 25 EUR"
-    assert item.text == "Supper: I had soup"
+    assert item.detail == "{name} objected to a bill: your balance goes down by 25.00 EUR"
+    assert item.text == "Supper: I had soup · Mill Lane"
     bea.call(DisputeBill(bill, take_back=True))
-    assert payer.news() == ["{name} took back an objection: your balance goes up by 25 EUR"]
+    assert payer.news() == ["{name} took back an objection: your balance goes up by 25.00 EUR"]
     assert (sharer.news(), other.news()) == ([], [])
 
     ana.call(EditBill(bill, people=[cy.id]))
     ana.call(RemoveBill(bill))
-    assert sharer.news() == ["{name} took you off a bill: your balance goes up by 25 EUR"]
-    assert other.news()[-1] == "{name} deleted a bill: your balance goes up by 50 EUR"
+    assert sharer.news() == ["{name} took you off a bill: your balance goes up by 25.00 EUR"]
+    assert other.news()[-1] == "{name} deleted a bill: your balance goes up by 50.00 EUR"
     assert payer.news() == []
 
 
@@ -107,13 +107,31 @@ def test_repayments_and_forgiving(street: Friends, trip: str) -> None:
     ana.call(PayBack(trip, payer=bea.id, amount="20"))
     ana.call(PayBack(trip, payer=bea.id, forgive=True))
     assert creditor.news() == [
-        "{name} entered a bill as paid by you: your balance goes up by 60 EUR",
-        "{name} paid you back 10 EUR",
+        "{name} entered a bill as paid by you: your balance goes up by 60.00 EUR",
+        "{name} paid you back 10.00 EUR",
     ]
     assert debtor.news() == [
-        "{name} says that you paid them back 20 EUR",
-        "{name} forgave you a debt of 30 EUR",
+        "{name} says that you paid them back 20.00 EUR",
+        "{name} forgave you a debt of 30.00 EUR",
     ]
+
+
+def test_corrections_are_called_what_they_are(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    bill = enter(cy, trip, "90 EUR", payer=ana.id)
+    reader = Reader(bea)
+    ana.call(RemoveBill(bill))
+    ana.call(EditBill(bill))
+    assert "brought back" in reader.news()[-1]
+    bill = ana.call(EditBill(bill, payer=cy.id)).key
+    assert reader.news() == ["{name} changed who paid a bill: your balance stays as it is"]
+    waiver = cy.call(PayBack(trip, payer=bea.id, forgive=True)).key
+    cy.call(RemoveBill(waiver))
+    assert "deleted the forgiving" in reader.news()[-1]
+    cy.call(EditBill(bill, "90 JPY"))
+    assert "from 90.00 EUR to 90 JPY" in reader.news()[0]
+    bea.call(DisputeBill(cy.call(PayBack(trip, payee=bea.id, amount="5 EUR")).key))
+    assert reader.news() == ["{name} paid you back 5.00 EUR (disputed, so it does not count)"]
 
 
 def test_the_author_of_a_lost_edit_is_told(street: Friends, trip: str) -> None:
@@ -133,7 +151,7 @@ def test_an_import_is_one_item(street: Friends, trip: str) -> None:
     for number in range(6):
         publish_bill(ana, trip, f"row{number}", cy if number == 2 else bea)
     (item,) = reader.new_items()
-    assert item.detail == "{name} added 5 bills with you: your balance goes down by 50 EUR"
+    assert item.detail == "{name} added 5 bills with you: your balance goes down by 50.00 EUR"
     assert item.link == expenses_path(trip)
 
 
@@ -177,20 +195,20 @@ def test_a_leaver_who_is_charged_and_comes_back(street: Friends, trip: str) -> N
     ana.call(circles.Remove(trip, [cy.id]))
     bea.call(DisputeBill(bill, leaver=cy.id))
     objected = "{name} objected to a share for somebody who has left: your balance goes"
-    assert payer.news() == [f"{objected} down by 8 EUR"]
-    assert leaver.news() == [f"{objected} up by 8 EUR"]
+    assert payer.news() == [f"{objected} down by 8.00 EUR"]
+    assert leaver.news() == [f"{objected} up by 8.00 EUR"]
 
     publish_bill(ana, trip, "late", cy)
     for reader in payer, other:
         (item,) = reader.new_items()
         assert (item.author, "has raised their debt" in item.detail) == (cy.id, True)
-    assert leaver.news() == ["{name} added a bill: your share is 10 EUR"]
+    assert leaver.news() == ["{name} added a bill: your share is 10.00 EUR"]
 
     cy.call(circles.Join(trip))
     ana.call(circles.Admit(trip, [cy.id]))
     assert balances(ana, trip)[cy.id] == -18
     assert payer.news() == [
-        "{name} is back, so an objection for them has ended: your balance goes up by 8 EUR"
+        "{name} is back, so an objection for them has ended: your balance goes up by 8.00 EUR"
     ]
 
 
@@ -207,7 +225,7 @@ def test_an_update_makes_a_waiting_share_count(street: Friends) -> None:
         assert payer.news() == []
         bea.publish(update)
     assert until(payer.news) == [
-        "{name} has updated Lichen, so waiting shares count: your balance goes up by 5 EUR"
+        "{name} has updated Lichen, so waiting shares count: your balance goes up by 5.00 EUR"
     ]
 
 
@@ -234,9 +252,9 @@ def test_a_blocked_author_and_a_removal_for_good() -> None:
         with ana.offline():
             ana.call(circles.RemoveForGood(trip, [cy.id], anyway=True))
             enter(cy, trip, "3000 EUR")
-            assert until(reader.news) == ["{name} added a bill: your share is 1000 EUR"]
+            assert until(reader.news) == ["{name} added a bill: your share is 1000.00 EUR"]
         (sentence,) = until(reader.news)
-        assert sentence.endswith("last changes are void: your balance goes up by 1000 EUR")
+        assert sentence.endswith("last changes are void: your balance goes up by 1000.00 EUR")
         assert feeds_to_settle(market_of(bea)) == set()
 
 

@@ -164,8 +164,30 @@ def test_an_update_is_one_item_for_all_shares_that_waited() -> None:
     story.updates[BEA] = story.statement(BEA)
     story.recount()
     assert [item.sentence for item in story.items().values()] == [
-        "{name} has updated Lichen, so waiting shares count: your balance goes up by 12 EUR"
+        "{name} has updated Lichen, so waiting shares count: your balance goes up by 12.00 EUR"
     ]
+
+
+@pytest.mark.parametrize("late", [OWNER, BEA])
+def test_an_update_does_not_tell_an_amount_twice(late: FeedId) -> None:
+    story = Story(updated=[person for person in PEOPLE if person != late])
+    name = BillName(tag_of(OWNER), "a")
+    story.receive(story.version(PEOPLE[2], name, 1, weights={tag_of(BEA): 1}))
+    story.updates[late] = story.statement(late)
+    story.recount()
+    sentences = [item.sentence for item in story.items().values()]
+    assert len(sentences) == 2
+    assert sum(": your balance goes up by 6.00" in sentence for sentence in sentences) == 1
+
+
+def test_feeds_that_arrive_in_another_order() -> None:
+    story = Story(updated=[BEA])
+    request = replace(story.statement(OWNER), content={"joined": True})
+    story.receive(story.version(BEA, BillName(tag_of(BEA), "a"), 3))
+    story.updates[OWNER] = replace(request, received_ms=story.now + 1)
+    story.recount()
+    (item,) = story.items().values()
+    assert item.sentence == "{name} changed a bill: your share is now 6.00 EUR"
 
 
 @pytest.fixture
@@ -182,7 +204,7 @@ def test_a_flood_of_messages_hides_no_change_and_is_not_replayed(counts: list[ob
     name = BillName(tag_of(BEA), "a")
     story.receive(*(story.version(BEA, name, number) for number in range(1, 1000)))
     assert [item.sentence for item in story.items().values()] == [
-        "A bill was changed many times: your balance goes down by 6 EUR"
+        "A bill was changed many times: your balance goes down by 6.00 EUR"
     ]
     assert len(counts) == changes.STEPS_MAX
 
@@ -212,4 +234,6 @@ def test_shares_wait_again_for_a_new_key_with_an_old_program() -> None:
     story.receive(story.version(BEA, BillName(tag_of(BEA), "a"), 1))
     timeline = replace(story.news.timeline, downgrades={BEA: story.statement(OWNER)})
     *_, item = BookNews(story.book, timeline, hidden=()).items(story.book, [])
-    assert item.sentence == "Shares wait until {name} updates Lichen: your balance goes up by 6 EUR"
+    assert (
+        item.sentence == "Shares wait until {name} updates Lichen: your balance goes up by 6.00 EUR"
+    )

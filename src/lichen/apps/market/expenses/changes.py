@@ -4,8 +4,9 @@ A *step* is the arrival of a message about the bill, or of a change in the circl
 messages count or stop counting. The bill is counted after each step, in the order of arrival. So
 the changes are those that this peer has shown, and another peer may have seen others.
 
-Every step is counted with today's ``Roster.updated``. What an update of Lichen has changed follows
-from the same steps, in ``update_changes``.
+Every step is counted with today's ``Roster.updated``, less the shares that then still waited for
+somebody else's update of Lichen. What an update has changed follows from the same steps, in
+``update_changes``.
 """
 
 from collections import Counter
@@ -79,7 +80,8 @@ def replay(
     None.
     """
     if bill and len(messages) == 1 and not silenced:
-        return [Change(Step("message", messages[0], messages[0].author), None, bill)]
+        step = Step("message", messages[0], messages[0].author)
+        return [Change(step, None, _as_at(step, bill, timeline, person))]
 
     steps = _steps(messages, silenced, timeline, person)
     first = max(len(steps) - STEPS_MAX, 0)
@@ -89,7 +91,8 @@ def replay(
     for index in range(first, len(steps)):
         step = replace(steps[index], kind="earlier") if 0 < first == index else steps[index]
         new = _count_after(steps, index, silenced_keys, timeline.roster)
-        changes.append(Change(step, old, new))
+        before, after = (_as_at(step, state, timeline, person) for state in (old, new))
+        changes.append(Change(step, before, after))
         old = new
     return changes
 
@@ -105,16 +108,51 @@ def update_changes(
         bill = change.new
         if bill is None:
             continue
-        is_payer = person == bill.payer
-        start_ms = change.step.cause.received_ms
-        sharers = _late_sharers(bill, timeline, start_ms) if is_payer else {person}
-        for sharer in bill.shares.keys() & sharers:
-            if sharer == bill.payer or sharer in bill.disputed:
-                continue
-            step = _last_update(timeline, bill.payer, sharer)
-            if step and start_ms < step.cause.received_ms <= end_ms:
-                gain = bill.shares[sharer] if is_payer else -bill.shares[sharer]
+        for sharer, step in _updates_after(change.step, bill, timeline, person):
+            if step.cause.received_ms <= end_ms:
+                gain = bill.shares[sharer] if person == bill.payer else -bill.shares[sharer]
                 yield step, {bill.terms.unit: gain if step.kind == "updated" else -gain}
+
+
+def _as_at(step: Step, bill: Bill | None, timeline: Timeline, person: FeedId) -> Bill | None:
+    """Return a bill in which the shares wait that somebody else's later update made count."""
+    if bill is None:
+        return None
+    waiting = {
+        sharer
+        for sharer, update in _updates_after(step, bill, timeline, person)
+        if update.kind == "updated" and update.subject != person
+    }
+    if not waiting:
+        return bill
+    counted = {sharer: share for sharer, share in bill.counted.items() if sharer not in waiting}
+    return replace(bill, counted=counted)
+
+
+def _updates_after(
+    step: Step, bill: Bill, timeline: Timeline, person: FeedId
+) -> Iterator[tuple[FeedId, Step]]:
+    """Yield each sharer whose share began or ceased to wait after a step, with the reason."""
+    start_ms = step.cause.received_ms
+    sharers = _late_sharers(bill, timeline, start_ms) if person == bill.payer else {person}
+    for sharer in bill.shares.keys() & sharers:
+        if sharer == bill.payer or sharer in bill.disputed:
+            continue
+        update = _last_update(timeline, bill.payer, sharer)
+        is_later = update is not None and update.cause.received_ms > start_ms
+        if update and is_later and not _is_history(update, step, timeline, person):
+            yield sharer, update
+
+
+def _is_history(update: Step, step: Step, timeline: Timeline, person: FeedId) -> bool:
+    """Return whether an update only arrived after a step, as when a new peer fetches old feeds."""
+    if update.kind != "updated" or step.cause.author == person:
+        return False
+    takeover = timeline.takeovers.get(person)
+    if takeover and update.cause.claimed_ms < takeover.claimed_ms:
+        return True
+    is_request = isinstance(update.cause, Statement) and update.cause.content.get("joined") is True
+    return is_request and update.cause.claimed_ms < step.cause.claimed_ms
 
 
 def _late_sharers(bill: Bill, timeline: Timeline, start_ms: float) -> AbstractSet[FeedId]:

@@ -14,12 +14,14 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from operator import attrgetter
 
+from msgspec.structs import replace
+
 from lichen.apps.market.app import expense_path, expenses_path
 from lichen.apps.market.expenses import books, news_wording
 from lichen.apps.market.expenses.bills import Bill
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.changes import Change, Gains, Step, replay, update_changes
-from lichen.apps.market.expenses.content import BillName, Message, Objection, Version
+from lichen.apps.market.expenses.content import BillName, Message, Objection, Version, derived_id
 from lichen.apps.market.expenses.leavers import charged_leavers
 from lichen.apps.market.expenses.timeline import Timeline, read_timeline
 from lichen.feed.boxes.hidden import Hidden
@@ -48,6 +50,15 @@ class _Entering(Hidden, frozen=True):
         return self.version.author, self.version.sequence
 
 
+class _Deletion(Hidden, frozen=True):
+    """A version that deleted a bill. A change of the payer begins with one."""
+
+    change: Change
+    item: ActivityItem
+    successor_id: str
+    """The id that the bill has with another payer."""
+
+
 class _BillNews(Hidden, frozen=True):
     """What the owner is told about one bill."""
 
@@ -55,6 +66,7 @@ class _BillNews(Hidden, frozen=True):
     items: Sequence[ActivityItem]
     shared_steps: Sequence[tuple[Step, Gains]]
     """The updates and removals. Each changes many bills, and gets one item for all of them."""
+    deletion: _Deletion | None
 
 
 class BookNews:
@@ -91,12 +103,35 @@ class BookNews:
         self._silenced = silenced_by_bill
 
         later_news = self._later_news.values()
+        bill_items = chain(*self._items_by_run.values(), *(news.items for news in later_news))
+        deletions = (news.deletion for news in later_news if news.deletion)
         return [
-            *chain.from_iterable(self._items_by_run.values()),
-            *(item for news in later_news for item in news.items),
+            *self._with_new_payers(bill_items, deletions),
             *self._shared_items(pair for news in later_news for pair in news.shared_steps),
             *self._takeover_items(),
         ]
+
+    def _with_new_payers(
+        self, items: Iterable[ActivityItem], deletions: Iterable[_Deletion]
+    ) -> Iterable[ActivityItem]:
+        """Return the items, with one instead of two for each change of a bill's payer."""
+        by_id = {item.id: item for item in items}
+        owner = self.book.owner
+        for deletion in deletions:
+            change = deletion.change
+            cause = change.step.cause
+            entering = self._enterings.get((cause.author, cause.sequence + 1))
+            if entering is None or entering.version.name.id != deletion.successor_id:
+                continue
+            if entering.item and entering.item.id in by_id:
+                effect = news_wording.describe_effect(
+                    _added_up([change.gains(owner), entering.gains]),
+                    _added_up([change.expected_gains(owner), entering.expected_gains]),
+                )
+                sentence = news_wording.describe_new_payer(effect)
+                by_id[entering.item.id] = replace(entering.item, sentence=sentence)
+                by_id.pop(deletion.item.id, None)
+        return by_id.values()
 
     def _replay(
         self, names: Iterable[BillName], silenced: Mapping[BillName, Sequence[Message]]
@@ -140,6 +175,7 @@ class BookNews:
         shared_steps = [*update_changes(changes, self.timeline, owner)]
         silenced_keys = {message.key for message in silenced}
         entering = None
+        deletion = None
         items = []
         for change in changes:
             step = change.step
@@ -156,9 +192,12 @@ class BookNews:
                     entering = _Entering(step.cause, item, *gains)
                 elif item:
                     items.append(item)
+                    if change.new and change.new.is_deleted:
+                        successor_id = derived_id(*bill.name, change.new.last_entered.number)
+                        deletion = _Deletion(change, item, successor_id)
         if bill:
             items += [*self._lost_items(bill), *self._leaver_items(bill)]
-        return _BillNews(entering, items, shared_steps)
+        return _BillNews(entering, items, shared_steps, deletion)
 
     def _change_item(self, bill: Bill, change: Change) -> ActivityItem | None:
         step = change.step
@@ -169,6 +208,9 @@ class BookNews:
         sentence = news_wording.describe_change(change, self.book.owner, self.book.roster)
         if sentence is None or change.new is None:
             return None
+        is_repayment = bill.terms.kind != "bill" and not bill.is_deleted
+        if is_repayment and bill.disputed and step.cause.key == bill.current.key:
+            sentence = news_wording.with_dispute(sentence)
         texts = [self._note_of(change.new.last_entered)]
         if isinstance(step.cause, Objection):
             texts.append(self._note_of(step.cause))
@@ -264,7 +306,7 @@ class BookNews:
             message=cause.key,
             author=subject,
             sentence=sentence,
-            text=text or home.name,
+            text=" · ".join(filter(None, (text, home.name))),
             path=expense_path(bill.first.key) if bill else expenses_path(home.id),
             at_ms=cause.received_ms,
             is_private=True,

@@ -5,12 +5,12 @@
 
 from functools import reduce
 
-from lichen.apps.market.amounts import Amount, phrase_of
 from lichen.apps.market.expenses.bills import Bill
 from lichen.apps.market.expenses.changes import Change, Gains, Step
 from lichen.apps.market.expenses.content import Objection, Version
 from lichen.apps.market.expenses.queries import value_of
 from lichen.apps.market.expenses.roster import Roster
+from lichen.apps.market.expenses.wording import money
 from lichen.feed.message import FeedId
 from lichen.words import N_, N_many, Phrase
 
@@ -64,13 +64,25 @@ def describe_run(count: int, effect: Phrase | None) -> Phrase:
     )
 
 
+def describe_new_payer(effect: Phrase | None) -> Phrase:
+    """Return the news of a bill that was replaced by one with another payer."""
+    effect = effect or N_("your balance stays as it is")
+    return N_("{name} changed who paid a bill: {effect}", name="{name}", effect=effect)
+
+
+def with_dispute(sentence: Phrase) -> Phrase:
+    """Return the news of a repayment or waiver to which somebody has objected since."""
+    return N_("{news} (disputed, so it does not count)", news=sentence)
+
+
 def describe_circle_step(step: Step, owner: FeedId, effect: Phrase) -> Phrase:
     """Return the news of a change in the circle that has changed the owner's balance."""
     parts = {"name": "{name}", "effect": effect}
     if step.kind == "removed":
         return N_("{name} was removed for good, so their last changes are void: {effect}", **parts)
+    # The items of the bills have these amounts already.
     if step.subject == owner and step.kind == "updated":
-        return N_("Shares that waited for your Lichen count now: {effect}", effect=effect)
+        return N_("Shares that waited for your Lichen count now")
     if step.subject == owner and step.kind == "returned":
         return N_("You are back, so an objection made for you has ended: {effect}", effect=effect)
     if step.subject == owner and step.kind == "left":
@@ -91,7 +103,7 @@ def _describe_version(old: Bill | None, bill: Bill, owner: FeedId, effect: Phras
         return N_("{name} deleted a bill: {effect}", **parts)
     if old and old.is_deleted:
         return N_("{name} brought back a deleted bill: {effect}", **parts)
-    if old is None:
+    if _is_new(old, bill):
         if bill.terms.value < 0:
             return N_("{name} added a refund: {effect}", **parts)
         if owner == bill.payer:
@@ -99,6 +111,9 @@ def _describe_version(old: Bill | None, bill: Bill, owner: FeedId, effect: Phras
         return N_("{name} added a bill: your share is {amount}", **share)
     if owner != bill.payer and owner not in bill.shares:
         return N_("{name} took you off a bill: {effect}", **parts)
+    if old and old.terms.unit != bill.terms.unit:
+        totals = {"old": _total(old), "new": _total(bill)}
+        return N_("{name} changed a bill from {old} to {new}: {effect}", **totals, **parts)
     if owed > 0:
         return N_("{name} changed a bill: your share is now {amount}", **share)
     return N_("{name} changed a bill: {effect}", **parts)
@@ -110,8 +125,8 @@ def _describe_payment(
     parts = {"name": "{name}", "effect": effect}
     is_waiver = bill.terms.kind == "waiver"
     is_between_both = {bill.payer, *bill.shares} == {author, owner}
-    if old is None and is_between_both and bill.terms.value > 0:
-        paid = {"name": "{name}", "amount": phrase_of(Amount(bill.terms.value, bill.terms.unit))}
+    if _is_new(old, bill) and is_between_both and bill.terms.value > 0:
+        paid = {"name": "{name}", "amount": _total(bill)}
         if is_waiver and owner == bill.payer:
             return N_("{name} forgave you a debt of {amount}", **paid)
         if is_waiver:
@@ -119,13 +134,20 @@ def _describe_payment(
         if owner == bill.payer:
             return N_("{name} says that you paid them back {amount}", **paid)
         return N_("{name} paid you back {amount}", **paid)
+    if is_waiver and bill.is_deleted:
+        return N_("{name} deleted the forgiving of a debt: {effect}", **parts)
     if is_waiver:
         return N_("{name} changed what is forgiven: {effect}", **parts)
     if bill.is_deleted:
         return N_("{name} deleted a repayment: {effect}", **parts)
-    if old is None:
+    if _is_new(old, bill):
         return N_("{name} entered a repayment: {effect}", **parts)
     return N_("{name} changed a repayment: {effect}", **parts)
+
+
+def _is_new(old: Bill | None, bill: Bill) -> bool:
+    """Return whether a step entered a bill. An edit can arrive before the version it changes."""
+    return old is None and bill.current.number == 1
 
 
 def _describe_objection(objection: Objection, bill: Bill, effect: Phrase) -> Phrase:
@@ -147,5 +169,9 @@ def _describe_gain(unit: str, gain: int) -> Phrase:
     return N_("your balance goes down by {amount}", amount=_amount(unit, gain))
 
 
+def _total(bill: Bill) -> Phrase:
+    return money(bill.terms.value, bill.terms.unit)
+
+
 def _amount(unit: str, thousandths: int) -> Phrase:
-    return phrase_of(Amount(value_of(abs(thousandths), unit), unit))
+    return money(value_of(thousandths, unit), unit)

@@ -1,6 +1,7 @@
 """The texts about expenses that pages, commands and the chat share."""
 
 from collections.abc import Iterable, Mapping
+from decimal import Decimal
 
 from lichen.apps.market.accounts.rules import Gap
 from lichen.apps.market.expenses.content import parse_terms
@@ -12,6 +13,16 @@ UNNAMED = N_("Bill")
 """What a bill without a note is called."""
 ONLY_MEMBERS = N_("Only members of the circle can change its expenses.")
 NO_KEY = N_("The circle has a new key, which you do not have, so you see no new bills.")
+
+
+def money(value: Decimal, unit: str) -> Phrase:
+    """Return an amount without its sign, with all the decimal places that ``value`` has."""
+    whole, _, decimals = f"{abs(value):f}".partition(".")
+    if not decimals:
+        return Phrase(f"{{whole}} {unit}", {"whole": int(whole)})
+    # Translators: the decimal separator, as in 12.50.
+    mark = N_(".")
+    return Phrase(f"{{whole}}{{mark}}{decimals} {unit}", {"whole": int(whole), "mark": mark})
 
 
 def announcement(note: str) -> Phrase:
