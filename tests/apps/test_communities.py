@@ -325,7 +325,7 @@ LOOKS = [
     Look(
         "market",
         "moving away names her balance in expenses",
-        lambda street: "You owe 17 CHF in the expenses" in farewell(street),
+        lambda street: "You owe 17.00 CHF in the expenses" in farewell(street),
         always,
         is_asked=is_here,
     ),

@@ -21,6 +21,7 @@ from lichen.apps.market.deals.api import Case
 from lichen.apps.market.expenses import books
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.queries import value_of
+from lichen.apps.market.expenses.wording import money
 from lichen.apps.market.members import names_in
 from lichen.apps.market.offers import queries as offers
 from lichen.sdk import FeedId, Peer
@@ -92,7 +93,8 @@ def open_in_expenses(peer: Peer, book: Book) -> list[Phrase]:
     """
     sentences = []
     for balance in balances_of(book, peer.id):
-        parts = {"amount": phrase_of(balance), "name": book.home.name or N_("Circle")}
+        amount = money(balance.value, balance.unit)
+        parts = {"amount": amount, "name": book.home.name or N_("Circle")}
         if balance.value < 0:
             sentences.append(N_("You owe {amount} in the expenses of “{name}”.", **parts))
         else:
