@@ -193,6 +193,18 @@ def test_ids_survive_edits_and_a_new_key_and_differ_by_circle(street: Friends, t
     assert_sums(ana, trip, {("EUR", ana.id): -6, ("EUR", new.id): 6} | francs)
 
 
+def test_the_table_keeps_the_order_of_entry_and_tells_namesakes_apart() -> None:
+    with friends(2) as (ana, bea):
+        bea.call("social.introduce", "Ana")
+        trip = found_circle(ana, bea, is_private=True)
+        for number, note in enumerate("abcdef", start=1):
+            enter(ana, trip, f"{number} EUR", note, people=[ana.id])
+        enter(ana, trip, "7 EUR", "g", payer=bea.id, people=[bea.id])
+        rows = rows_of(ana, trip)
+        assert "".join(row["note"] for row in rows) == "gfedcba"
+        assert len({row["person"] for row in rows}) == 2
+
+
 def test_the_table_of_one_circle_or_of_all(street: Friends, trip: str) -> None:
     ana, bea, _cy = street
     entries = ana.call(ExportMarket("entries"))

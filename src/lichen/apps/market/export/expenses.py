@@ -4,6 +4,7 @@ The table has a row for each person in each bill, including a payer who has no s
 ``change`` adds up to each person's balance, and no amount is repeated from row to row.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from datetime import date
 from decimal import Decimal
@@ -16,6 +17,7 @@ from lichen.apps.market.expenses.queries import payee_of, value_of
 from lichen.apps.market.export.formats import Cell, Records, encode_head, encode_row
 from lichen.feed.message import FeedId
 from lichen.feed.uris import to_uri
+from lichen.people.namesakes import marked_name
 
 ExportedKind = Literal["bill", "refund", "payment", "waiver"]
 _COLUMNS = """date circle kind note payer person paid share change unit state
@@ -55,12 +57,23 @@ def share_uris(book: Book, bill: Bill) -> dict[FeedId, str]:
 
 
 def encode_expenses(records: Records) -> Iterator[str]:
-    """Yield the rows of each circle's bills, the newest date first."""
+    """Yield the rows of each circle's bills, the latest first."""
     yield encode_head(_COLUMNS, records.words)
     for book in records.books:
-        for bill in book.ledger.newest_first:
-            for cells in _rows_of(book, bill, records.member_names):
+        names = _distinct_names(book, records.member_names)
+        for bill in book.ledger.latest_first:
+            for cells in _rows_of(book, bill, names):
                 yield encode_row(cells, records.words)
+
+
+def _distinct_names(book: Book, names: Mapping[FeedId, str]) -> dict[FeedId, str]:
+    """Return the names of a book's people. Namesakes get a short id, so sums by name are right."""
+    own_names = {person: names[person] for person in book.roster.person_by_key.values()}
+    bearers = Counter(name.casefold() for name in own_names.values())
+    return {
+        person: marked_name(name, "", person) if bearers[name.casefold()] > 1 else name
+        for person, name in own_names.items()
+    }
 
 
 def _rows_of(book: Book, bill: Bill, names: Mapping[FeedId, str]) -> Iterator[list[Cell]]:
