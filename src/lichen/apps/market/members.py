@@ -4,17 +4,32 @@ Most of this rests on a steward's word. It is for showing and warning, and no ba
 """
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from lichen.feed.circles import replaced_by
-from lichen.sdk import Community, FeedId, MsgId, Peer
+from lichen.people.namesakes import distinct_name
+from lichen.sdk import Community, Face, FeedId, MsgId, Peer
 
 
 async def names_in(peer: Peer, key: MsgId | None, feeds: Sequence[FeedId]) -> dict[FeedId, str]:
-    """Return what people are called in a circle, or else the start of their ids."""
-    circle = await asyncio.to_thread(peer.circles.get, key) if key else None
-    faces = await peer.faces(feeds, unpictured=feeds, circle=circle, is_private=True)
+    """Return what people are called in a circle, with a mark that tells namesakes apart."""
+    faces = await _faces_in(peer, key, feeds)
+    return {feed: distinct_name(feed, faces[feed]) for feed in feeds}
+
+
+async def plain_names_in(
+    peer: Peer, key: MsgId | None, feeds: Sequence[FeedId]
+) -> dict[FeedId, str]:
+    """Return the names without a mark, as people type them, or else the start of the ids."""
+    faces = await _faces_in(peer, key, feeds)
     return {feed: faces[feed].name or f"{feed[:9]}…" for feed in feeds}
+
+
+async def _faces_in(
+    peer: Peer, key: MsgId | None, feeds: Sequence[FeedId]
+) -> Mapping[FeedId, Face]:
+    circle = await asyncio.to_thread(peer.circles.get, key) if key else None
+    return await peer.faces(feeds, unpictured=feeds, circle=circle, is_private=True)
 
 
 def left_ms(community: Community, feed: FeedId) -> float:

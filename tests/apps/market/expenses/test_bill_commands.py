@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 from circle_scenes import found_circle, refused, until
 from commanding import run_command
-from expense_scenes import balances, friends, written
+from expense_scenes import balances, before_the_update, friends, written
 
 from lichen.apps.circles import api as circles
 from lichen.apps.market.accounts.rules import Gap
@@ -144,11 +144,50 @@ def test_a_duplicate_needs_a_yes_or_a_flag(street: Friends, trip: str, command: 
     before = written(ana)
     assert "--allow-duplicate" in bill(ana, *arguments, code=6).stderr
     assert "entered already" in bill(ana, *arguments, "--dry-run").stderr
-    bill(ana, *arguments, answers="n", code=6)
+    assert "Error" not in bill(ana, *arguments, answers="n", code=6).stderr
     assert written(ana) == before
     bill(ana, *arguments, answers="y")
     bill(ana, *arguments, "--allow-duplicate")
     assert len(ana.call(api.ListBills(trip))) == 3
+
+
+def test_paying_asks_about_too_much_and_shows_the_rest(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    here = ("--circle", trip)
+    key = result_of(ana, "create", "150", "EUR", "Beer", *here)["key"]
+    asked = bill(bea, "pay", "Ana", "5000 EUR", *here, answers="n", code=6)
+    assert "only 50.00 EUR is due" in asked.stderr
+    paid = bill(bea, "pay", "Ana", "20", "eur", *here, answers="")
+    assert paid.stdout.splitlines()[-1].startswith("You pay 30.00 EUR to Ana")
+    bill(bea, "pay", "Ana", "1", "200", *here, code=2)
+    bill(ana, "pay", "Bea", "--forgive", *here)
+    bill(cy, "dispute", key)
+    _header, waiver, _payment, beer = bill(bea, "list", *here).stdout.splitlines()
+    assert re.search(r"30.00 EUR +- .* Ana .* forgave Bea", waiver)
+    assert re.search(r"-50.00 EUR +\[disputed\] Beer", beer)
+
+
+def test_a_currency_after_a_bare_number_is_no_note(street: Friends, trip: str) -> None:
+    def entered(*words: str) -> tuple[str, str]:
+        draft = result_of(street[0], "create", *words, "--dry-run", "--circle", trip)
+        return draft["unit"], draft["note"]
+
+    bill(street[0], "create", "20", "€", "Tea", "--circle", trip)
+    assert entered("20", "JPY", "Bea") == ("JPY", "Bea")
+    assert entered("20", "Mop", "Bea") == ("EUR", "Mop")
+    assert entered("20 CHF", "USD") == ("CHF", "USD")
+    bill(street[0], "create", "20", "JPY", "--circle", trip, code=2)
+
+
+def test_a_waiting_share_names_who_must_update(street: Friends) -> None:
+    ana, bea, _cy = street
+    with before_the_update():
+        trip = found_circle(ana, bea, is_private=True)
+    here = ("--circle", trip)
+    with bea.offline():
+        shown = bill(ana, "create", "8 EUR", "Tea", "--paid-by", "Bea", *here).stdout
+        assert re.search(r"Ana .* waits for an update of Lichen by Bea", shown)
+        assert "until Bea updates" in bill(ana, "pay", "Bea", *here, code=6).stderr
 
 
 def test_namesakes_leavers_and_typing_errors(strangers: Friends) -> None:
@@ -170,6 +209,7 @@ def test_namesakes_leavers_and_typing_errors(strangers: Friends) -> None:
     error = bill(ana, "pay", "Cy", "--received", *here, code=2).stderr
     assert bea.id in error
     assert cy.id in error
+    assert f"Cy ({cy.id[:6]}" in bill(ana, "create", "2", "x", cy.id, *here, code=6).stderr
     bill(ana, "pay", bea.id[:8], "--received", *here)
 
 
@@ -191,6 +231,9 @@ def test_the_only_private_circle_needs_no_name() -> None:
         found_circle(ana, name="Trip", is_private=True)
         bill(ana, "create", "9 EUR", "Tea")
         found_circle(ana, name="Flat", is_private=True)
+        assert "Tea" in bill(ana, "list").stdout
+        assert "Flat" in bill(ana, "create", "9 EUR", "Soap", code=2).stderr
+        bill(ana, "create", "9 EUR", "Soap", "--circle", "Flat")
         assert "Flat" in bill(ana, "list", code=2).stderr
         assert "Tea" in bill(ana, "--circle", "trip").stdout
 
@@ -251,8 +294,28 @@ def test_importing_apart_with_more_rows_charges_once(street: Friends, trip: str)
     report = cy.call(api.ImportBills(trip, export_of(DINNER, TAXI, OTHER_TAXI)))
     assert report.counts == {"new": 1, "known": 2, "duplicate": 0}
     assert balances(ana, trip) == report.balances["EUR"] == {ana.id: 50, bea.id: -10, cy.id: -40}
-    with refused("look like bills"):
-        ana.call(api.ImportBills(trip, export_of(DINNER, names="Bea,Ana,Cy")))
+
+
+def test_rows_that_differ_from_their_bills_are_named(
+    street: Friends, trip: str, tmp_path: Path
+) -> None:
+    ana, bea, cy = street
+    tea = "2027-01-02,Tea,General,9.00,EUR,3.00,-1.00,-2.00"
+    ana.call(api.ImportBills(trip, export_of(tea, DINNER, TAXI, names="Ana,Cy,Bea")))
+    taxi, _dinner, first = (str(listed.key) for listed in ana.call(api.ListBills(trip)))
+    command = ("import", saved(tmp_path, export_of(tea, DINNER, TAXI)), "--circle", trip, "--yes")
+    before = written(ana)
+    warnings = bill(ana, *command, "--allow-duplicate").stderr
+    assert f"“Tea”, has other shares than its bill {first[:6]}" in warnings
+    assert f"“Taxi”, was imported with another payer, as {taxi[:6]}" in warnings
+    assert ("Dinner" in warnings, written(ana)) == (False, before)
+
+    bill(ana, "remove", first)
+    bill(ana, "remove", taxi)
+    messages = bill(ana, *command).stderr
+    assert "which is deleted" in messages
+    assert "bill settle --circle " in messages
+    assert balances(ana, trip) == {ana.id: 50, bea.id: -20, cy.id: -30}
 
 
 def test_a_new_key_of_the_payer_charges_nothing_again(street: Friends, trip: str) -> None:

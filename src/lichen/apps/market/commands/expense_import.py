@@ -18,6 +18,7 @@ from lichen.apps.market.commands.expense_options import (
     circle_option,
     dry_run_option,
     duplicate_option,
+    with_circle,
 )
 from lichen.apps.market.commands.expense_people import Members, members_of
 from lichen.apps.market.expenses import api, wording
@@ -63,7 +64,7 @@ async def import_command(
     allow_duplicate: bool,
     yes: bool,
     is_dry_run: bool,
-) -> None:
+) -> Exit | None:
     """Enter the bills of a CSV file that Splitwise has exported.
 
     Everybody in the file must be a member. You see what will be entered, and are asked first.
@@ -102,6 +103,7 @@ async def import_command(
             report = await request.call(client)
         if not out.is_json:
             _print_report(out, report, members)
+        _warn_of_differences(out, report)
         if is_undecided:
             reason = WORDS.translate(wording.describe_duplicates(row.line for row in duplicates))
             hint = _("Add --skip-duplicates, or --allow-duplicate to enter them too.")
@@ -111,18 +113,22 @@ async def import_command(
 
         is_entering = report.counts["new"] > 0 and not is_dry_run
         if is_entering:
-            if not (yes or out.confirm(_("Go ahead?"))):
-                hint = "" if can_ask else _("To enter these bills, add --yes.")
+            if not (yes or can_ask):
+                hint = _("To enter these bills, add --yes.")
                 raise ApiError(Exit.REFUSED.slug, _("Nothing was published."), hint)
+            if not (yes or out.confirm(_("Go ahead?"))):
+                out.info(_("Nothing was published."))
+                return Exit.REFUSED
             # A name may have changed while the question was open.
             shown = {column.name: column.person for column in report.columns if column.person}
             report = await replace(request, people=shown, dry_run=False).call(client)
     if out.is_json:
         out.line_of_json(report)
     elif is_entering:
-        out.info(_("Imported. See who pays whom: lichen market bill settle"))
+        out.info(with_circle(_("Imported. See who pays whom: lichen market bill settle"), circle))
     else:
         out.info(_("Nothing was published."))
+    return None
 
 
 def _read_packed(file: Path) -> str:
@@ -221,6 +227,27 @@ def _print_report(out: Output, report: api.ImportReport, members: Members) -> No
         out.text(sentence.format(lines=", ".join(map(str, report.unshared_lines))))
     if report.awaited:
         out.text(lines.describe_awaited(report.awaited, members))
+
+
+def _warn_of_differences(out: Output, report: api.ImportReport) -> None:
+    """Name the skipped rows because of which the balances may differ from the file's totals."""
+    sentences = {
+        "shares": _("Line {line}, “{description}”, has other shares than its bill {id}."),
+        "payer": _("Line {line}, “{description}”, was imported with another payer, as {id}."),
+        "deleted": _("Line {line}, “{description}”, was imported as {id}, which is deleted."),
+    }
+    for row in report.rows:
+        if row.difference:
+            bill_id = cli.short_id(row.imported_as or "")
+            sentence = sentences[row.difference]
+            out.warning(sentence.format(line=row.line, description=row.note, id=bill_id))
+    differences = {row.difference for row in report.rows if row.difference}
+    if differences:
+        out.warning(_("These lines are skipped, so the balances may differ from the file."))
+    if "shares" in differences:
+        out.info(_("To correct the shares of a bill: lichen market bill edit ID"))
+    if "payer" in differences:
+        out.info(_("To correct a payer, import again after: lichen market bill remove ID"))
 
 
 def _bill_row(row: api.ImportRow, members: Members) -> Sequence[str]:

@@ -10,12 +10,6 @@ from lichen.feed.message import FeedId
 from lichen.sdk import cli
 from lichen.sdk.cli import WORDS, Output, _
 
-_SHARE_STATES = {
-    "own": "",
-    "counted": "",
-    "waiting": _("waits for an update of Lichen"),
-    "disputed": _("disputed, so it does not count"),
-}
 _VERSION_STATES = {
     "current": _("counts"),
     "earlier": "",
@@ -38,8 +32,9 @@ def title_of(bill: api.BillSummary, members: Members) -> str:
     note = cli.safe_line(bill.note)
     if bill.payee is None:
         return note or WORDS.translate(wording.UNNAMED)
-    title = _("Repayment to {name}") if bill.kind == "payment" else _("Forgiven by {name}")
-    return " · ".join(filter(None, (title.format(name=members.label(bill.payee)), note)))
+    title = _("Repayment to {name}") if bill.kind == "payment" else _("{name} forgave {other}")
+    title = title.format(name=members.label(bill.payee), other=members.label(bill.payer))
+    return " · ".join(filter(None, (title, note)))
 
 
 def one_line(bill: api.BillSummary, members: Members) -> str:
@@ -63,15 +58,14 @@ def _list_row(bill: api.BillSummary, members: Members) -> Sequence[str]:
     if bill.waiting_change:
         waiting = signed_money(bill.waiting_change, bill.unit)
         remarks.append(_("{amount} waiting").format(amount=waiting))
-    if bill.is_disputed:
-        remarks.append(_("disputed"))
+    title = title_of(bill, members)
     return (
         cli.short_id(bill.key or ""),
         bill.date,
         money(bill.total, bill.unit),
-        members.label(bill.payer),
+        "-" if bill.kind == "waiver" else members.label(bill.payer),
         ", ".join(remarks) or "-",
-        title_of(bill, members),
+        f"[{_('disputed')}] {title}" if bill.is_disputed else title,
     )
 
 
@@ -94,7 +88,7 @@ def bill_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
     if shares:
         yield f"\n{_('Shares')}"
     for share in sorted(shares, key=lambda share: members.label(share.person).casefold()):
-        state = _SHARE_STATES[share.state]
+        state = _describe_state(share, bill.payer, members)
         amount = money(share.amount, bill.unit)
         yield f"  {members.label(share.person)}: {' · '.join(filter(None, (amount, state)))}"
     if bill.objections:
@@ -107,6 +101,18 @@ def bill_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
         yield f"  {' · '.join(filter(None, facts))}"
     if bill.charged_leavers:
         yield f"\n{_charged_leavers(bill, members)}"
+
+
+def _describe_state(share: api.BillShare, payer: FeedId, members: Members) -> str:
+    """Return why a share does not count; empty if it does."""
+    if share.state == "disputed":
+        return _("disputed, so it does not count")
+    if share.state != "waiting":
+        return ""
+    # The owner's Lichen has expenses, even if it has yet to tell the circle.
+    if awaited := {share.person, payer} - members.updated - {members.owner}:
+        return _("waits for an update of Lichen by {names}").format(names=members.labels(awaited))
+    return _("waits for an update of Lichen")
 
 
 def history_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
@@ -129,7 +135,9 @@ def history_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
             yield f"    {'; '.join(sorted(shares, key=str.casefold))}"
 
 
-def plan_lines(settlement: api.Settlement, members: Members) -> Iterator[str]:
+def plan_lines(
+    settlement: api.Settlement, members: Members, *, with_others: bool = True
+) -> Iterator[str]:
     """Yield the owner's payments, and then those between the others."""
     to_pay = []
     to_get = []
@@ -150,7 +158,7 @@ def plan_lines(settlement: api.Settlement, members: Members) -> Iterator[str]:
     yield from to_pay + to_get
     if not (to_pay or to_get):
         yield _("You are even.") if others else _("Nobody owes anything.")
-    if others:
+    if others and with_others:
         yield ""
         yield from sorted(others, key=str.casefold)
 

@@ -1,5 +1,7 @@
 """The options that several commands of ``lichen market bill`` share."""
 
+import shlex
+
 import click
 
 from lichen.sdk.cli import _
@@ -16,3 +18,8 @@ dry_run_option = click.option(
 duplicate_option = click.option(
     "--allow-duplicate", is_flag=True, help=_("Also enter what looks like a duplicate.")
 )
+
+
+def with_circle(hint: str, circle: str) -> str:
+    """Return a hint that ends in a command, followed by ``--circle`` if that was given."""
+    return f"{hint} --circle {shlex.quote(circle)}" if circle else hint

@@ -22,6 +22,7 @@ class Members:
         self.owner = listed.owner
         self._people = {person.id: person for person in listed.people}
         self.everybody = [*self._people]
+        self.updated = {person.id for person in listed.people if person.is_updated}
 
     def label(self, feed: FeedId) -> str:
         """Return somebody's name and short id, safe to print, with a mark if they have left."""
@@ -78,6 +79,6 @@ class Members:
         return values
 
 
-async def members_of(client: "Client", circle: str) -> Members:
+async def members_of(client: "Client", circle: str, *, prefer_bills: bool = False) -> Members:
     """Return the members of a circle or, if none is named, of the owner's only private one."""
-    return Members(await api.ListPeople(circle).call(client))
+    return Members(await api.ListPeople(circle, prefer_bills).call(client))

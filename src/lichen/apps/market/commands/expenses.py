@@ -1,5 +1,6 @@
 """The ``lichen market bill`` commands, for the expenses of a private circle."""
 
+import unicodedata
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
@@ -14,8 +15,10 @@ from lichen.apps.market.commands.expense_options import (
     circle_option,
     dry_run_option,
     duplicate_option,
+    with_circle,
 )
 from lichen.apps.market.commands.expense_people import Members, members_of
+from lichen.apps.market.currency_names import currencies_called
 from lichen.apps.market.expenses import api, wording
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted
@@ -90,7 +93,7 @@ async def create_command(
     bill_id: str,
     allow_duplicate: bool,
     is_dry_run: bool,
-) -> None:
+) -> Exit | None:
     """Enter a bill. It counts at once.
 
     The PERSONs share it equally, or else all members. Write "me" for yourself: whoever paid has a
@@ -98,6 +101,12 @@ async def create_command(
 
     A bare AMOUNT is in the currency of your latest bill. A negative one is a refund.
     """
+    if _is_currency_of(total, note):
+        if not people:
+            example = f'lichen market bill create "{total} {note}" NOTE'
+            raise cli.usage_error(_("Write it like this: {example}").format(example=example))
+        total = f"{total} {note}"
+        note, *people = people
     async with session.client() as client:
         members = await members_of(client, circle)
         request = api.CreateBill(
@@ -115,7 +124,10 @@ async def create_command(
             dry_run=is_dry_run,
         )
         bill = await _enter(session.out, client, request, members)
+    if bill is None:
+        return Exit.REFUSED
     _report(session.out, bill, members, is_dry_run=is_dry_run)
+    return None
 
 
 create_command.takes_negative_amounts = True
@@ -135,7 +147,7 @@ async def list_command(session: Session, circle: str, limit: int, offset: int) -
     """List the bills and repayments of a circle, the newest first."""
     out = session.out
     async with session.client() as client:
-        members = await members_of(client, circle)
+        members = await members_of(client, circle, prefer_bills=True)
         bills = await api.ListBills(members.circle, limit + 1, offset).call(client)
         await cli.warn_if_incomplete(out, client)
     if out.is_json:
@@ -144,7 +156,7 @@ async def list_command(session: Session, circle: str, limit: int, offset: int) -
     elif bills:
         lines.print_list(out, bills[:limit], members)
     else:
-        out.info(_("No bills here. Enter one: lichen market bill create"))
+        out.info(with_circle(_("No bills here. Enter one: lichen market bill create"), circle))
     if len(bills) > limit:
         out.info(_("There are more. Add: --offset {count}").format(count=offset + limit))
 
@@ -269,7 +281,7 @@ async def settle_command(session: Session, circle: str) -> None:
     """Show who pays whom, so that everybody is even. This publishes nothing."""
     out = session.out
     async with session.client() as client:
-        members = await members_of(client, circle)
+        members = await members_of(client, circle, prefer_bills=True)
         settlement = await api.GetSettlement(members.circle).call(client)
         await cli.warn_if_incomplete(out, client)
     for gap in settlement.gaps:
@@ -280,7 +292,8 @@ async def settle_command(session: Session, circle: str) -> None:
         out.warning(lines.describe_awaited(settlement.awaited, members))
     payments = [payment for currency in settlement.currencies for payment in currency.payments]
     if any(payment.payer == members.owner for payment in payments):
-        out.info(_("Once you have paid, enter it: lichen market bill pay PERSON"))
+        hint = _("Once you have paid, enter it: lichen market bill pay PERSON")
+        out.info(with_circle(hint, circle))
 
 
 @cli.command(
@@ -294,6 +307,7 @@ async def settle_command(session: Session, circle: str) -> None:
 )
 @click.argument("person")
 @click.argument("amount", default="")
+@click.argument("currency", default="")
 @circle_option
 @click.option("--received", is_flag=True, help=_("The PERSON has paid you."))
 @click.option("--forgive", is_flag=True, help=_("The PERSON need not pay you this amount."))
@@ -306,6 +320,7 @@ async def pay_command(
     session: Session,
     person: str,
     amount: str,
+    currency: str,
     *,
     circle: str,
     received: bool,
@@ -314,15 +329,19 @@ async def pay_command(
     note: str,
     allow_duplicate: bool,
     is_dry_run: bool,
-) -> None:
+) -> Exit | None:
     """Enter that you have paid somebody back. Lichen moves no money.
 
     Without an AMOUNT, it is the one that "settle" shows. Only one of you needs to enter it.
     """
     if received and forgive:
         raise cli.usage_error(_("Give either --received or --forgive."))
+    if currency:
+        if not _is_currency_of(amount, currency):
+            raise cli.usage_error(_("Write the amount with its currency, such as 20 EUR."))
+        amount = f"{amount} {currency}"
     async with session.client() as client:
-        members = await members_of(client, circle)
+        members = await members_of(client, circle, prefer_bills=True)
         other = members.find(person)
         is_owed = received or forgive
         request = api.PayBack(
@@ -338,7 +357,28 @@ async def pay_command(
             dry_run=is_dry_run,
         )
         payment = await _enter(session.out, client, request, members)
-    _report(session.out, payment, members, is_dry_run=is_dry_run)
+        if payment is None:
+            return Exit.REFUSED
+        _report(session.out, payment, members, is_dry_run=is_dry_run)
+        if not (is_dry_run or session.out.is_json):
+            settlement = await api.GetSettlement(members.circle).call(client)
+            own_lines = lines.plan_lines(settlement, members, with_others=False)
+            session.out.text("\n".join(["", *own_lines]))
+    return None
+
+
+def _is_currency_of(amount: str, word: str) -> bool:
+    """Return whether the word after a bare number is a currency's code or sign."""
+
+    def is_sign(character: str) -> bool:
+        return unicodedata.category(character) == "Sc"
+
+    if any(character.isalpha() or is_sign(character) for character in amount):
+        return False
+    if len(word) == 1:
+        return is_sign(word)
+    # "Mop" and "Gel" are notes, although they are codes too.
+    return not word.istitle() and word.upper() in currencies_called(word)
 
 
 async def _open_bill(client: "Client", key: str) -> tuple[api.BillDetails, Members]:
@@ -359,9 +399,14 @@ def _read_amounts(members: Members, pairs: Sequence[str]) -> dict[FeedId, str]:
 
 async def _enter(
     out: Output, client: "Client", request: api.CreateBill | api.PayBack, members: Members
-) -> api.BillDetails:
-    """Send a request. If it looks like a duplicate, ask first, or without a terminal refuse."""
+) -> api.BillDetails | None:
+    """Send a request, or return None if the owner declines a question.
+
+    A terminal asks about a duplicate, and about a payment of more than is due. Without one, the
+    duplicate is refused and the payment is entered.
+    """
     trial = await replace(request, dry_run=True).call(client)
+    question = ""
     if trial.duplicate_of:
         twin = await api.GetBill(trial.duplicate_of).call(client)
         warning = _("This looks like one that is entered already: {bill}")
@@ -370,10 +415,18 @@ async def _enter(
             hint = _("If there were two, add --allow-duplicate.")
             raise ApiError(Exit.REFUSED.slug, warning, hint)
         out.warning(warning)
-        if not (request.dry_run or out.confirm(_("Enter it a second time?"))):
-            raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
+        question = _("Enter it a second time?")
         request.allow_duplicate = True
-    return trial if request.dry_run else await request.call(client)
+    if trial.due is not None and trial.total > trial.due:
+        total, due = (lines.money(value, trial.unit) for value in (trial.total, trial.due))
+        out.warning(_("This is {amount}, but only {due} is due.").format(amount=total, due=due))
+        question = question or _("Go ahead?")
+    if request.dry_run:
+        return trial
+    if question and out.can_ask() and not out.confirm(question):
+        out.info(_("Nothing was published."))
+        return None
+    return await request.call(client)
 
 
 def _report(

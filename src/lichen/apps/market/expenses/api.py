@@ -283,6 +283,8 @@ class Person(Hidden, frozen=True, kw_only=True, rename="camel"):
     """What they are called in the circle, or else the start of their id."""
     has_left: bool
     earlier_keys: Sequence[FeedId]
+    is_updated: bool
+    """Their Lichen has said that it can show expenses. Until then, their shares wait."""
 
 
 class CirclePeople(Hidden, frozen=True, kw_only=True):
@@ -301,6 +303,8 @@ class ListPeople(Request[CirclePeople]):
     IS_PRIVATE = True
     circle: str = ""
     """By default the owner's only private circle."""
+    prefer_bills: bool = False
+    """If the owner is in several, the default is the only one that has bills."""
 
 
 class ImportColumn(Hidden, frozen=True):
@@ -314,6 +318,7 @@ class ImportColumn(Hidden, frozen=True):
 
 
 ImportState = Literal["new", "known", "duplicate"]
+ImportDifference = Literal["shares", "payer", "deleted"]
 
 
 class ImportRow(Hidden, frozen=True, kw_only=True, rename="camel"):
@@ -330,6 +335,10 @@ class ImportRow(Hidden, frozen=True, kw_only=True, rename="camel"):
     note: str
     duplicate_of: MsgId | None
     """The bill that it looks like, such as one that was typed in."""
+    imported_as: MsgId | None = None
+    """The bill of a ``known`` one."""
+    difference: ImportDifference | None = None
+    """How that bill differs from the row; None if it gives everybody the same share."""
 
 
 class ImportReport(Hidden, frozen=True, kw_only=True, rename="camel"):
@@ -343,7 +352,7 @@ class ImportReport(Hidden, frozen=True, kw_only=True, rename="camel"):
     """Without those that are zero in every row."""
     counts: Mapping[ImportState, int] = {}
     rows: Sequence[ImportRow] = ()
-    """The first 1,000 of each state."""
+    """The first 1,000 of each state and difference."""
     unshared_lines: Sequence[int] = ()
     """The first 1,000 rows that change nobody's balance. They are left out."""
     balances: Mapping[str, Mapping[FeedId, Decimal]] = {}

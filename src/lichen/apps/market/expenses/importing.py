@@ -3,7 +3,7 @@
 Each column of the file is given to a member, and each bill becomes a draft. The drafts, counted as
 every reader will count them, must give the file's totals. A draft is then
 
-- *known* if its payer has a bill with its id, even a deleted or edited one;
+- *known* if a bill has its id, even a deleted or edited one. The report says how they differ;
 - a *duplicate* if it looks like a bill with another id, such as one that was typed in; or
 - *new*. All new ones are published together, or none.
 
@@ -42,7 +42,7 @@ from lichen.apps.market.expenses.splitwise import (
     decode_export,
     read_export,
 )
-from lichen.apps.market.members import names_in
+from lichen.apps.market.members import names_in, plain_names_in
 from lichen.sdk import ApiError, FeedId, Peer
 from lichen.words import N_, words_for
 
@@ -61,6 +61,7 @@ class _Row(NamedTuple):
     draft: Version
     state: api.ImportState = "new"
     twin: Bill | None = None
+    imported_as: Bill | None = None
 
 
 async def enter(peer: Peer, request: api.ImportBills, now_ms: float) -> api.ImportReport:
@@ -73,10 +74,12 @@ async def enter(peer: Peer, request: api.ImportBills, now_ms: float) -> api.Impo
         await signing.check_member(peer, book)
         if peer.id not in book.roster.present:
             raise ApiError("refused", wording.ONLY_MEMBERS)
-        names = await names_in(peer, book.home.id, sorted({*book.roster.person_by_key.values()}))
+        everybody = sorted({*book.roster.person_by_key.values()})
+        names = await names_in(peer, book.home.id, everybody)
+        plain_names = await plain_names_in(peer, book.home.id, everybody)
 
         def prepare() -> tuple[api.ImportReport, list[Version]]:
-            people = _choose_people(book, export, request.people, names)
+            people = _choose_people(book, export, request.people, plain_names)
             report = api.ImportReport(circle=book.home.id, columns=_columns(export, people))
             if open_columns := [column.name for column in report.columns if not column.person]:
                 if request.dry_run:
@@ -219,12 +222,15 @@ def _check_totals(book: Book, export: Export, people: People, rows: Iterable[_Ro
 
 
 def _with_states(book: Book, rows: Sequence[_Row], request: api.ImportBills) -> list[_Row]:
-    in_book = {(bill.payer, bill.name.id) for bill in book.ledger.bills.values()}
+    in_book = {(bill.payer, bill.name.id): bill for bill in book.ledger.bills.values()}
     in_file = {(row.payer, row.draft.name.id) for row in rows}
     twins = _Twins(b for b in book.ledger.newest_first if (b.payer, b.name.id) not in in_file)
-    unknown = [
-        index for index, row in enumerate(rows) if (row.payer, row.draft.name.id) not in in_book
+    # An earlier import may have given the payer's column to another member.
+    earlier_bills = [
+        in_book.get((row.payer, row.draft.name.id)) or twins.take_by_id(row.draft.name.id)
+        for row in rows
     ]
+    unknown = [index for index, bill in enumerate(earlier_bills) if bill is None]
     twin_by_index: dict[int, Bill] = {}
     # Of two taxis for the same fare, the one that was typed in is that with the same people.
     for needs_same_people in (True, False):
@@ -235,7 +241,10 @@ def _with_states(book: Book, rows: Sequence[_Row], request: api.ImportBills) -> 
                 twin_by_index[index] = twin
 
     allowed_lines = set(request.allowed_lines)
-    decided = [row._replace(state="known") for row in rows]
+    decided = [
+        row._replace(state="known", imported_as=bill)
+        for row, bill in zip(rows, earlier_bills, strict=True)
+    ]
     for index in unknown:
         row = rows[index]
         twin = twin_by_index.get(index)
@@ -255,6 +264,14 @@ class _Twins:
             self._by_id[bill.name.id].append(bill)
             self._by_day[bill.payer, bill.terms.value, _day_of(bill.terms)].append(bill)
 
+    def take_by_id(self, bill_id: str) -> Bill | None:
+        """Return a bill with a row's id and another payer, which no other row has taken."""
+        if not self._by_id.get(bill_id):
+            return None
+        bill = self._by_id[bill_id].pop()
+        self._taken.add(bill.name)
+        return bill
+
     def take(self, book: Book, row: _Row, *, needs_same_people: bool) -> Bill | None:
         """Return a bill that a row looks like, and that no other row has taken."""
         new_terms = row.draft.terms
@@ -271,8 +288,7 @@ class _Twins:
                 for bill in self._by_day.get((row.payer, new_terms.value, near_day), ())
                 if payments.is_twin(bill, payee, new_terms)
             ]
-        # An earlier import may have given the payer's column to another member.
-        for bill in alike + self._by_id.get(row.draft.name.id, []):
+        for bill in alike:
             if bill.name in self._taken or (needs_same_people and bill.shares.keys() != sharers):
                 continue
             self._taken.add(bill.name)
@@ -324,10 +340,13 @@ def _with_outcome(
     ledger = signing.book_after(book, [row.draft for row in rows if row.state == "new"]).ledger
     counts: dict[api.ImportState, int] = {"new": 0, "known": 0, "duplicate": 0}
     listed = []
+    alike: Counter[tuple[api.ImportState, api.ImportDifference | None]] = Counter()
     for row in rows:
         counts[row.state] += 1
-        if counts[row.state] <= api.LISTED_MAX:
-            listed.append(_listed(row))
+        difference = _difference_of(book, row)
+        alike[row.state, difference] += 1
+        if alike[row.state, difference] <= api.LISTED_MAX:
+            listed.append(_listed(row, difference))
     return replace(
         report,
         counts=counts,
@@ -341,7 +360,21 @@ def _with_outcome(
     )
 
 
-def _listed(row: _Row) -> api.ImportRow:
+def _difference_of(book: Book, row: _Row) -> api.ImportDifference | None:
+    """Return how the bill of a known row differs from it; None if it does not, or there is none."""
+    bill = row.imported_as
+    if bill is None:
+        return None
+    if bill.is_deleted:
+        return "deleted"
+    if bill.payer != row.payer:
+        return "payer"
+    new_terms = row.draft.terms
+    is_same = bill.terms.unit == new_terms.unit and bill.shares == shares_of(new_terms, book.roster)
+    return None if is_same else "shares"
+
+
+def _listed(row: _Row, difference: api.ImportDifference | None) -> api.ImportRow:
     new_terms = row.draft.terms
     return api.ImportRow(
         line=row.line,
@@ -353,6 +386,8 @@ def _listed(row: _Row) -> api.ImportRow:
         date=new_terms.date,
         note=new_terms.note,
         duplicate_of=row.twin.first.key if row.twin else None,
+        imported_as=row.imported_as.first.key if row.imported_as else None,
+        difference=difference,
     )
 
 

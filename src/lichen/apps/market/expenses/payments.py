@@ -103,7 +103,15 @@ async def _total(
         )
     names = await names_in(peer, book.home.id, [payer, payee])
     reason = N_("No payment from {name} to {other} is due.", name=names[payer], other=names[payee])
-    raise ApiError("refused", reason, N_("To enter one anyway, give its amount."))
+    hint = N_("To enter one anyway, give its amount.")
+    other = payer if payee == peer.id else payee
+    if other in book.ledger.awaited:
+        hint = N_(
+            "Some shares wait until {name} updates Lichen. "
+            "To enter a payment anyway, give its amount.",
+            name=names[other],
+        )
+    raise ApiError("refused", reason, hint)
 
 
 def _twin_of(book: Book, payer: FeedId, payee: FeedId, new_terms: Terms) -> Bill | None:

@@ -58,7 +58,8 @@ async def _pay(peer: Peer, request: api.PayBack) -> api.BillDetails:
 
 
 async def _people(peer: Peer, request: api.ListPeople) -> api.CirclePeople:
-    book = await books.open_book(peer, request.circle or await people.only_circle(peer))
+    circle = request.circle or await people.only_circle(peer, prefer_bills=request.prefer_bills)
+    book = await books.open_book(peer, circle)
     return await people.people_of(peer, book)
 
 
