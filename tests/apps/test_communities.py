@@ -233,7 +233,8 @@ def rivals_have_no_bills(street: Street) -> bool:
 
 def has_taxi_in_activity(street: Street) -> bool:
     items = street.bea.call(ListActivity(limit=200)).items
-    return [item.text for item in items if "your share is 17" in item.detail] == ["Taxi"]
+    texts = [item.text for item in items if "your share is 17" in item.detail]
+    return [text.partition(" · ")[0] for text in texts] == ["Taxi"]
 
 
 def warns_of_her_balance(street: Street) -> bool:
