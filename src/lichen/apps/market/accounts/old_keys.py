@@ -13,7 +13,7 @@ from decimal import Decimal
 from lichen.appkit.own_circles import own_earlier_keys
 from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, CreditState, ReplacedCreditor
-from lichen.apps.market.members import names_in
+from lichen.apps.market.members import plain_names_in
 from lichen.sdk import Circle, FeedId, Peer
 
 
@@ -106,7 +106,7 @@ async def replaced_creditors(
     if not creditors:
         return []
     old_keys, new_keys = zip(*creditors, strict=True)
-    new_names = await names_in(peer, account.circle, new_keys)
+    new_names = await plain_names_in(peer, account.circle, new_keys)
     # Within the circle, an old key has the name of the new one, which an impostor would choose.
     old_faces = await peer.faces(old_keys, unpictured=old_keys, is_private=True)
 

@@ -15,7 +15,7 @@ from lichen.apps.market.accounts.wording import (
     describe_replaced_creditor,
 )
 from lichen.apps.market.checks import language_or_english
-from lichen.apps.market.members import names_in
+from lichen.apps.market.members import plain_names_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError, Peer, method_table
@@ -118,7 +118,7 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
 async def _ask_for_person(peer: Peer, account: Account, choices: list[FeedId]) -> ApiError:
     """Return the refusal of an entry that names nobody, with the people to choose from."""
     shown = [*filter(account.can_ask, choices)][:CHOICES_MAX]
-    names = await names_in(peer, account.circle, shown)
+    names = await plain_names_in(peer, account.circle, shown)
     hint = N_("Add --with and a person, such as: {names}", names=", ".join(names.values()))
     reason = N_("In a common account, name the other person.")
     return ApiError("usage", reason, hint if shown else "")
