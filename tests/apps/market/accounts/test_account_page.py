@@ -60,7 +60,8 @@ def test_pages_and_commands_propose_the_same_payments(street: Street, lane: str)
                 f'value="{amount} EUR"'
                 in debtor.get(f"{path}?repay={segment_of(creditor.id)}").text
             )
-            debtor.run("market", "account", "repay", account, "--with", creditor.id)
+            repaid = debtor.run("market", "account", "repay", account, "--with", creditor.id)
+            assert f"{amount} EUR as paid back to {name}" in repaid.stderr
     for creditor in (ana, bea):
         for entry in creditor.call(accounts.GetStatement(account)).waiting:
             creditor.call(accounts.ConfirmEntry(entry.id))
@@ -117,6 +118,21 @@ def test_an_entry_that_is_merely_unanswered_warns_nobody(street: Street, lane: s
     printed = cy.run("market", "account", "show", account).stderr
     for shown in (text_of(page), printed):
         assert "differ" not in shown
+
+
+def test_an_account_for_hours_begins_with_the_next_step(street: Street, lane: str) -> None:
+    ana, bea, _cy, _dan = street
+    account = ana.call(accounts.ProposeAccount("10 h", circle=lane)).id
+    path = account_path(account)
+    assert "Waiting for a second person" in text_of(ana.get(path))
+    assert "Ana proposes an account for hours" in text_of(bea.get(path))
+    for peer in (ana, bea):
+        assert 'id="new-entry" data-part hidden' in peer.get(path).text
+
+    bea.call(accounts.AgreeToAccount(account, "10 h"))
+    shown = text_of(bea.get(path))
+    assert "proposes" not in shown
+    assert shown.index("I got help or a thing") < shown.index("Split a bill")
 
 
 def test_a_circle_shows_accounts_only_if_it_has_one(street: Street, lane: str) -> None:

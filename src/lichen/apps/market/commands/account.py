@@ -148,13 +148,13 @@ async def show_command(
         if feed not in account.carried
     ]
     out.table((_("Name"), _("Balance"), _("Limit")), members)
+    for line in _payments(statement, names):
+        out.info(line)
     if entries := dict.fromkeys([*statement.entries, *statement.waiting]):
         out.raw(b"\n")
         header = ("ID", _("When"), _("Received by"), _("Given by"), _("Amount"), _("State"))
         rows = [_row(statement, entry, names) for entry in entries]
         out.table((*header, _("Your balance"), _("What for")), rows)
-    for line in _payments(statement, names):
-        out.info(line)
     for bill in statement.bills:
         progress = describe_open_shares(bill.unconfirmed, bill.disputed, WORDS)
         out.info(f"{bill.note} ({_amount(account, bill.total)}): {progress}")
@@ -320,6 +320,8 @@ async def _publish(
     kinds = {"id": MESSAGE, "person": FEED} if has_person else {"id": MESSAGE}
     published: api.Published = await session.ask(request, **kinds)
     session.out.value(published, published.id)
+    if isinstance(request, api.Repay) and not session.out.is_json:
+        await _report_repayment(session, request.id, published.id)
     if isinstance(published, api.Correction) and published.state == "confirmed":
         session.out.info(_("The other person had written the same correction. It is confirmed."))
     elif isinstance(request, api.EntryRequest | api.Repay | api.CorrectEntry):
@@ -337,6 +339,19 @@ async def _publish(
         else:
             is_confirmed = isinstance(request, api.ConfirmEntry)
             session.out.info(describe_balance(balance, WORDS, is_confirmed=is_confirmed))
+
+
+async def _report_repayment(session: Session, typed_account: str, entry_id: MsgId) -> None:
+    """Print the amount and the recipient of a new repayment. The peer may have chosen both."""
+    statement = await session.ask(api.GetStatement(typed_account), id=MESSAGE)
+    entries = {entry.id: entry for entry in (*statement.entries, *statement.waiting)}
+    if repayment := entries.get(entry_id):
+        async with session.client() as client:
+            names = Names(client)
+            await names.learn([repayment.payer])
+        amount = _amount(statement.account, repayment.amount)
+        sentence = _("You have entered {amount} as paid back to {name}.")
+        session.out.info(sentence.format(amount=amount, name=names.name(repayment.payer)))
 
 
 def _name_of(account: api.ListedAccount, names: Names, own: FeedId) -> str:
