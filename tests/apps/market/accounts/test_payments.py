@@ -9,7 +9,7 @@ from typing import Any
 import apsw
 import pytest
 
-from lichen.apps.market.accounts import content, debts, queries
+from lichen.apps.market.accounts import actions, api, content, debts, queries, service
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.store.views import FoldRow
@@ -159,6 +159,32 @@ def test_paying_what_is_proposed_in_any_order_ends_at_zero(seed: int) -> None:
     for person, balance in before.items():
         if not (has_leavers and account.has(person)):
             assert got[person] == max(balance, 0)
+
+
+# In the last two stories, a repayment takes away somebody else's only proposal.
+@pytest.mark.parametrize("seed", [*range(30), 435, 1334])
+def test_proposals_that_were_read_at_the_start_can_be_entered_later(seed: int) -> None:
+    rng = Random(seed)
+    ledger = random_ledger(rng)
+    paid_in_cash = sorted(ledger.proposed().items())
+    rng.shuffle(paid_in_cash)
+    waiting = []
+    while paid_in_cash or waiting:
+        is_entering = paid_in_cash and (not waiting or rng.random() < 0.5)
+        if is_entering:
+            (debtor, creditor), amount = paid_in_cash.pop()
+        else:
+            debtor, creditor, amount, entry = waiting.pop(rng.randrange(len(waiting)))
+        peer, account = ledger.seen_by(debtor)
+        actions._check_people(account, {debtor: amount, creditor: -amount})
+        if is_entering:
+            request = api.Repay(account.id, str(amount), person=creditor)
+            has_to_pay = debts.own_payments(peer, account).to_pay
+            assert has_to_pay or service._follows_earlier_plan(peer, account, request)
+            waiting.append((debtor, creditor, amount, ledger.repay(debtor, creditor, amount)))
+        else:
+            ledger.confirm(creditor, entry)
+    assert not any(ledger.balances().values())
 
 
 def test_proposing_takes_no_more_steps_for_more_entries() -> None:

@@ -156,7 +156,8 @@ class Repay(Change[Booked]):
     """Enter that the owner has paid a debt back, which counts once it is confirmed.
 
     It counts like a ``charge``, but is shown as a repayment. ``id`` is the account. Refused if the
-    owner owes nothing beyond what they have entered already.
+    owner owes nothing beyond what they have entered already, unless ``person`` and ``amount`` are
+    given for a payment that may have been proposed before somebody else's repayment.
     """
 
     METHOD = "market.accounts.repay"

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any, NamedTuple
 
-from lichen.apps.market.accounts.payments import Books, plan_of
+from lichen.apps.market.accounts.payments import Books, fallback_plan, plan_of
 from lichen.apps.market.accounts.queries import own_hindered
 from lichen.apps.market.accounts.rules import Account, added_up
 from lichen.apps.market.amounts import SCALE, amount_of
@@ -57,6 +57,14 @@ def own_payments(peer: Peer, account: Account) -> OwnPayments:
         elif creditor == own_key:
             payments.to_get[FeedId(debtor)] = amount
     return payments
+
+
+def may_have_been_proposed(peer: Peer, account: Account, creditor: FeedId) -> bool:
+    """Return whether the owner would be told to pay somebody, if the direct plan were unusable.
+
+    The owner may have read that proposal and paid, before another repayment changed the plan.
+    """
+    return (peer.id, creditor) in fallback_plan(_books_of(peer, account))
 
 
 def repayable(account: Account, to_pay: Mapping[FeedId, Decimal]) -> dict[FeedId, Decimal]:

@@ -6,7 +6,8 @@ between them.
 
 The *direct* plan divides each debt by itself, first among those who paid for the debtor. It is used
 unless its payments together overpay somebody, or send a leaver more than the debtor owes that
-leaver. Then ``settling.settle_up`` decides.
+leaver. Then ``settling.settle_up`` decides. A repayment can make the direct plan usable, and so
+change what others are told to pay. Payments that all come from the earlier plan still end at zero.
 
 A repayment counts as made as soon as it is entered, or it would be proposed again while it waits.
 Amounts are thousandths of the account's unit.
@@ -47,6 +48,11 @@ def plan_of(books: Books) -> Plan:
     if _settles(direct, balances) and not _passes_debts_to_leavers(direct, books):
         return direct
     return _plan_by_turns(books, balances, counted)
+
+
+def fallback_plan(books: Books) -> Plan:
+    """Return the plan of ``settle_up``, even where the direct plan is the one to propose."""
+    return _plan_by_turns(books, *_after_waiting(books))
 
 
 def divide_debt(

@@ -92,7 +92,7 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
     async with peer.lock("market.repay"):  # or two calls would both find the debt unpaid
         account = await queries.open_account(peer, request.id)
         owed = (await asyncio.to_thread(debts.own_payments, peer, account)).to_pay
-        if not owed:
+        if not owed and not await asyncio.to_thread(_follows_earlier_plan, peer, account, request):
             raise await asyncio.to_thread(_nothing_to_repay, peer, account)
         if not request.person and len(owed) > 1:
             raise await _ask_for_person(peer, account, [*owed])
@@ -113,6 +113,13 @@ async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
             raise ApiError("refused", describe_replaced_creditor(replaced[-1]))
         key = await actions.repay(peer, account.id, person, amount, note)
     return replace(_booked(peer, key, account, amount, others_open), replaced_creditors=replaced)
+
+
+def _follows_earlier_plan(peer: Peer, account: Account, request: api.Repay) -> bool:
+    """Return whether a request names an amount, and a person whom the owner may have had to pay."""
+    if not (request.amount and request.person):
+        return False
+    return debts.may_have_been_proposed(peer, account, FeedId(request.person))
 
 
 async def _ask_for_person(peer: Peer, account: Account, choices: list[FeedId]) -> ApiError:
