@@ -132,6 +132,7 @@ def test_an_account_for_hours_begins_with_the_next_step(street: Street, lane: st
     bea.call(accounts.AgreeToAccount(account, "10 h"))
     shown = text_of(bea.get(path))
     assert "proposes" not in shown
+    assert "can only be asked for a share of a bill" in shown
     assert shown.index("I got help or a thing") < shown.index("Split a bill")
 
 

@@ -448,7 +448,7 @@ def test_a_disputed_share_is_named_with_its_reason_and_a_way_on(street: Street, 
     for shown in (text_of(page), account, " ".join(printed.stderr.split())):
         assert progress in shown
         assert "split a new bill with that person alone" in shown
-    assert "can only be asked for a share of a bill" in account
+    assert "Waiting for a second person" in account
     assert re.search("Received by +Given by", printed.stdout + printed.stderr)
 
     submit(ana, page, "Withdraw this share")
