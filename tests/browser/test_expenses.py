@@ -115,6 +115,7 @@ def test_every_state_is_accessible_and_fits_a_phone(lake: Lake, open_window: Ope
     audit(window, lake.path, "No bills yet")
     window.go(f"{lake.path}/add")
     page.get_by_label("Amount", exact=True).fill(LARGEST.replace(",", ""))
+    assert page.locator("#amount").evaluate("field => field.scrollWidth <= field.clientWidth")
     for way in ("Equally", "By shares"):
         page.get_by_role("radio", name=way).check()
         audit(window, None, "333333333.00")
@@ -136,6 +137,7 @@ def test_every_state_is_accessible_and_fits_a_phone(lake: Lake, open_window: Ope
     audit(window, lake.path, "who has left, owes you")
     audit(window, f"{expense_path(large)}?object", "changed it")
     audit(window, expense_path(deleted), "This is deleted")
+    audit(window, f"{lake.path}?deleted", "Twice")
     audit(window, f"{lake.path}/settle", "The others")
     page.get_by_role("link", name="Forgive").click()
     audit(window, None, "Forgive a debt")
@@ -169,7 +171,7 @@ def test_the_preview_shows_the_shares_that_are_saved(lake: Lake, open_window: Op
     for total, currency, weights in (
         ("100", "EUR", ()),
         ("100,01", "EUR", ("2", "0.5", "1")),
-        ("1000", "JPY", ()),
+        ("١٠٠٠", "JPY", ()),
         ("10", "KWD", ("1", "", "2")),
     ):
         window.go(f"{lake.path}/add")
@@ -190,6 +192,49 @@ def test_the_preview_shows_the_shares_that_are_saved(lake: Lake, open_window: Op
         shares = lake.ana.call("market.expenses.get", {"bill": key})["shares"]
         saved = {segment_of(share["person"]): Decimal(share["amount"]) for share in shares}
         assert {person: Decimal(share) for person, share in previewed.items()} == saved
+
+
+def test_a_second_tap_meets_no_other_payment(lake: Lake, open_window: OpenWindow) -> None:
+    for currency in ("CHF", "EUR", "GBP"):
+        lake.add_bill(lake.ana, f"30 {currency}", "Fuel")
+    window = open_window(lake.ana)
+    page = window.page
+    page.set_viewport_size(NARROW)
+    window.go(f"{lake.path}/settle")
+    cards = page.locator(".expense-payment")
+    button = cards.nth(4).get_by_role("button")
+    button.evaluate("button => button.scrollIntoView({block: 'center', behavior: 'instant'})")
+    boxes = [card.bounding_box() for card in cards.all()]
+    with page.expect_navigation():
+        button.click()
+    expect(cards.nth(4)).to_contain_text("Done")
+    assert [card.bounding_box() for card in cards.all()] == boxes
+    lake.call(lake.bea, "market.expenses.pay", circle=lake.id, payee=lake.ana.feed, amount="10 EUR")
+    expect(cards.nth(1)).to_contain_text("Done")
+    assert [card.bounding_box() for card in cards.all()] == boxes
+    audit(window, None, "Undo")
+
+
+def test_the_outbox_empties_the_form_of_a_bill(lake: Lake, open_window: OpenWindow) -> None:
+    window = open_window(lake.ana, is_fresh=True, has_touch=True)
+    page = window.page
+    window.go(f"{lake.path}/add")
+    amount = page.get_by_label("Amount", exact=True)
+    page.get_by_label("Currency").select_option("EUR")
+    with unreachable(page) as outbox:
+        for is_refund in (False, True):
+            amount.fill("9")
+            page.get_by_label("What for").fill("Coffee")
+            if is_refund:
+                page.get_by_role("button", name="Refund").click()
+                page.get_by_role("checkbox", name="Bea").uncheck()
+                page.get_by_role("radio", name="By shares").check()
+                expect(page.locator("[data-share]")).to_have_text(["4.50", "", "4.50"])
+            page.get_by_role("button", name="Save").click()
+            expect(amount).to_have_value("")
+        expect(outbox).to_contain_text("Coffee: 9.00 EUR")
+    expect(page.get_by_role("main")).to_contain_text("You got a refund of 9.00")
+    assert len(lake.bills()) == 2
 
 
 def test_open_pages_follow_a_bill(lake: Lake, open_window: OpenWindow) -> None:

@@ -252,9 +252,9 @@ def test_a_member_sees_the_expenses_and_adds_a_bill_while_the_host_is_off(lane: 
     page.get_by_label("What for").fill("Brushes")
     expect(page.locator("[data-share]")).to_have_text(["15.00", "15.00"])
     page.get_by_role("button", name="Save").click()
-    expect(page.get_by_role("region", name="Outbox")).to_contain_text("Brushes")
+    expect(page.get_by_role("region", name="Outbox")).to_contain_text("Brushes: 30.00 EUR")
 
     lane.ana.start()
     wait_until(lambda: len(lane.ana.call("market.expenses.list", circle)) == 2)
-    lane.go(expenses_path(lane.circle))
+    page.wait_for_url(f"**{expenses_path(lane.circle)}")
     lane.sees("You owe Ana 30.00 EUR")

@@ -209,6 +209,9 @@ class Trip:
         payee.page.get_by_role("radio", name="Received").check()
         payee.page.get_by_label("The other person").select_option(label=row.payer)
         payee.press(payee.button("Save"))
+        # The bills that it repays may not be entered yet.
+        if payee.button("Save anyway").count():
+            payee.press(payee.button("Save anyway"))
         expect(payee.page).to_have_url(f"{payee.origin}{self.expenses}/settle")
 
     def enter_while_apart(self, of_ben: Row, of_phone: list[Row]) -> None:
@@ -227,7 +230,8 @@ class Trip:
         for guest in self.ben, self.hugo:
             guest.connect(self.ana.address)
         phone.page.context.set_offline(False)
-        expect(outbox).to_be_hidden(timeout=SLOW_MS)
+        expect(phone.page).to_have_url(phone.origin + self.expenses, timeout=SLOW_MS)
+        expect(outbox).to_be_hidden()
 
     def give_new_key(self, name: str) -> None:
         """Let somebody who has lost their phone come back by the poster."""

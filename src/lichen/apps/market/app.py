@@ -11,7 +11,7 @@ from lichen.apps.market.accounts.content import ENTRY
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.view import DealsView, sql_for
 from lichen.apps.market.expenses.content import BILL
-from lichen.apps.market.expenses.view import ExpensesView
+from lichen.apps.market.expenses.view import ExpensesView, has_expenses
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.feed.message import MsgId
@@ -66,11 +66,15 @@ async def _count_use(visit: Visit) -> int:
 
 
 async def _home_part(visit: Visit) -> Shown | None:
-    """Return the bills and repayments that wait. Without any, Home imports nothing of them."""
+    """Return open expenses and waiting bills. Without any, Home imports nothing of them."""
     private = visit.peer.private
     await private.folded(AccountsView.name)
     has_any = cached(visit.peer, _may_have_cards, private.views.changes(AccountsView.name))
-    return await _show_bills(visit) if has_any else None
+    cards = await _show_bills(visit) if has_any else None
+    changes = private.views.changes(ExpensesView.name)
+    if visit.has_public_network and cached(visit.peer, has_expenses, changes):
+        return await _add_expenses(visit, cards)
+    return cards
 
 
 def _may_have_cards(peer: Peer) -> bool:
@@ -136,6 +140,7 @@ def parse_key(segment: str) -> MsgId | None:
 _PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES", (*PARTS, "lending")))))
 _WATCHES = later(lambda: tuple(chain(*_import_all("pages:WATCHES", _WATCHED_PARTS))))
 _show_bills = later("lichen.apps.market.bills.pages:show_home_part")
+_add_expenses = later("lichen.apps.market.circle_part:add_expenses_to_home")
 _gaps = later("lichen.apps.market.accounts.gaps")
 _updating = later("lichen.apps.market.expenses.updating")
 _OFFER_CARD = "market/offers/kind.html"

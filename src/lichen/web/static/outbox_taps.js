@@ -2,6 +2,7 @@
 //
 // Such a form has no files and no draft, and publishes its messages together. While the peer
 // answers, it is sent like any other, so that a question or a refusal has its own page.
+// Otherwise it gets the event "outbox-taken", once its fields have been read.
 
 import { formData } from "./compat.js";
 import { add, canSend, discard, stored, watch } from "./outbox_store.js";
@@ -30,6 +31,7 @@ export async function keepTap(form, button) {
     const texts = textsOf(form, button);
     items = [...items, add({ path, fields, place: location.pathname, isForm: true, choice: texts?.label, ...texts })];
   }
+  form.dispatchEvent(new Event("outbox-taken"));
   await stored();
   // The list may be out of sight, and the part around the button is not renewed while it has the focus.
   list.tabIndex = -1;

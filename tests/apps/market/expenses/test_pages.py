@@ -81,6 +81,7 @@ def test_a_bill_is_one_form_and_shows_wherever_people_look(street: Friends, trip
     circle_page = bea.get(home)
     assert "Expenses You owe 30.00 EUR" in text_of(circle_page)
     assert 'id="circle-accounts"' not in circle_page.text
+    assert "Lake You owe 30.00 EUR" in text_of(bea.get("/"))
     assert "You owe Ana 30.00 EUR" in text_of(bea.get(expenses_path(trip)))
     chat = bea.get(re.findall(r'href="(/groups/[\w-]+)', circle_page.text)[0])
     assert f"{HOSTILE} Ana paid 90.00 EUR 30.00 your share" in text_of(chat)
@@ -151,20 +152,26 @@ def test_the_page_of_a_bill_edits_objects_and_deletes(street: Friends, trip: str
     objected = submit(bea, follow(bea, bea.get(path), "Object"), "Object", note="It was 90")
     assert "You object. That share does not count. It was 90" in text_of(objected)
     assert "Canoes disputed" in text_of(cy.get(expenses_path(trip)))
+    assert "Ana paid 900.00 does not count" in text_of(bea.get(expenses_path(trip)))
 
     stale_form = follow(ana, ana.get(path), "Edit")
+    assert "Bea objects. An objection stays" in text_of(stale_form)
     ana.call(EditBill(str(bea.call(ListBills(trip))[0].key), note="Kayaks"))
     warned = submit(ana, stale_form, "Save", amount="90")
     assert "changed meanwhile" in refusal_of(warned)
     edited = text_of(submit(ana, warned, "Save"))
     assert "Bea objects." in edited
     assert re.search("History You changed it .* 90.00 EUR .* You entered it .* 900.00 EUR", edited)
+    history = edited.partition("History")[2]
+    assert (history.count("900.00"), history.count("300.00"), history.count("Today")) == (1, 3, 1)
     submit(bea, objected, "Take the objection back")
     assert balances(cy, trip) == {ana.id: 60, bea.id: -30, cy.id: -30}
 
     deleted = submit(ana, ana.get(path), "Delete")
     assert "This is deleted" in text_of(cy.get(path))
     assert balances(cy, trip) == {}
+    listed = follow(cy, cy.get(expenses_path(trip)), "Deleted bills")
+    assert "Canoes Ana paid 90.00 EUR" in text_of(listed)
     submit(ana, deleted, "Bring it back")
     assert balances(cy, trip)[ana.id] == 60
 
@@ -173,8 +180,13 @@ def test_settling_up_with_somebody_who_has_left(street: Friends, trip: str) -> N
     ana, bea, cy = street
     ana.call(CreateBill(trip, "45 EUR", "Cabin", people=[bea.id]))
     bea.call(CreateBill(trip, "12 EUR", "Taxi", people=[cy.id]))
+    stale_form = bea.get(f"{expenses_path(trip)}/add")
     cy.call(circles.Leave(trip))
     until(lambda: cy.id not in bea.call(circles.GetCircle(trip)).members)
+    refused = submit(bea, stale_form, "Save", amount="9")
+    assert f'name="{field("to", cy)}"' in refusal_of(refused)
+    row = "You owe 45.00 EUR · You get back 12.00 EUR"
+    assert row in text_of(bea.get(f"/circles/{segment_of(trip)}"))
     overview = bea.get(expenses_path(trip))
     assert "You owe Ana 45.00 EUR Cy, who has left, owes you 12.00" in text_of(overview)
     assert "Cy pays Bea Cy has left 12.00" in text_of(ana.get(f"{expenses_path(trip)}/settle"))
@@ -201,6 +213,34 @@ def test_an_equal_payment_asks_and_then_counts_once(street: Friends, trip: str) 
     for _tap in range(2):
         submit(bea, asked, "Save a second payment")
     assert balances(ana, trip) == {ana.id: -10, bea.id: 10}
+
+
+def test_a_payment_of_more_than_is_due_asks_once(street: Friends, trip: str) -> None:
+    ana, bea, _cy = street
+    ana.call(CreateBill(trip, "57.22 EUR", people=[bea.id]))
+    form = bea.get(f"{expenses_path(trip)}/pay")
+    asked = submit(bea, form, "Save", amount="5722", person=segment_of(ana.id))
+    assert "Only 57.22 EUR is due" in refusal_of(asked)
+    asked = submit(bea, asked, "Save anyway", amount="60.22")
+    assert "Only 57.22 EUR is due" in refusal_of(asked)
+    for _tap in range(2):
+        submit(bea, asked, "Save anyway")
+    assert balances(ana, trip) == {ana.id: -3, bea.id: 3}
+
+
+def test_a_settled_card_keeps_its_place_and_can_be_undone(street: Friends, trip: str) -> None:
+    ana, bea, cy = street
+    ana.call(CreateBill(trip, "30 EUR"))
+    plan = submit(ana, ana.get(f"{expenses_path(trip)}/settle"), "Received")
+    assert re.search("from Bea Done Undo.* from Cy Received", text_of(plan))
+    (payment,) = (bill for bill in ana.call(ListBills(trip)) if bill.payee)
+    assert re.findall(">(Delete|Object)<", ana.get(expense_path(str(payment.key))).text) == [
+        "Delete"
+    ]
+    cy.call(PayBack(trip, payee=ana.id))
+    plan = submit(ana, plan, "Undo")
+    assert re.search("from Bea Received.* from Cy Done Details", text_of(plan))
+    assert balances(cy, trip) == {ana.id: 10, bea.id: -10}
 
 
 def test_the_overview_lists_older_bills_on_further_pages(street: Friends, trip: str) -> None:

@@ -1,32 +1,21 @@
 // Shows each person's share while a bill is typed. Without this module the form works all the same.
 //
-// It reads only plain numbers, and shows nothing for any other text: the peer parses what is sent.
-// Amounts are BigInts in coins, divided as in expenses/bills.py, so the preview is exact.
+// Amounts are BigInts in coins, divided as in expenses/bills.py, so the preview is exact. There is
+// none for a number that is not plain.
 
-const form = document.querySelector(".expense-form");
-const { amount, currency, date, payer, split } = form.elements;
+import { coinPlaces, form, format, parse } from "./expense_form.js";
+
+const { amount, date, payer, split } = form.elements;
 const rows = [...form.querySelectorAll("[data-person]")];
 const rest = form.querySelector("[data-rest]");
+const sign = form.querySelector("[data-sign]");
 const now = new Date();
 const today = new Date(Date.UTC(now.getFullYear(), now.getMonth(), now.getDate())).toISOString().slice(0, 10);
 const WEIGHT_PLACES = 2;
 
 const fieldOf = (row, way) => row.querySelector(`[data-for=${way}]`);
-const coinPlaces = () => Number(currency.selectedOptions[0].dataset.places ?? 2);
-
-// Returns a number in units of its last allowed place, or null if it is not plain.
-function parse(text, places) {
-  const [, whole, decimals = ""] = text.trim().match(/^(\d*)(?:[.,](\d{0,3}))?$/) ?? [];
-  // Three digits after a mark may be thousands.
-  if (whole === undefined || decimals.length > Math.min(places, 2)) return null;
-  return BigInt(whole + decimals.padEnd(places, "0"));
-}
-
-function format(coins) {
-  const places = coinPlaces();
-  const digits = `${coins}`.padStart(places + 1, "0");
-  return places ? `${digits.slice(0, -places)}${form.dataset.mark}${digits.slice(-places)}` : digits;
-}
+const isRefund = () => amount.value.trim().startsWith("-");
+const unsigned = () => amount.value.trim().replace(/^-/, "");
 
 function weightOf(row) {
   if (split.value === "equally") return fieldOf(row, "equally").checked ? 1n : 0n;
@@ -53,7 +42,7 @@ function describeRest(missing) {
 }
 
 function showShares() {
-  const total = parse(amount.value, coinPlaces());
+  const total = parse(unsigned(), coinPlaces());
   const weights = new Map(rows.map((row) => [row, weightOf(row)]));
   const isReadable = Boolean(total) && ![...weights.values()].includes(null);
   const allWeights = isReadable ? [...weights.values()].reduce((sum, weight) => sum + weight, 0n) : 0n;
@@ -72,17 +61,39 @@ function showPayer() {
   if (picture && shown) shown.src = picture.src;
 }
 
+// Whoever is left out under "Equally" has no shares under "By shares", and the other way round.
+function carryOver({ target }) {
+  const row = target.closest("[data-person]");
+  if (!row) return;
+  const [tick, weight] = [fieldOf(row, "equally"), fieldOf(row, "shares")];
+  if (target === tick) weight.value = tick.checked ? "1" : "";
+  if (target === weight) tick.checked = parse(weight.value, WEIGHT_PLACES) !== 0n;
+}
+
 function update() {
   form.dataset.split = split.value;
-  amount.style.inlineSize = `${Math.max(amount.value.length, 4) + 0.5}ch`;
+  sign.setAttribute("aria-pressed", isRefund());
   date.parentElement.classList.toggle("expense-today", date.value === today);
   showShares();
   showPayer();
 }
 
 // A phone that is offline shows the form as it kept it, perhaps days ago.
-if ("today" in date.dataset && date.value === date.defaultValue) date.value = today;
+function begin() {
+  if ("today" in date.dataset && date.value === date.defaultValue) date.value = today;
+  update();
+}
+
+// The decimal keypad of a phone may have no minus.
+sign.hidden = !matchMedia("(pointer: coarse)").matches;
+sign.addEventListener("click", () => {
+  amount.value = isRefund() ? unsigned() : `-${unsigned()}`;
+  amount.dispatchEvent(new Event("input", { bubbles: true }));
+  amount.focus();
+});
 date.addEventListener("click", () => date.value === today && date.showPicker?.());
+form.addEventListener("input", carryOver);
 form.addEventListener("input", update);
+form.addEventListener("emptied", begin);
 addEventListener("pageshow", update);
-update();
+begin();

@@ -3,13 +3,12 @@
 import asyncio
 
 from lichen.apps.market.app import expense_path
-from lichen.apps.market.expenses import actions, api, books, queries, signing
-from lichen.apps.market.expenses.bills import Bill
-from lichen.apps.market.expenses.books import Book
+from lichen.apps.market.expenses import actions, api, books, queries
 from lichen.apps.market.expenses.content import NOTE_CHARACTERS_MAX
 from lichen.apps.market.expenses.pages import form as bill_form
-from lichen.apps.market.expenses.pages.layout import names_sorted, render
-from lichen.sdk import ApiError, Peer
+from lichen.apps.market.expenses.pages.layout import may_delete, names_sorted, number_in, render
+from lichen.apps.market.expenses.pages.settling import plan_path
+from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Moved, Visit, message_at
 from lichen.words import N_
 
@@ -31,7 +30,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "shares": [share_by_person[person] for person in sharers],
         "history": history,
         "may_edit": actions.may_edit(peer, book, bill),
-        "may_delete": await asyncio.to_thread(_may_delete, peer, book, bill, visit.now * 1000),
+        "may_delete": await asyncio.to_thread(may_delete, peer, book, bill, visit.now * 1000),
         "may_object_for": [p for p in bill.counted if actions.may_object_for(book, bill, p)],
         "is_objecting": "object" in visit.query or visit.form.get("act") == "object",
         "typed": visit.form,
@@ -52,33 +51,20 @@ async def act(visit: Visit) -> Answer:
     form = visit.form
     now_ms = visit.now * 1000
     key = message_at(visit, "bill")
-    version = bill_form.version_in(form)
+    version = number_in(form, "version")
     wanted = form.get("act")
     if wanted not in {"delete", "restore", "object", "take-back"}:
         raise ApiError("usage", N_("This form could not be read."))
     try:
         if wanted == "delete":
-            await actions.remove(peer, api.RemoveBill(key, version), now_ms)
+            changed = await actions.remove(peer, api.RemoveBill(key, version), now_ms)
         elif wanted == "restore":
-            await actions.edit(peer, api.EditBill(key, version=version), now_ms)
+            changed = await actions.edit(peer, api.EditBill(key, version=version), now_ms)
         else:
             leaver = bill_form.feed_in(form.get("leaver", ""))
             request = api.DisputeBill(key, form.get("note", ""), leaver, wanted == "take-back")
-            await actions.dispute(peer, request, now_ms)
+            changed = await actions.dispute(peer, request, now_ms)
     except ApiError as error:
         return await show(visit, error)
-    return Moved(expense_path(key))
-
-
-def _may_delete(peer: Peer, book: Book, bill: Bill, now_ms: float) -> bool:
-    if (
-        bill.is_deleted
-        or not actions.may_edit(peer, book, bill)
-        or signing.refusal_to_write(peer, book)
-    ):
-        return False
-    try:
-        deletion = actions.draft_deletion(peer, book, bill, now_ms)
-    except ApiError:
-        return False
-    return not signing.leavers_harmed_by(book, [deletion])
+    # "Undo" on a card of the plan leads back there.
+    return Moved(plan_path(changed.circle, form) if "since" in form else expense_path(key))

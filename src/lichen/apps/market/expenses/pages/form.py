@@ -18,7 +18,7 @@ from lichen.apps.market.expenses.bills import Bill, shares_of
 from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.content import NOTE_CHARACTERS_MAX, derived_id
 from lichen.apps.market.expenses.pages.currencies import currency_choices
-from lichen.apps.market.expenses.pages.layout import names_sorted, render
+from lichen.apps.market.expenses.pages.layout import names_sorted, number_in, render
 from lichen.apps.market.units import decimal_places
 from lichen.sdk import ApiError, FeedId
 from lichen.sdk.web import Answer, Moved, Visit, chosen_in, feed_of, message_at, segment_of
@@ -102,7 +102,7 @@ async def save_edit(visit: Visit) -> Answer:
             note=form.get("note", ""),
             payer=feed_in(form.get("payer", "")),
             date=form.get("date", ""),
-            version=version_in(form),
+            version=number_in(form, "version"),
             language=visit.words.language,
             **_read_shares(form),
         )
@@ -119,30 +119,36 @@ def read_total(visit: Visit) -> ExactAmount:
     return ExactAmount(amounts.encode_value(total.value), total.unit)
 
 
-def version_in(form: Mapping[str, str]) -> int | None:
-    """Return the version of a bill that a form was rendered for."""
-    version = form.get("version", "")
-    return int(version) if version.isdecimal() and len(version) < 20 else None
-
-
 async def _show(
     visit: Visit, book: Book, bill: Bill | None, fields: Mapping[str, str], error: ApiError | None
 ) -> Answer:
     involved = {bill.payer, *shares_of(bill.last_entered.terms, book.roster)} if bill else set()
+    # Somebody may have left since the form was opened, and a refusal may be about them.
+    involved |= _chosen_in_form(fields) & {*book.roster.person_by_key.values()}
     people = await names_sorted(visit, book, book.roster.present | involved)
+    objections = (
+        (await asyncio.to_thread(queries.details_of, book, bill)).objections if bill else ()
+    )
     preferred = fields.get("currency", "")
     currencies = await asyncio.to_thread(currency_choices, book, visit.words, preferred)
     data = {
         "bill_path": expense_path(bill.first.key) if bill else None,
         "people": people,
+        "objections": objections,
         "typed": fields,
         "currencies": {code: decimal_places(code) for code in currencies},
         "twin": error.twin if isinstance(error, actions.DuplicateError) else None,
         "faulty_field": error.field if isinstance(error, terms.FieldError) else "",
         "note_max": NOTE_CHARACTERS_MAX,
-        "decimal_mark": amounts.decimal_mark(visit.words.language),
     }
-    return await render(visit, book, "form", data, people=people, error=error)
+    objectors = [feed for objection in objections for feed in (objection.author, objection.person)]
+    return await render(visit, book, "form", data, people=[*people, *objectors], error=error)
+
+
+def _chosen_in_form(fields: Mapping[str, str]) -> set[FeedId]:
+    """Return the payer, and whoever has a share in any of the ways to split."""
+    sharers = (_by_person(fields, prefix) for prefix in ("to-", "weight-", "amount-"))
+    return set(filter(None, [feed_in(fields.get("payer", ""))])).union(*sharers)
 
 
 def _fields_of(book: Book, bill: Bill, language: str) -> dict[str, str]:

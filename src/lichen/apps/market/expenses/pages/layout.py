@@ -7,7 +7,8 @@ from decimal import Decimal
 
 from lichen.apps.market import amounts
 from lichen.apps.market.app import expenses_path, parse_key
-from lichen.apps.market.expenses import books, signing, wording
+from lichen.apps.market.expenses import actions, books, signing, wording
+from lichen.apps.market.expenses.bills import Bill
 from lichen.apps.market.expenses.books import Book
 from lichen.sdk import ApiError, FeedId, JsonValue, Peer, network_of
 from lichen.sdk.web import Shown, Visit, digest_of
@@ -53,12 +54,20 @@ async def render(
         }
 
     faces = await peer.faces(people, circle=book.home, is_private=True)
+
+    def needs_leaver_note(feed: FeedId) -> bool:
+        """Return whether somebody has left, unless their name says so to tell it from another."""
+        face = faces.get(feed)
+        return feed not in book.roster.present and not (face and face.told_by and face.left_ms)
+
     template_only = await asyncio.to_thread(read) | {
         "owner": book.owner,
         "present": book.roster.present,
+        "needs_leaver_note": needs_leaver_note,
         "circle_name": book.home.name,
         "expenses_path": expenses_path(book.home.id),
         "telling": wording,
+        "decimal_mark": amounts.decimal_mark(words.language),
         "day": day,
         "money": money,
         "coins": coins,
@@ -79,6 +88,27 @@ async def names_sorted(visit: Visit, book: Book, people: Iterable[FeedId]) -> li
     return sorted(
         feeds, key=lambda feed: (feed != book.owner, (faces[feed].name or "").casefold(), feed)
     )
+
+
+def number_in(fields: Mapping[str, str], name: str) -> int | None:
+    """Return the whole number in a field of a form or a query; None if there is none."""
+    text = fields.get(name, "")
+    return int(text) if text.isdecimal() and len(text) < 20 else None
+
+
+def may_delete(peer: Peer, book: Book, bill: Bill, now_ms: float) -> bool:
+    """Return whether the owner's deletion of a bill would be accepted. Blocking."""
+    if (
+        bill.is_deleted
+        or not actions.may_edit(peer, book, bill)
+        or signing.refusal_to_write(peer, book)
+    ):
+        return False
+    try:
+        deletion = actions.draft_deletion(peer, book, bill, now_ms)
+    except ApiError:
+        return False
+    return not signing.leavers_harmed_by(book, [deletion])
 
 
 def version_of(peer: Peer, book: Book) -> str:

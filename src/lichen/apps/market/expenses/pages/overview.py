@@ -4,14 +4,17 @@ import asyncio
 from collections.abc import Sequence
 from decimal import Decimal
 
+from msgspec.structs import replace
+
 from lichen.apps.market import amounts
 from lichen.apps.market.app import expenses_path
-from lichen.apps.market.expenses import books, queries
-from lichen.apps.market.expenses.api import Payment
+from lichen.apps.market.expenses import books, queries, signing
+from lichen.apps.market.expenses.api import BillSummary, Payment
 from lichen.apps.market.expenses.books import Book
-from lichen.apps.market.expenses.pages.layout import render
+from lichen.apps.market.expenses.cards import is_reduced_for
+from lichen.apps.market.expenses.pages.layout import number_in, render
 from lichen.feed.boxes.hidden import Hidden
-from lichen.sdk import Circle, FeedId
+from lichen.sdk import Circle, FeedId, Words
 from lichen.sdk.web import Answer, Visit, message_at
 
 PAGE_BILLS = 30
@@ -38,12 +41,14 @@ async def show(visit: Visit) -> Answer:
     peer = visit.peer
     book = await books.open_book(peer, message_at(visit, "circle"))
     await peer.folded("contacts")
-    typed_skip = visit.query.get("skip", "")
-    skip = int(typed_skip) if typed_skip.isdecimal() and len(typed_skip) < 10 else 0
+    skip = number_in(visit.query, "skip") or 0
+    if "deleted" in visit.query:
+        return await _show_deleted(visit, book, skip)
 
     def read() -> tuple[dict[str, object], list[FeedId | None]]:
         all_bills = book.ledger.latest_first
-        bills = [queries.summary_of(book, bill) for bill in all_bills[skip : skip + PAGE_BILLS]]
+        listed = all_bills[skip : skip + PAGE_BILLS]
+        bills = [queries.summary_of(book, bill) for bill in listed]
         headlines = headlines_of(book)
         gaps = queries.gaps_of(peer, book)
         awaited = book.ledger.awaited
@@ -58,7 +63,9 @@ async def show(visit: Visit) -> Answer:
             "headlines": headlines,
             "is_settled": not any(map(book.ledger.balances, book.ledger.units)),
             "bills": bills,
+            "reduced": [bill.first.key for bill in listed if is_reduced_for(bill, book.owner)],
             "count": len(all_bills),
+            "has_deleted": len(book.ledger.bills) > len(all_bills),
             "next_skip": skip + PAGE_BILLS if skip + PAGE_BILLS < len(all_bills) else None,
             "gaps": gaps,
             "awaited": awaited,
@@ -67,6 +74,24 @@ async def show(visit: Visit) -> Answer:
 
     data, people = await asyncio.to_thread(read)
     return await render(visit, book, "overview", data, people=filter(None, people))
+
+
+async def _show_deleted(visit: Visit, book: Book, skip: int) -> Answer:
+    """Show a page of the deleted bills with their last totals, the latest deletion first."""
+
+    def read() -> tuple[list[BillSummary], bool]:
+        deleted = [bill for bill in book.ledger.bills.values() if bill.is_deleted]
+        deleted.sort(key=lambda bill: bill.current.claimed_ms, reverse=True)
+        summaries = [
+            replace(queries.summary_of(book, bill), total=bill.last_entered.terms.value)
+            for bill in deleted[skip : skip + PAGE_BILLS]
+        ]
+        return summaries, skip + PAGE_BILLS < len(deleted)
+
+    bills, has_more = await asyncio.to_thread(read)
+    data = {"bills": bills, "next_skip": skip + PAGE_BILLS if has_more else None}
+    people = [person for bill in bills for person in (bill.payer, bill.payee) if person]
+    return await render(visit, book, "deleted", data, people=people)
 
 
 def headlines_of(book: Book) -> list[Headline]:
@@ -97,19 +122,34 @@ async def circle_row(visit: Visit, circle: Circle) -> dict[str, object] | None:
     """Return the row that leads from a private circle's page to its bills; None without any."""
     await books.folded(visit.peer)
     book = await asyncio.to_thread(books.read_book, visit.peer, circle)
-    if not book.ledger.bills:
-        return None
-    headlines = await asyncio.to_thread(headlines_of, book)
+    return await asyncio.to_thread(_row_of, book, visit.words) if book.ledger.bills else None
 
-    def listed(*, is_paying: bool) -> list[str]:
-        return [
-            amounts.format_money(amounts.Amount(headline.amount, headline.unit), visit.words)
-            for headline in headlines
-            if headline.is_paying == is_paying
-        ]
 
-    path = expenses_path(book.home.id)
-    return {"path": path, "pays": listed(is_paying=True), "gets": listed(is_paying=False)}
+async def open_rows(visit: Visit) -> list[dict[str, object]]:
+    """Return the rows of the circles in which the owner pays or gets something."""
+
+    def read() -> list[dict[str, object]]:
+        own = books.own_books(visit.peer)
+        # Whoever can enter nothing any more could not get rid of the row.
+        writable = (book for book in own if not signing.refusal_to_write(visit.peer, book))
+        rows = (_row_of(book, visit.words) for book in writable)
+        return [row for row in rows if row["pays"] or row["gets"]]
+
+    await books.folded(visit.peer)
+    return await asyncio.to_thread(read)
+
+
+def _row_of(book: Book, words: Words) -> dict[str, object]:
+    pays: list[str] = []
+    gets: list[str] = []
+    for unit in book.ledger.units:
+        payments = queries.proposed_payments(book, unit, book.owner)
+        paid = sum((pay.amount for pay in payments if pay.payer == book.owner), Decimal(0))
+        received = sum((pay.amount for pay in payments if pay.payee == book.owner), Decimal(0))
+        for texts, value in ((pays, paid), (gets, received)):
+            if value:
+                texts.append(amounts.format_money(amounts.Amount(value, unit), words))
+    return {"path": expenses_path(book.home.id), "name": book.home.name, "pays": pays, "gets": gets}
 
 
 async def kept_paths(visit: Visit) -> list[str]:

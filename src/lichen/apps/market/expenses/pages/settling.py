@@ -1,31 +1,68 @@
-"""The page that says who pays whom, and the form for a repayment or a waiver."""
+"""The page that says who pays whom, and the form for a repayment or a waiver.
+
+One tap enters a payment, so no other button may take the place of the one that was tapped. The
+page's forms therefore pass on ``since``, the time when it was opened. A payment that has arrived
+since then keeps its card, as done.
+"""
 
 import asyncio
+from collections.abc import Mapping
+from decimal import Decimal
 
 from msgspec.structs import replace
 
+from lichen.apps.market.amounts import Amount, phrase_of
 from lichen.apps.market.app import expenses_path
 from lichen.apps.market.expenses import actions, api, books, payments, queries, signing, terms
+from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.pages import form as bill_form
 from lichen.apps.market.expenses.pages.currencies import currency_choices
-from lichen.apps.market.expenses.pages.layout import names_sorted, render
+from lichen.apps.market.expenses.pages.layout import may_delete, names_sorted, number_in, render
 from lichen.apps.market.expenses.pages.overview import NAMED_MAX
-from lichen.sdk import ApiError, FeedId
+from lichen.apps.market.units import decimal_places
+from lichen.feed.boxes.hidden import Hidden
+from lichen.sdk import ApiError, FeedId, MsgId, Peer
 from lichen.sdk.web import Answer, Moved, Visit, message_at
+from lichen.words import N_
+
+
+class OwnPayment(Hidden, frozen=True, kw_only=True):
+    """The card of a payment that the owner makes or gets."""
+
+    person: FeedId
+    is_paying: bool
+    amount: Decimal
+    unit: str
+    id: str
+    entered: api.BillSummary | None = None
+    """None while the payment is only proposed."""
+    may_undo: bool = False
 
 
 async def show_plan(visit: Visit) -> Answer:
     """Show the owner's payments with their buttons, and then those of the others."""
-    book = await books.open_book(visit.peer, message_at(visit, "circle"))
-    await visit.peer.folded("contacts")
-    settlement = await asyncio.to_thread(queries.settlement_of, visit.peer, book)
+    peer = visit.peer
+    now_ms = visit.now * 1000
+    book = await books.open_book(peer, message_at(visit, "circle"))
+    await peer.folded("contacts")
+    since_ms = number_in(visit.query, "since") or int(now_ms)
+    settlement = await asyncio.to_thread(queries.settlement_of, peer, book)
+    cards = await asyncio.to_thread(_entered_since, peer, book, since_ms, now_ms)
+    cards += _proposed(book, settlement)
+    # The plan's own order changes with each payment.
+    partners = await names_sorted(visit, book, (card.person for card in cards))
+    ranks = {person: rank for rank, person in enumerate(partners)}
+    cards.sort(key=lambda card: (ranks[card.person], card.unit))
     plan = [payment for currency in settlement.currencies for payment in currency.payments]
     people = [
+        *partners,
         *(person for payment in plan for person in (payment.payer, payment.payee)),
         *(person for gap in settlement.gaps for person in (gap.person, gap.other) if person),
         *settlement.awaited[:NAMED_MAX],
     ]
     data = {
+        "cards": cards,
+        "since": since_ms,
         "currencies": settlement.currencies,
         "gaps": settlement.gaps,
         "awaited": settlement.awaited,
@@ -33,10 +70,50 @@ async def show_plan(visit: Visit) -> Answer:
     return await render(visit, book, "settle", data, people=people)
 
 
+def plan_path(circle: MsgId, form: Mapping[str, str]) -> str:
+    """Return the path of the plan, as it was when a form was sent from it."""
+    since_ms = number_in(form, "since")
+    return f"{expenses_path(circle)}/settle" + (f"?since={since_ms}" if since_ms else "")
+
+
+def _proposed(book: Book, settlement: api.Settlement) -> list[OwnPayment]:
+    return [
+        OwnPayment(
+            person=payment.payee if payment.payer == book.owner else payment.payer,
+            is_paying=payment.payer == book.owner,
+            amount=payment.amount,
+            unit=currency.unit,
+            id=payment.id,
+        )
+        for currency in settlement.currencies
+        for payment in currency.payments
+        if book.owner in (payment.payer, payment.payee)
+    ]
+
+
+def _entered_since(peer: Peer, book: Book, since_ms: int, now_ms: float) -> list[OwnPayment]:
+    cards = []
+    for bill in reversed(book.ledger.latest_first):
+        payee = queries.payee_of(bill, book)
+        if payee and bill.change_for(book.owner) and bill.current.received_ms > since_ms:
+            is_own_version = bill.current.author == peer.id
+            card = OwnPayment(
+                person=payee if bill.payer == book.owner else bill.payer,
+                is_paying=bill.payer == book.owner,
+                amount=bill.terms.value,
+                unit=bill.terms.unit,
+                id=bill.name.id,
+                entered=queries.summary_of(book, bill),
+                may_undo=is_own_version and may_delete(peer, book, bill, now_ms),
+            )
+            cards.append(card)
+    return cards
+
+
 async def show_payment(visit: Visit, error: ApiError | None = None, next_id: str = "") -> Answer:
     """Show the form for a payment, filled in from the query or from what was sent.
 
-    With ``next_id``, the form asks whether an equal payment is to be entered under that id.
+    With ``next_id``, the form asks whether the payment is to be entered anyway, under that id.
     """
     book = await books.open_book(visit.peer, message_at(visit, "circle"))
     if error is None:
@@ -53,7 +130,7 @@ async def show_payment(visit: Visit, error: ApiError | None = None, next_id: str
     data = {
         "people": people,
         "typed": {name: fields.get(name, "") for name in ("way", "person", "amount", "currency")},
-        "currencies": dict.fromkeys(currencies),
+        "currencies": {code: decimal_places(code) for code in currencies},
         "twin": error.twin if isinstance(error, actions.DuplicateError) else None,
         "next_id": next_id,
         "faulty_field": error.field if isinstance(error, terms.FieldError) else "",
@@ -79,12 +156,26 @@ async def save_payment(visit: Visit) -> Answer:
             allow_duplicate="again" in form,
             language=visit.words.language,
         )
+        tried = await payments.pay(peer, replace(request, dry_run=True), now_ms)
+        # The id derives from the people and the amount, so the sender has seen just this payment:
+        # on its card, or in a question. With the id, a second tap on the answer enters no other.
+        is_confirmed = request.id == tried.id
+        if not (is_confirmed or tried.duplicate_of) and (question := _question_about_excess(tried)):
+            return await show_payment(visit, question, tried.id)
         try:
             payment = await payments.pay(peer, request, now_ms)
         except actions.DuplicateError as error:
-            # The answer carries the new payment's id, so that a second tap on it enters no third.
-            tried = await payments.pay(peer, replace(request, dry_run=True), now_ms)
             return await show_payment(visit, error, tried.id)
     except ApiError as error:
         return await show_payment(visit, error)
-    return Moved(f"{expenses_path(payment.circle)}/settle")
+    return Moved(plan_path(payment.circle, form))
+
+
+def _question_about_excess(tried: api.BillDetails) -> ApiError | None:
+    """Return what to ask if a dry run pays more than is due."""
+    if tried.due is None or tried.total <= tried.due:
+        return None
+    if not tried.due:
+        return terms.FieldError("amount", N_("Nothing is due in {unit}.", unit=tried.unit))
+    due = phrase_of(Amount(tried.due, tried.unit))
+    return terms.FieldError("amount", N_("Only {amount} is due.", amount=due))

@@ -1,0 +1,79 @@
+// What the forms for a bill and for a payment share: the large amount, and the way through the outbox.
+//
+// It reads only plain numbers, as BigInts in coins. The peer parses what is sent.
+
+import { watch } from "../outbox_store.js";
+
+export const form = document.querySelector(".expense-form");
+const { amount, currency, note, once, person } = form.elements;
+const WHOLE_DIGITS_MAX = 9;
+let isUntouched = false; // since the outbox took the form
+let isSent = false;
+
+export const coinPlaces = () => Number(currency.selectedOptions[0].dataset.places ?? 2);
+
+// Both kinds of Arabic digits end in their value, in hexadecimal.
+const withLatinDigits = (text) => text.replace(/[٠-٩۰-۹]/g, (digit) => digit.charCodeAt(0) % 16).replace("٫", ".");
+
+// Returns a number in units of its last allowed place, or null if it is not plain.
+export function parse(text, places) {
+  const [, whole, decimals = ""] = withLatinDigits(text.trim()).match(/^(\d*)(?:[.,](\d*))?$/) ?? [];
+  // Three digits after a mark may be thousands.
+  if (whole === undefined || whole.length > WHOLE_DIGITS_MAX || decimals.length > Math.min(places, 2)) return null;
+  return BigInt(whole + decimals.padEnd(places, "0"));
+}
+
+export function format(coins) {
+  const places = coinPlaces();
+  const digits = `${coins}`.padStart(places + 1, "0");
+  return places ? `${digits.slice(0, -places)}${form.dataset.mark}${digits.slice(-places)}` : digits;
+}
+
+function update() {
+  amount.style.setProperty("--characters", Math.max(amount.value.length, 4));
+  // A currency in the amount wins over the chosen one.
+  const namesCurrency = /[\p{L}\p{Sc}]/u.test(amount.value);
+  currency.style.visibility = namesCurrency ? "hidden" : "";
+  const coins = parse(amount.value, coinPlaces());
+  const total = namesCurrency ? amount.value : `${coins ? format(coins) : amount.value} ${currency.value}`;
+  const subject = note ? note.value.trim() : person.selectedOptions[0]?.text;
+  form.dataset.label = [subject, total].filter(Boolean).join(": ");
+}
+
+// The page may be a refusal, whose defaults are what was typed before.
+function empty() {
+  const code = currency.value;
+  form.reset();
+  currency.value = code;
+  for (const field of form.querySelectorAll("#amount, #note, [data-for=amounts]")) field.value = "";
+  for (const field of form.querySelectorAll("[aria-invalid]")) field.removeAttribute("aria-invalid");
+  for (const part of document.querySelectorAll("main :is([name=again], [name=id], .expense-twin, .bad[role=alert])")) {
+    part.remove();
+  }
+  const save = form.querySelector("[data-plain]");
+  save.textContent = save.dataset.plain;
+  if (once) once.value = crypto.randomUUID();
+  form.dispatchEvent(new Event("emptied"));
+  update();
+}
+
+form.addEventListener("outbox-taken", () => {
+  if (!("edits" in form.dataset)) empty();
+  isUntouched = true;
+  isSent = false;
+});
+form.addEventListener("input", () => {
+  isUntouched = false;
+  update();
+});
+const isOfForm = (item) => item.path === form.getAttribute("action");
+document.addEventListener("outbox-answer", ({ detail: { item, result } }) => {
+  if (isOfForm(item)) isSent = result === "done";
+});
+watch((items) => {
+  if (!isSent || !isUntouched || items.some(isOfForm)) return;
+  isSent = false;
+  location.assign(form.dataset.next);
+});
+addEventListener("pageshow", update);
+update();
