@@ -171,7 +171,7 @@ def test_the_preview_shows_the_shares_that_are_saved(lake: Lake, open_window: Op
     for total, currency, weights in (
         ("100", "EUR", ()),
         ("100,01", "EUR", ("2", "0.5", "1")),
-        ("١٠٠٠", "JPY", ()),
+        ("٢٣٣٣", "JPY", ()),
         ("10", "KWD", ("1", "", "2")),
     ):
         window.go(f"{lake.path}/add")

@@ -70,11 +70,11 @@ async def _home_part(visit: Visit) -> Shown | None:
     private = visit.peer.private
     await private.folded(AccountsView.name)
     has_any = cached(visit.peer, _may_have_cards, private.views.changes(AccountsView.name))
-    cards = await _show_bills(visit) if has_any else None
+    part: Shown | None = await _show_bills(visit) if has_any else None
     changes = private.views.changes(ExpensesView.name)
     if visit.has_public_network and cached(visit.peer, has_expenses, changes):
-        return await _add_expenses(visit, cards)
-    return cards
+        part = await _add_expenses(visit, part)
+    return part
 
 
 def _may_have_cards(peer: Peer) -> bool:

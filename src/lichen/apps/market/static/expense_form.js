@@ -7,8 +7,9 @@ import { watch } from "../outbox_store.js";
 export const form = document.querySelector(".expense-form");
 const { amount, currency, note, once, person } = form.elements;
 const WHOLE_DIGITS_MAX = 9;
-let isUntouched = false; // since the outbox took the form
-let isSent = false;
+const STAGE_KEY = "stage of the expense form";
+// "taken" by the outbox, and then "sent"; empty once the user types again.
+let stage = "";
 
 export const coinPlaces = () => Number(currency.selectedOptions[0].dataset.places ?? 2);
 
@@ -57,22 +58,41 @@ function empty() {
   update();
 }
 
+function setStage(next) {
+  stage = next;
+  try {
+    sessionStorage.setItem(STAGE_KEY, next);
+  } catch {
+    // The storage is full or forbidden, so a reloaded form stays open.
+  }
+}
+
+// A page that the phone has kept loads again when its peer is back.
+function stageBeforeReload() {
+  try {
+    return performance.getEntriesByType("navigation")[0]?.type === "reload" ? sessionStorage.getItem(STAGE_KEY) : "";
+  } catch {
+    return "";
+  }
+}
+
+const isOfForm = (item) => item.path === form.getAttribute("action");
+
+setStage(stageBeforeReload() ?? "");
 form.addEventListener("outbox-taken", () => {
   if (!("edits" in form.dataset)) empty();
-  isUntouched = true;
-  isSent = false;
+  setStage("taken");
 });
 form.addEventListener("input", () => {
-  isUntouched = false;
+  setStage("");
   update();
 });
-const isOfForm = (item) => item.path === form.getAttribute("action");
 document.addEventListener("outbox-answer", ({ detail: { item, result } }) => {
-  if (isOfForm(item)) isSent = result === "done";
+  if (stage && isOfForm(item)) setStage(result === "done" ? "sent" : "taken");
 });
 watch((items) => {
-  if (!isSent || !isUntouched || items.some(isOfForm)) return;
-  isSent = false;
+  if (stage !== "sent" || items.some(isOfForm)) return;
+  stage = ""; // the stored one stays, in case a reload overtakes this
   location.assign(form.dataset.next);
 });
 addEventListener("pageshow", update);
