@@ -69,19 +69,20 @@ async def _home_part(visit: Visit) -> Shown | None:
     """Return open expenses and waiting bills. Without any, Home imports nothing of them."""
     private = visit.peer.private
     await private.folded(AccountsView.name)
-    has_any = cached(visit.peer, _may_have_cards, private.views.changes(AccountsView.name))
-    part: Shown | None = await _show_bills(visit) if has_any else None
-    changes = private.views.changes(ExpensesView.name)
-    if visit.has_public_network and cached(visit.peer, has_expenses, changes):
+    changes = private.views.changes(AccountsView.name), private.views.changes(ExpensesView.name)
+    may_have_cards, has_bills = cached(visit.peer, _may_have_parts, changes)
+    part: Shown | None = await _show_bills(visit) if may_have_cards else None
+    if has_bills and visit.has_public_network:
         part = await _add_expenses(visit, part)
     return part
 
 
-def _may_have_cards(peer: Peer) -> bool:
-    any_share = "SELECT 1 FROM market_shares WHERE author > '' LIMIT 1"
-    repaid = "SELECT 1 FROM market_entries WHERE payer = ? AND is_repayment AND state = 0 LIMIT 1"
-    read = peer.private.views.read
-    return bool(read(any_share, ()) or read(repaid, (peer.id,)))
+def _may_have_parts(peer: Peer) -> tuple[bool, bool]:
+    """Return whether Home may have cards of accounts, and whether it may have rows of expenses."""
+    any_share = "SELECT 1 FROM market_shares WHERE author > ''"
+    repaid = "SELECT 1 FROM market_entries WHERE payer = ? AND is_repayment AND state = 0"
+    cards = peer.private.views.read(f"{any_share} UNION ALL {repaid} LIMIT 1", (peer.id,))
+    return bool(cards), has_expenses(peer)
 
 
 @asynccontextmanager
