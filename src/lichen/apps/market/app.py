@@ -11,7 +11,7 @@ from lichen.apps.market.accounts.content import ENTRY
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.view import DealsView, sql_for
 from lichen.apps.market.expenses.content import BILL
-from lichen.apps.market.expenses.view import ExpensesView
+from lichen.apps.market.expenses.view import ExpensesView, has_expenses
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.feed.message import MsgId
@@ -66,18 +66,23 @@ async def _count_use(visit: Visit) -> int:
 
 
 async def _home_part(visit: Visit) -> Shown | None:
-    """Return the bills and repayments that wait. Without any, Home imports nothing of them."""
+    """Return open expenses and waiting bills. Without any, Home imports nothing of them."""
     private = visit.peer.private
     await private.folded(AccountsView.name)
-    has_any = cached(visit.peer, _may_have_cards, private.views.changes(AccountsView.name))
-    return await _show_bills(visit) if has_any else None
+    changes = private.views.changes(AccountsView.name), private.views.changes(ExpensesView.name)
+    may_have_cards, has_bills = cached(visit.peer, _may_have_parts, changes)
+    part: Shown | None = await _show_bills(visit) if may_have_cards else None
+    if has_bills and visit.has_public_network:
+        part = await _add_expenses(visit, part)
+    return part
 
 
-def _may_have_cards(peer: Peer) -> bool:
-    any_share = "SELECT 1 FROM market_shares WHERE author > '' LIMIT 1"
-    repaid = "SELECT 1 FROM market_entries WHERE payer = ? AND is_repayment AND state = 0 LIMIT 1"
-    read = peer.private.views.read
-    return bool(read(any_share, ()) or read(repaid, (peer.id,)))
+def _may_have_parts(peer: Peer) -> tuple[bool, bool]:
+    """Return whether Home may have cards of accounts, and whether it may have rows of expenses."""
+    any_share = "SELECT 1 FROM market_shares WHERE author > ''"
+    repaid = "SELECT 1 FROM market_entries WHERE payer = ? AND is_repayment AND state = 0"
+    cards = peer.private.views.read(f"{any_share} UNION ALL {repaid} LIMIT 1", (peer.id,))
+    return bool(cards), has_expenses(peer)
 
 
 @asynccontextmanager
@@ -136,6 +141,7 @@ def parse_key(segment: str) -> MsgId | None:
 _PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES", (*PARTS, "lending")))))
 _WATCHES = later(lambda: tuple(chain(*_import_all("pages:WATCHES", _WATCHED_PARTS))))
 _show_bills = later("lichen.apps.market.bills.pages:show_home_part")
+_add_expenses = later("lichen.apps.market.circle_part:add_expenses_to_home")
 _gaps = later("lichen.apps.market.accounts.gaps")
 _updating = later("lichen.apps.market.expenses.updating")
 _OFFER_CARD = "market/offers/kind.html"
