@@ -84,6 +84,8 @@ AFTER_A7F43747 = (
 AFTER_F7EBB7A9 = (
     # Founding or joining a private circle says that the peer can show expenses too.
     r" -> \.published\[\d+\]\.reads: was 2, is 3$",
+    # Split a bill leads to Expenses. The old path still answers, and makes entries in an account.
+    r'\.composers\[\d\]\.path: was "/market/split", is "/market/expenses"$',
 )
 CORRECTIONS = {
     "385b0c59": AFTER_385B0C59,
