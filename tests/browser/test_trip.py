@@ -321,6 +321,7 @@ def balances_without(absent: str, rows: list[Row]) -> dict[str, Decimal]:
     return balances
 
 
+@pytest.mark.timeout(600)
 def test_ten_friends_enter_their_trip_and_end_at_zero(
     browser: Browser, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
