@@ -258,7 +258,8 @@ def test_the_outbox_sends_a_payment(lake: Lake, open_window: OpenWindow) -> None
     window = open_window(lake.ana)
     window.go(f"{lake.path}/settle")
     with unreachable(window.page) as outbox:
-        window.page.get_by_role("button", name="I have paid").click()
+        # The notice of being offline has just moved the card, which then ignores taps for a moment.
+        window.page.get_by_role("button", name="I have paid").press("Enter")
         expect(outbox.get_by_role("listitem")).to_contain_text("30.00 EUR to Bea")
     expect(outbox).to_be_hidden()
     expect(window.page.get_by_text("You are even")).to_be_visible()

@@ -89,6 +89,11 @@ class Friend(NamedTuple):
         with self.page.expect_navigation():
             control.click()
 
+    def press_on_card(self, control: Locator) -> None:
+        """Like ``press``, by keyboard: a card of the plan ignores a tap just after it has moved."""
+        with self.page.expect_navigation():
+            control.press("Enter")
+
     def button(self, name: str) -> Locator:
         return self.page.get_by_role("button", name=name, exact=True)
 
@@ -302,10 +307,10 @@ class Trip:
                 has_text=f"{amount:,.2f} EUR {direction}"
             )
             if (payer, payee) == (leaver, forgiver):
-                friend.press(card.get_by_role("link", name="Forgive"))
+                friend.press_on_card(card.get_by_role("link", name="Forgive"))
                 friend.press(friend.button("Save"))
             else:
-                friend.press(
+                friend.press_on_card(
                     card.get_by_role("button", name="I have paid" if is_by_payer else "Received")
                 )
 
