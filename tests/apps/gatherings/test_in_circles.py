@@ -27,6 +27,9 @@ async def found(site: Any, name: str, *, is_private: bool = False) -> tuple[str,
     if is_private:
         content["recps"] = [(await site.service.groups.create()).id]
     (stored,) = await site.service.context.publish([content])
+    if is_private:  # as the founder's app does; otherwise it would precede the next message
+        reads = {"type": "circle-member", "circle": stored.key, "reads": 3}
+        await site.service.context.publish([{**reads, "recps": content["recps"]}])
     return stored.key, content.get("recps", [None])[0]
 
 
