@@ -166,7 +166,15 @@ def test_through_a_room(
     def connect() -> None:
         for member in (lichen, script):
             dial(member, room.address, room.feed)
-        dial(caller, tunnel_address(room.feed, callee.feed), callee.feed)
+        tunnel = tunnel_address(room.feed, callee.feed)
+        dial(caller, tunnel, callee.feed)
+        # Lichen also dials a friend whom it sees in the room. ssb-blobs has one stream for each
+        # peer, and loses it when the second of two crossing connections is closed.
+        if caller is script:
+            wait_until(lambda: script.feed in lichen.connected(), SYNC_S_MAX)
+            lichen.call("conn.disconnect", script.feed)  # which also stops its dialling
+            wait_until(lambda: lichen.feed not in script.connected(), SYNC_S_MAX)
+            dial(script, tunnel, lichen.feed)
 
     play(Exchanges(lichen, script, tmp_path), lichen, script, connect, room)
 
