@@ -87,12 +87,12 @@ def _may_have_parts(peer: Peer) -> tuple[bool, bool]:
 
 @asynccontextmanager
 async def _work(peer: Peer) -> AsyncIterator[None]:
-    async with _gaps.replicate_while_running(peer), _updating.tell_while_running(peer):
+    async with _gaps.replicate_while_running(peer), _reads.tell_while_running(peer):
         yield
 
 
 async def _on_sync(peer: Peer) -> object:
-    return await _gaps.request_feeds(peer), await _updating.tell_on_sync(peer)
+    return await _gaps.request_feeds(peer), await _reads.tell_on_sync(peer)
 
 
 def offer_path(key: str) -> str:
@@ -143,7 +143,7 @@ _WATCHES = later(lambda: tuple(chain(*_import_all("pages:WATCHES", _WATCHED_PART
 _show_bills = later("lichen.apps.market.bills.pages:show_home_part")
 _add_expenses = later("lichen.apps.market.circle_part:add_expenses_to_home")
 _gaps = later("lichen.apps.market.accounts.gaps")
-_updating = later("lichen.apps.market.expenses.updating")
+_reads = later("lichen.apps.market.expenses.reads")
 _OFFER_CARD = "market/offers/kind.html"
 _WAITING = Watch("market.waiting", _count_waiting, is_everyday=True, ignores_chat=True)
 _USED = Watch("market.used", _count_use, is_everyday=True)
@@ -165,7 +165,7 @@ APP = App(
     places=(NavItem("/market", N_("Market"), "basket", 36, _WAITING.name, used=_USED.name),),
     work=_work,
     on_sync=_on_sync,
-    duties=later("lichen.apps.market.expenses.updating:duties"),
+    duties=later("lichen.apps.market.expenses.reads:duties"),
     open_in_group=later("lichen.apps.market.matters:open_in_group"),
     open_with_member=later("lichen.apps.market.matters:open_with_member"),
     on_moving_away=later("lichen.apps.market.offers.departure:remove_offers"),

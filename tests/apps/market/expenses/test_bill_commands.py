@@ -19,9 +19,9 @@ from expense_scenes import balances, before_the_update, friends, written
 
 from lichen.apps.circles import api as circles
 from lichen.apps.market.accounts.rules import Gap
-from lichen.apps.market.expenses import api, importing, queries, signing, wording
+from lichen.apps.market.expenses import api, importer, queries, signing, wording
 from lichen.apps.market.expenses.ledger import Ledger
-from lichen.apps.market.expenses.naming import match_columns
+from lichen.apps.market.expenses.member_names import match_columns
 from lichen.cli.output import Output
 from lichen.sdk import FeedId
 from lichen.sdk.testing import RunningPeer, peers
@@ -368,7 +368,7 @@ def test_one_bad_row_stops_the_whole_import(
         patch.setattr(signing, "fits", lambda _peer, content: content["note"] != "Tickets")
         ana.call(api.ImportBills(trip, export_of(TAXI, lent)))
     with monkeypatch.context() as patch, refused("another total"):
-        patch.setattr(importing, "divide", lambda _terms: {})  # every bill then seems equal
+        patch.setattr(importer, "divide", lambda _terms: {})  # every bill then seems equal
         ana.call(api.ImportBills(trip, export_of("2027-01-03,Tea,General,9.00,EUR,1.00,-1.00,0")))
     assert written(ana) == before
     ana.call(api.ImportBills(trip, export_of(lent, repaid)))

@@ -10,7 +10,7 @@ from expense_scenes import balances, before_the_update, friends, written
 
 from lichen.apps.circles import api as circles
 from lichen.apps.market.app import APP
-from lichen.apps.market.expenses import updating
+from lichen.apps.market.expenses import reads
 from lichen.apps.market.expenses.api import CreateBill, GetSettlement, PayBack
 from lichen.features.recovery.unheard import read_unheard
 from lichen.node.runtime.apps import due_duties
@@ -133,7 +133,7 @@ def test_a_circle_and_its_deputys_continuation_are_told_once(street: Friends, tr
 
 def test_a_sync_tells_the_circle_without_background_work(street: Friends, trip: str) -> None:
     ana, bea, _cy = street
-    with patch.object(updating, "_version", return_value=None):
+    with patch.object(reads, "_version", return_value=None):
         ana.call(CreateBill(trip, "30 EUR", people=[bea.id]))
         assert balances(ana, trip) == {}
         assert sync(bea) == sync(bea)
@@ -145,10 +145,10 @@ def test_a_chat_message_is_no_reason_to_look_for_bills(street: Friends, trip: st
     ana.call(CreateBill(trip, "30 EUR"))
     until(lambda: len(balances(bea, trip)) == 3)
     market = bea._service.peer_for("market")
-    version = updating._version(market)
+    version = reads._version(market)
     chat(ana, trip)
     assert balances(bea, trip)
-    assert updating._version(market) == version
+    assert reads._version(market) == version
 
 
 def test_after_a_restore_it_is_a_duty_that_waits_for_the_owner() -> None:

@@ -12,7 +12,7 @@ from lichen.apps.market.accounts.payments import Books, fallback_plan, plan_of
 from lichen.apps.market.accounts.queries import own_hindered
 from lichen.apps.market.accounts.rules import Account, added_up
 from lichen.apps.market.amounts import SCALE, amount_of
-from lichen.apps.market.settling import Pair, Turn
+from lichen.apps.market.payment_plan import Pair, Turn
 from lichen.sdk import FeedId, Peer
 from lichen.words import N_
 

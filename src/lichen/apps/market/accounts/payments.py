@@ -6,7 +6,7 @@ between them.
 
 The *direct* plan divides each debt by itself, first among those who paid for the debtor. It is used
 unless its payments together overpay somebody, or send a leaver more than the debtor owes that
-leaver. Then ``settling.settle_up`` decides. A repayment can make the direct plan usable, and so
+leaver. Then ``payment_plan.settle_up`` decides. A repayment can make the direct plan usable, and so
 change what others are told to pay. Payments that all come from the earlier plan still end at zero.
 
 A repayment counts as made as soon as it is entered, or it would be proposed again while it waits.
@@ -17,7 +17,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
-from lichen.apps.market.settling import Pair, Turn, settle_up
+from lichen.apps.market.payment_plan import Pair, Turn, settle_up
 from lichen.feed.message import FeedId
 
 Plan = dict[Pair, int]

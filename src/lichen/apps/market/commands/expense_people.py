@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from lichen.apps.market.expenses import api
-from lichen.apps.market.expenses.naming import people_called
+from lichen.apps.market.expenses.member_names import people_called
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import ELLIPSIS, clean_pasted
 from lichen.sdk import ApiError, cli

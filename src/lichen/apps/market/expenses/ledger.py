@@ -12,7 +12,7 @@ from decimal import Decimal
 from functools import cached_property
 from itertools import count
 
-from lichen.apps.market import settling
+from lichen.apps.market import payment_plan
 from lichen.apps.market.amounts import encode_value
 from lichen.apps.market.expenses.bills import Bill, count_bill
 from lichen.apps.market.expenses.content import BillKind, BillName, Message, derived_id, tag_of
@@ -118,16 +118,16 @@ class Ledger:
         return self._plans[unit]
 
     @cached_property
-    def _turns(self) -> dict[str, list[settling.Turn]]:
+    def _turns(self) -> dict[str, list[payment_plan.Turn]]:
         """The turns of each currency's plan."""
-        turns: dict[str, list[settling.Turn]] = {unit: [] for unit in self.units}
+        turns: dict[str, list[payment_plan.Turn]] = {unit: [] for unit in self.units}
         for bill in self.newest_first:
             if bill.terms.kind == "bill":
-                turns[bill.terms.unit].append(settling.Turn(bill.payer, bill.counted))
+                turns[bill.terms.unit].append(payment_plan.Turn(bill.payer, bill.counted))
         return turns
 
     def _settle(self, unit: str) -> Plan:
-        return settling.settle_up(
+        return payment_plan.settle_up(
             self.balances(unit),
             self._turns.get(unit, ()),
             present=self.roster.present,

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.catch_up import after_catch_up
 from lichen.apps.market.checks import language_or_english
-from lichen.apps.market.expenses import actions, api, books, importing, payments, people, queries
+from lichen.apps.market.expenses import actions, api, books, importer, payments, people, queries
 from lichen.sdk import Peer, check_limit, method_table
 
 
@@ -65,7 +65,7 @@ async def _people(peer: Peer, request: api.ListPeople) -> api.CirclePeople:
 
 async def _import(peer: Peer, request: api.ImportBills) -> api.ImportReport:
     language = language_or_english(request.language)
-    return await importing.enter(peer, replace(request, language=language), time.time() * 1000)
+    return await importer.enter(peer, replace(request, language=language), time.time() * 1000)
 
 
 METHODS = after_catch_up(

@@ -19,7 +19,7 @@ from lichen.apps.market.expenses.books import Book
 from lichen.apps.market.expenses.content import DRAFT_KEY, BillName, Message, Terms, Version
 from lichen.apps.market.expenses.leavers import harmed_leavers
 from lichen.apps.market.expenses.ledger import Ledger
-from lichen.apps.market.expenses.updating import reads_content
+from lichen.apps.market.expenses.reads import reads_content
 from lichen.apps.market.expenses.view import ExpensesView
 from lichen.apps.market.expenses.wording import NO_KEY, ONLY_MEMBERS
 from lichen.apps.market.members import names_in

@@ -1,7 +1,7 @@
 """The pages of expenses, and their routes."""
 
 from lichen.appkit.catch_up import needing_circles
-from lichen.apps.market.expenses.pages import bill, form, layout, overview, settling
+from lichen.apps.market.expenses.pages import bill, form, layout, overview, plan
 from lichen.sdk.web import Page, Watch, everyday
 
 _CIRCLE = "/market/circles/{circle}/expenses"
@@ -13,9 +13,9 @@ PAGES = everyday(
         Page(_CIRCLE, overview.show),
         Page(f"{_CIRCLE}/add", form.show_new),
         Page(f"{_CIRCLE}/add", form.save_new, "POST"),
-        Page(f"{_CIRCLE}/settle", settling.show_plan),
-        Page(f"{_CIRCLE}/pay", settling.show_payment),
-        Page(f"{_CIRCLE}/pay", settling.save_payment, "POST"),
+        Page(f"{_CIRCLE}/settle", plan.show_plan),
+        Page(f"{_CIRCLE}/pay", plan.show_payment),
+        Page(f"{_CIRCLE}/pay", plan.save_payment, "POST"),
         Page(_BILL, bill.show),
         Page(_BILL, bill.act, "POST"),
         Page(f"{_BILL}/edit", form.show_edit),

@@ -7,7 +7,7 @@ from lichen.apps.market.expenses import actions, api, books, queries
 from lichen.apps.market.expenses.content import NOTE_CHARACTERS_MAX
 from lichen.apps.market.expenses.pages import form as bill_form
 from lichen.apps.market.expenses.pages.layout import may_delete, names_sorted, number_in, render
-from lichen.apps.market.expenses.pages.settling import plan_path
+from lichen.apps.market.expenses.pages.plan import plan_path
 from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Moved, Visit, message_at
 from lichen.words import N_

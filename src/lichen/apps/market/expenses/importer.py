@@ -33,7 +33,7 @@ from lichen.apps.market.expenses.content import (
     parse_terms,
     tag_of,
 )
-from lichen.apps.market.expenses.naming import bare_name, match_columns
+from lichen.apps.market.expenses.member_names import bare_name, match_columns
 from lichen.apps.market.expenses.queries import value_of
 from lichen.apps.market.expenses.splitwise import (
     SIZE_MAX,
