@@ -177,7 +177,7 @@ def _babel_names() -> dict[str, list[str]]:
 
     codes_by_key: dict[str, set[str]] = {}
     for locale in map(Locale.parse, _LANGUAGES):
-        for code in known_codes() - {"XXX"}:
+        for code in known_codes() - {"XXX"}:  # the code for "no currency"
             symbol = numbers.get_currency_symbol(code, locale)
             full_names = (numbers.get_currency_name(code, count, locale) for count in (None, 1, 2))
             names = [name for name in full_names if re.search("[ -]", name)]

@@ -140,8 +140,10 @@ def divide(terms: Terms) -> dict[Tag, int]:
     """
     coins = int(terms.total.replace(".", ""))
     coin = 10 ** (3 - len(terms.total.partition(".")[2]))
+    # A refund is divided like the bill that it returns, so that both together cancel out.
     if coins < 0:
-        coins, coin = -coins, -coin
+        coins = -coins
+        coin = -coin
     all_weights = sum(terms.weights.values())
     parts = {}
     weight_so_far = coins_so_far = 0
