@@ -13,6 +13,8 @@ from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
 from lichen.web.frame import FRAME_WATCHES, watch_copies
 from lichen.web.navigation import switch_place
+from lichen.web.notices import pages as notice_pages
+from lichen.web.notices.rules import CHECKLIST
 from lichen.words import N_
 
 
@@ -44,6 +46,7 @@ _EVERYDAY_PAGES = everyday(
 )
 PAGES = (
     *_EVERYDAY_PAGES,
+    *notice_pages.PAGES,
     *desktop.PAGES,
     *(page for feature in load_features() for page in feature.pages),
     _button("/network/forget", Forget, "address"),
@@ -73,12 +76,14 @@ WEB_APP = App(
     pages=PAGES,
     private_pages=(
         "/publishing",
+        CHECKLIST,
         "/settings/data",
         *(path for feature in load_features() for path in feature.private_pages),
     ),
     watches=(
         *FRAME_WATCHES,
         *WATCHES,
+        *notice_pages.WATCHES,
         *(watch for feature in load_features() for watch in feature.watches),
     ),
     places=(

@@ -20,6 +20,11 @@ from lichen.node.interface.page import Moved as Moved
 from lichen.node.interface.page import Sent as Sent
 from lichen.node.interface.page import Shown as Shown
 
+# Notices
+from lichen.node.interface.notices import Notice as Notice
+from lichen.node.interface.notices import Urgency as Urgency
+from lichen.node.interface.notices import Button as Button
+
 # Paths
 from lichen.node.interface.paths import feed_of as feed_of
 from lichen.node.interface.paths import message_of as message_of

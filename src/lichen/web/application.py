@@ -291,7 +291,9 @@ class PageServer(ABC):
         if is_read and (warned := self._form_questions.take_warning(visit, path)):
             data["sealed_for"] = warned
         html = await asyncio.to_thread(self._renderer.render, answer.template, data, frame)
-        return Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
+        # A banner may name people, also on a page that is otherwise public.
+        headers = {"cache-control": "no-store"} if frame.notices.banner else None
+        return Response(html.encode("utf-8", "replace"), answer.status, headers, "text/html")
 
     async def _show_http_error(self, request: Request, error: Exception) -> Response:
         """Show an error page for an HTTP status."""

@@ -11,13 +11,10 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.interface.home_page import is_home
 from lichen.node.interface.page import OwnVisit, Shown, Upload, Watch, everyday
-from lichen.node.runtime.apps import due_duties
-from lichen.node.runtime.loops import failing_words
 from lichen.node.runtime.progress import Backlog
 from lichen.node.runtime.service import Service
-from lichen.node.signing.rules import OF_MEMBER, Reason
+from lichen.node.signing.rules import Reason
 from lichen.node.signing.status import awaits_confirmation, guard_progress
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
@@ -29,6 +26,8 @@ from lichen.web.delivery import DeliveryTexts, broadcast_of, watch_route
 from lichen.web.delivery import watch_copies as watch_copies  # noqa: PLC0414 (released here)
 from lichen.web.files import PageFiles
 from lichen.web.navigation import Places
+from lichen.web.notices.rules import Arrangement
+from lichen.web.notices.sources import arrange
 from lichen.web.old_keys import describe_old_readers
 from lichen.web.rendering import Frame
 from lichen.words import LANGUAGES, Words, phrase_of, words_for_browser
@@ -85,40 +84,27 @@ class FrameBuilder:
     ) -> Frame:
         """Return the frame of a page. An empty path gives that for a signed-out client.
 
-        ``known`` holds the faces that the page has already read. A part of a page has no counters.
-        Neither has a page that a device keeps.
+        ``known`` holds the faces that the page has already read. A part of a page has no counters
+        and no notices. Neither has a page that a device keeps.
         """
-        is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
-        warning = self._service.predecessors.fork_warning() if path else None
-        is_paused = self._service.gate.reason() is Reason.PAUSED
-        pause = self._service.store.pause if path and is_paused else None
-        is_on_home = is_home(visit, path)
-        sharing = self._service.sharing_warning if is_on_home and not visit.device else None
-        notices = {
-            "sharing_warning": sharing and " ".join(map(visit.words.translate, sharing)),
-            "is_demo": is_demo,
-            "fork_warning": warning and visit.words.translate(warning),
-            "pause": visit.words.translate(pause.message) if pause else None,
-            "is_forked": pause is not None and pause.reason == "fork",
-            "duties": await self._waiting_duties(visit) if is_on_home else None,
-            "failing_work": self._failing_work(visit) if is_on_home else None,
-            "is_unconfirmed": awaits_confirmation(self._service.context),
+        is_unconfirmed = awaits_confirmation(self._service.context)
+        state: dict[str, JsonValue] = {
+            "is_demo": bool(self._service.store.local.setting(DEMO_SETTING)),
+            "is_paused": bool(path) and self._service.gate.reason() is Reason.PAUSED,
+            "is_unconfirmed": is_unconfirmed,
+            "is_held": self._service.gate.facts().question is not None and not is_unconfirmed,
             "lacks_messages": self._service.context.catch_up.is_interrupted(),
+            "is_kept": visit.is_kept,
         }
-        for feature in self._service.features:
-            if feature.notices is not None:
-                notices |= feature.notices(visit, path)
-        notices["has_notice"] = any(notices.values())
-        notices["is_kept"] = visit.is_kept
         if path and visit.device and not is_part:
-            notices["device_id"] = visit.device_id
+            state["device_id"] = visit.device_id
             if not visit.is_kept:  # no cache has a device's other pages
-                notices["browser_key"] = visit.peer.private.drafts.browser_key().hex()
-        counts = not (is_part or visit.is_kept)
-        notices["call_sign_warning"] = call_sign_warning(self._service, visit.words)
-        notices["is_private"] = not visit.has_public_network
+                state["browser_key"] = visit.peer.private.drafts.browser_key().hex()
+        is_current = not (is_part or visit.is_kept)
+        state["call_sign_warning"] = call_sign_warning(self._service, visit.words)
+        state["is_private"] = not visit.has_public_network
         own_face = self._own_face(known)
-        notices["lacks_public_name"] = not notices["is_private"] and self._is_unnamed(own_face)
+        state["lacks_public_name"] = not state["is_private"] and self._is_unnamed(own_face)
         delivery = DeliveryTexts(visit)
         receiving = self._service.catching_up()
         return Frame(
@@ -126,12 +112,12 @@ class FrameBuilder:
             own=self._service.keyring.id,
             own_face=own_face,
             path=path,
-            places=await self._places.tabs(visit, path, counts=counts) if path else (),
+            places=await self._places.tabs(visit, path, counts=is_current) if path else (),
             now=visit.now,
             theme=self._choice(THEME_SETTING),
             contrast=self._choice(CONTRAST_SETTING),
             text_size=self._choice(TEXT_SIZE_SETTING),
-            state=connection_state(self._service, visit.words) | notices,
+            state=connection_state(self._service, visit.words) | state,
             message_parts=partial(message_parts, self._service),
             find_message=self._service.store.log.get,
             is_checked=self._service.store.log.is_checked,
@@ -145,23 +131,8 @@ class FrameBuilder:
             has_shortcuts=self._choice(SHORTCUTS_SETTING) == "on",
             device=visit.device,
             hosted=self._service.settings.hosted,
+            notices=await arrange(visit, path) if path and is_current else Arrangement(),
         )
-
-    def _failing_work(self, visit: OwnVisit) -> str | None:
-        """Return a sentence about the background loops that keep failing, if there are any."""
-        translate = visit.words.translate
-        titles = {translate(each.title) for each in self._service.context.loops.problems()}
-        return translate(failing_words(", ".join(sorted(titles)))) if titles else None
-
-    async def _waiting_duties(self, visit: OwnVisit) -> JsonValue:
-        gate = self._service.gate
-        reason = gate.reason_for_duties()
-        if reason is None or reason in OF_MEMBER or gate.facts().awaits_answer:
-            return None  # nothing waits, or hosting has a notice that comes first
-        return [
-            {"text": visit.words.translate(each.sentence), "path": each.path, "title": each.title}
-            for each in await due_duties(self._service)
-        ]
 
     def _own_face(self, known: object) -> Face:
         own = self._service.keyring.id

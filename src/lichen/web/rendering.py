@@ -48,6 +48,7 @@ from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
 from lichen.web.navigation import Tab, letters_of
+from lichen.web.notices.rules import Arrangement
 from lichen.web.old_keys import OldReader
 from lichen.web.text.chat import for_reader, within_circle
 from lichen.web.text.circle_links import show_circles
@@ -105,6 +106,8 @@ class Frame(msgspec.Struct, frozen=True):
     """The terms of the peer, if it is a hosted member's."""
     old_readers: Callable[[Iterable[str | None]], Sequence[OldReader]] = lambda _refs: ()
     """Returns the old keys among feeds, and among the readers of groups and private messages."""
+    notices: Arrangement = Arrangement()
+    """The banner above the page, and Home's line of other notices."""
 
 
 class _Compiled(jinja2.BytecodeCache):

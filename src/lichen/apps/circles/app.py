@@ -35,7 +35,7 @@ from lichen.sdk import (
     later,
     log,
 )
-from lichen.sdk.web import Shown, Visit
+from lichen.sdk.web import Notice, Shown, Visit
 from lichen.words import N_
 
 PAUSE_S = 0.5
@@ -46,6 +46,7 @@ CHECK_S = 60.0
 _perform_duties = later("lichen.apps.circles.duties:perform")
 _describe_duties = later("lichen.apps.circles.duties:describe")
 _moving_away = later("lichen.apps.circles.membership.moving_away")
+_home_notices = later("lichen.apps.circles.pages.notices:home_notices")
 _show_on_home = later("lichen.apps.circles.pages.home:show_part")
 _news: Callable[[Peer, float], Sequence[ActivityItem]] = later("lichen.apps.circles.news:items")
 
@@ -143,6 +144,13 @@ async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
     return [each for each in await recent(peer, _news, now_ms) or () if each.at_ms <= now_ms]
 
 
+async def _notices(visit: Visit) -> Sequence[Notice]:
+    if visit.peer.circles.is_catching_up() or not await is_involved(visit.peer):
+        return ()
+    notices: Sequence[Notice] = await _home_notices(visit)
+    return notices
+
+
 async def _home_part(visit: Visit) -> Shown | None:
     await folded(visit.peer)
     if visit.peer.circles.is_catching_up():
@@ -227,6 +235,7 @@ APP = App(
     duties=_duties,
     activity=_activity,
     home_part=_home_part,
+    notices=_notices,
     home_page=later("lichen.apps.circles.pages.circle:show_chosen"),
     kept_pages=later("lichen.apps.circles.pages.kept:paths"),
     ties=_ties,

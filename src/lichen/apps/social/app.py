@@ -48,6 +48,7 @@ APP = App(
     ),
     pages=later("lichen.apps.social.pages:PAGES"),
     watches=later("lichen.apps.social.pages:WATCHES"),
+    notices=later("lichen.apps.social.pages.tips:tip_notices"),
     places=(
         NavItem("/", N_("Home"), "home", 10),
         NavItem("/people", N_("People"), "people", 20),

@@ -7,7 +7,7 @@ from lichen.node.runtime.feature import BackupPart, Check, Feature
 from lichen.words import N_
 
 if TYPE_CHECKING:
-    from lichen.feed.canonical import JsonValue
+    from lichen.node.interface.notices import Notice
     from lichen.node.interface.page import OwnVisit
 
 FOLDER = "hosting"
@@ -18,15 +18,15 @@ _host_notices = later("lichen.features.hosting.notices:page_notices")
 _standby_notices = later("lichen.features.hosting.standby.notices:notices_at")
 
 
-def _page_notices(visit: "OwnVisit", path: str) -> dict[str, "JsonValue"]:
+def _page_notices(visit: "OwnVisit", path: str) -> list["Notice"]:
     """Return the notices of a host, and of the members of a circle that has one."""
     service = visit.service
     own_notices = _host_notices if service.home.is_host else _missing_notices
-    found: dict[str, JsonValue] = own_notices(visit, path)
+    notices: list[Notice] = [*own_notices(visit, path)]
     needs = service.circle_feeds.needs
     if needs.hosts or needs.streets:
-        found["standby"] = _standby_notices(visit, path)
-    return found
+        notices += _standby_notices(visit, path)
+    return notices
 
 
 FEATURE = Feature(

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 
 from lichen.api.requests.health import Problem
 from lichen.features.hosting import paths
-from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.home_page import is_home
+from lichen.node.interface.notices import Button, Notice, Urgency
 from lichen.node.interface.page import OwnVisit
 from lichen.node.runtime.feature_hooks import Finding
 from lichen.node.runtime.service import Service
@@ -56,10 +56,8 @@ def findings(service: Service) -> Iterator[Finding]:
         yield Finding("hosting", "fail", _WORDS, _REMEDY)
 
 
-def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
-    """Return the notice for Home."""
-    if not (is_missing(visit.service) and is_home(visit, path)):
-        return {}
-    text = visit.words.translate(_WORDS)
-    label = visit.words.gettext("Hosting")
-    return {"hosting": [{"text": text, "label": label, "path": paths.HOSTING}]}
+def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
+    """Yield the notice for Home."""
+    if is_missing(visit.service) and is_home(visit, path):
+        button = Button(N_("Hosting"), paths.HOSTING)
+        yield Notice("missing-site", Urgency.STOPS_SENDING, _WORDS, button=button)

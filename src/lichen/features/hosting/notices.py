@@ -1,7 +1,9 @@
-"""What the host's Home says: that phones do not get through, backups fail, or a member waits."""
+"""The notices of a host: phones do not get through, backups fail, or a member waits.
+
+They name no member, since browsers cache Home.
+"""
 
 from collections.abc import Iterator
-from typing import NamedTuple
 
 from lichen.features.hosting import paths
 from lichen.features.hosting.addresses import host_of
@@ -10,110 +12,119 @@ from lichen.features.hosting.moving_away import asks_to_delete
 from lichen.features.hosting.newcomers import poster_warnings, seats_warning
 from lichen.features.hosting.problems import DISK_FULL, backup_problem, untried_warning
 from lichen.features.hosting.words_requests import open_request
-from lichen.features.recovery.backup_failure import BACKUPS_PATH, BackupFailure
-from lichen.feed.canonical import JsonValue
+from lichen.features.recovery.backup_failure import BACKUPS_PATH, NOT_BACKED_UP, BackupFailure
 from lichen.node.interface.home_page import is_home
+from lichen.node.interface.notices import Button, Notice, Urgency
 from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import segment_of
-from lichen.node.runtime.service import Service
-from lichen.node.signing.status import awaits_confirmation
 from lichen.words import N_
 
-_WIFI_LABELS = {"moved": N_("Get a new poster and sign-in links"), "unknown": N_("Check the Wi-Fi")}
+_TO_HOSTING = Button(N_("Hosting"), paths.HOSTING)
+_CHECK_WIFI = Button(N_("Check the Wi-Fi"), paths.WIFI)
+_UNREACHABLE = N_("Your neighbours' phones cannot reach this computer")
 
 
-class Notice(NamedTuple):
-    """A sentence, and the link to the page that helps. It names no member, as Home is cached."""
-
-    text: str
-    label: str
-    path: str
-
-
-def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
-    """Return what a host should attend to, on Home and beside a poster; a hold on every page."""
-    translate = visit.words.translate
-    notices = [*_hold_notices(visit.service)] if path and path != paths.QUESTION else []
+def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
+    """Yield a hold on every page, what keeps newcomers out beside a poster, and all on Home."""
+    host = Host.of(visit.service)
+    if waiting := host.hold.problem:
+        button = Button(N_("See the question"), paths.QUESTION)
+        yield Notice("hold", Urgency.STOPS_SENDING, waiting.message, button=button)
     is_on_home = is_home(visit, path)
-    if is_on_home and not (notices or visit.service.shell.is_guarded):  # that comes first
-        notices += _backup_notices(visit.service)
     if is_on_home or path.endswith(("/poster", "/poster/print")):
-        notices += notices_for(visit.service)
+        yield from _about_addresses(host)
+        if warning := seats_warning(host):
+            title = N_("No room for more people")
+            yield Notice("seats", Urgency.WARNING, title, warning.message, _TO_HOSTING)
     if is_on_home:
-        notices += _poster_notices(visit.service)
-    is_open = Host.of(visit.service).hold.question is not None
-    return {
-        "hosting": [
-            {"text": translate(text), "label": translate(label), "path": to}
-            for text, label, to in notices
-        ],
-        "is_held": is_open and not awaits_confirmation(visit.service.context),
-        "backup_failure": failure_version(visit.service) if is_on_home else None,
-    }
+        # No backups are made until the owner has settled either of these.
+        if not (waiting or visit.service.shell.is_guarded):
+            yield from _about_backups(host)
+        yield from _about_disk(host)
+        yield from _about_members(host)
+        yield from _about_posters(host)
 
 
-def failure_version(service: Service) -> str:
-    """Return a text that changes with a failure of the backups, so that an open Home follows."""
-    failure = BackupFailure.of(service).current()
-    return failure.slug if failure else ""
-
-
-async def watch_failure(visit: OwnVisit) -> JsonValue:
-    """Return the version of Home's notices."""
-    return {"version": failure_version(visit.service)}
-
-
-def _hold_notices(service: Service) -> Iterator[Notice]:
-    if waiting := Host.of(service).hold.problem:
-        yield Notice(waiting.message, N_("See the question"), paths.QUESTION)
-
-
-def notices_for(service: Service) -> Iterator[Notice]:
-    """Yield the notices of a host."""
-    host = Host.of(service)
+def _about_addresses(host: Host) -> Iterator[Notice]:
     site = host.addresses.status()
     wifi = host.addresses.wifi
+    of_main_address = Urgency.STOPS_SENDING if host.roster.members else Urgency.WARNING
     if not site.origin:
-        yield Notice(NO_ADDRESS[0], N_("Hosting"), paths.HOSTING)
+        yield Notice("site", of_main_address, _UNREACHABLE, NO_ADDRESS[0], _TO_HOSTING)
     elif site.error and not host.addresses.is_usable and site.origin != wifi.origin:
-        yield Notice(site.error.message, N_("Hosting"), paths.HOSTING)
-    if warning := untried_warning(host):
-        yield Notice(warning.message, N_("Try the address"), f"{paths.ANYWHERE}#proof")
-    if (error := wifi.status().error) and (site.origin == wifi.origin or wifi.state != "away"):
-        yield Notice(error.message, _WIFI_LABELS.get(wifi.state, N_("Hosting")), paths.WIFI)
+        yield Notice("site", of_main_address, _UNREACHABLE, site.error.message, _TO_HOSTING)
+    if error := wifi.status().error:
+        has_moved = wifi.state == "moved"
+        button = Button(N_("Get a new poster and sign-in links"), paths.WIFI)
+        if not has_moved:
+            button = _CHECK_WIFI
+        if site.origin == wifi.origin:
+            yield Notice("site", of_main_address, _UNREACHABLE, error.message, button, icon="wifi")
+        elif wifi.state != "away":
+            title = N_("The Wi-Fi address does not work")
+            yield Notice("wifi", Urgency.WARNING, title, error.message, button, icon="wifi")
     if warning := wifi.warning():
-        yield Notice(warning.message, _WIFI_LABELS["unknown"], paths.WIFI)
-    if site.is_open and _has_stranded_members(host):
-        text = N_("Some neighbours' phones know only an address that no longer leads here.")
-        yield Notice(text, _WIFI_LABELS["moved"], paths.PHONES)
-    if warning := seats_warning(host):
-        yield Notice(warning.message, N_("Hosting"), paths.HOSTING)
-    if not host.has_disk_space():
-        yield Notice(DISK_FULL, N_("Hosting"), paths.HOSTING)
-    if warning := host.roster.files.warning():
-        yield Notice(warning.message, N_("Settings"), "/settings#files")
-    if any(open_request(each.folder, each.record) for each in host.roster.all()):
-        text = N_("A neighbour asks to see their recovery words on this screen.")
-        yield Notice(text, N_("Recovery words"), paths.WORDS)
-    if any(asks_to_delete(each.service) for each in host.roster.all()):
-        text = N_("A neighbour who is moving away waits for you to confirm.")
-        yield Notice(text, N_("Members"), f"{paths.HOSTING}#members")
+        title = N_("Lichen cannot recognise this Wi-Fi")
+        yield Notice("wifi", Urgency.WARNING, title, warning.message, _CHECK_WIFI, icon="wifi")
+    if warning := untried_warning(host):
+        title = N_("Check your new address")
+        button = Button(N_("Try the address"), f"{paths.ANYWHERE}#proof")
+        yield Notice("untried", Urgency.WARNING, title, warning.message, button, icon="network")
+    if site.is_open:
+        yield from _about_phones_left_behind(host)
 
 
-def _poster_notices(service: Service) -> Iterator[Notice]:
-    for circle, warning in poster_warnings(Host.of(service)):
-        yield Notice(warning.message, N_("Poster"), f"/circles/{segment_of(circle)}/poster")
+def _about_phones_left_behind(host: Host) -> Iterator[Notice]:
+    """Yield a notice if phones know only an address that can no longer bring them to the main one.
+
+    The Wi-Fi address stops doing that after a while, but goes on serving those phones.
+    """
+    known_hosts = {each.record.former_host for each in host.roster.all() if each.needs_address}
+    left_at = known_hosts - {""} - set(map(host_of, host.awaited_origins()))
+    open_hosts = {host_of(site.origin) for site in host.addresses.others() if site.is_open}
+    button = Button(N_("Sign phones in again"), paths.PHONES)
+    if left_at - open_hosts:
+        title = N_("Some neighbours' phones know only an address that no longer leads here.")
+        yield Notice("phones", Urgency.STOPS_SENDING, title, button=button, icon="phone")
+    elif left_at:
+        title = N_("Some neighbours' phones work only on this Wi-Fi")
+        text = N_("Sign them in at your new address, and they work from anywhere.")
+        yield Notice("phones", Urgency.WARNING, title, text, button, icon="phone")
 
 
-def _backup_notices(service: Service) -> Iterator[Notice]:
+def _about_backups(host: Host) -> Iterator[Notice]:
     """Yield a failure at once, and a missing backup once there is a member to lose."""
-    problem = backup_problem(service)
-    if problem and (problem.is_failure or Host.of(service).roster.members):
-        yield Notice(problem.error.message, N_("Automatic backups"), BACKUPS_PATH)
+    button = Button(N_("Back up"), BACKUPS_PATH)
+    if failure := BackupFailure.of(host.service).current():
+        yield Notice("backups", Urgency.LOSES_DATA, NOT_BACKED_UP, failure.message, button, "save")
+    elif host.roster.members and (problem := backup_problem(host.service)):
+        title = N_("Back up this computer")
+        yield Notice("backups", Urgency.WARNING, title, problem.error.message, button, "save")
 
 
-def _has_stranded_members(host: Host) -> bool:
-    """Return whether somebody's phones know only an address that cannot carry them over."""
-    carrying = set(map(host_of, host.awaited_origins()))
-    known = {each.record.former_host for each in host.roster.all() if each.needs_address}
-    return bool(known - carrying - {""})
+def _about_disk(host: Host) -> Iterator[Notice]:
+    if not host.has_disk_space():
+        yield Notice("members-disk", Urgency.STOPS_SENDING, DISK_FULL, button=_TO_HOSTING)
+    if warning := host.roster.files.warning():
+        title = N_("Allow more space for files")
+        button = Button(N_("Settings"), "/settings#files")
+        yield Notice("files", Urgency.WARNING, title, warning.message, button, icon="image")
+
+
+def _about_members(host: Host) -> Iterator[Notice]:
+    members = host.roster.all()
+    if any(open_request(member.folder, member.record) for member in members):
+        title = N_("A neighbour asks to see their recovery words on this screen.")
+        button = Button(N_("Recovery words"), paths.WORDS)
+        yield Notice("words-request", Urgency.CANNOT_WAIT, title, button=button, icon="key")
+    if any(asks_to_delete(member.service) for member in members):
+        title = N_("A neighbour who is moving away waits for you to confirm.")
+        button = Button(N_("Members"), f"{paths.HOSTING}#members")
+        yield Notice("moving-away", Urgency.CANNOT_WAIT, title, button=button, icon="home")
+
+
+def _about_posters(host: Host) -> Iterator[Notice]:
+    for circle_id, warning in poster_warnings(host):
+        segment = segment_of(circle_id)
+        button = Button(N_("Poster"), f"/circles/{segment}/poster", is_everyday=True)
+        yield Notice(f"poster-{segment}", Urgency.WARNING, warning.message, button=button)

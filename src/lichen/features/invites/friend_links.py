@@ -10,7 +10,7 @@ that seed, so it only lets a newcomer make a request, which the owner confirms o
 import asyncio
 import os
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from secrets import token_hex
 from typing import Literal
@@ -20,7 +20,6 @@ from msgspec.structs import replace
 
 from lichen.api.requests import WithSecrets
 from lichen.features.invites.own_requests import own_requests
-from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.rooms import tunnel_address
@@ -28,6 +27,8 @@ from lichen.feed.short_links import code_of, commitment_to, parse_code
 from lichen.gossip.events import InvitesChanged
 from lichen.node.consent import require_consent
 from lichen.node.errors import ApiError, from_store_error, store_errors
+from lichen.node.interface.home_page import is_home
+from lichen.node.interface.notices import Button, Notice, Urgency
 from lichen.node.interface.page import OwnVisit
 from lichen.node.invites.guests import Guests, Options
 from lichen.node.invites.pending_circles import FRIEND_LINKS
@@ -421,8 +422,10 @@ def request_notice(context: Context, links: FriendLinks, words: Words) -> str | 
     return None
 
 
-def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
-    """Return the notice of ``request_notice``, except for a client that is signed out."""
-    service = visit.service
-    notice = request_notice(service.context, FriendLinks.of(service), visit.words)
-    return {"asking": notice if path else None}
+def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
+    """Yield ``request_notice`` for Home. Other pages get it from the watch ``web.asking``."""
+    if not is_home(visit, path):
+        return
+    if title := request_notice(visit.service.context, FriendLinks.of(visit.service), visit.words):
+        button = Button(N_("Open"), "/network/requests", is_everyday=True)
+        yield Notice("asking", Urgency.CANNOT_WAIT, title, button=button, icon="ticket")

@@ -17,9 +17,9 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.features.recovery.wording import last_backup
-from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, parse_error, store_errors
 from lichen.node.interface.home_page import is_home
+from lichen.node.interface.notices import Button, Notice, Urgency
 from lichen.node.interface.page import OwnVisit
 from lichen.node.later import later
 from lichen.node.logs import log
@@ -436,10 +436,14 @@ class Backups(Part):
         self._context.store.local.set_setting(SETTING, to_json(schedule))
 
 
-def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
-    """Return whether to remind the owner of an overdue backup, which only Home does."""
-    is_shown = not visit.device and is_home(visit, path)
-    return {"has_backup_reminder": is_shown and Backups.of(visit.service).needs_reminder()}
+def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
+    """Yield the reminder of an overdue backup, which only Home on the computer has."""
+    backups = Backups.of(visit.service)
+    if not visit.device and is_home(visit, path) and backups.needs_reminder():
+        problem = backups.status().problem
+        button = Button(N_("Back up"), "/recovery/backups")
+        text = problem.message if problem else ""
+        yield Notice("backups", Urgency.WARNING, OVERDUE, text, button, icon="save")
 
 
 def _local_day(at_s: float) -> float:

@@ -13,6 +13,7 @@ from lichen.node.errors import store_errors
 from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.date_polls import DatePoll
 from lichen.node.interface.hooks import ActivityItem, AgendaItem, ChatItem, Composer, Duty
+from lichen.node.interface.notices import Notice
 from lichen.node.interface.page import Page, Shown, Visit, Watch
 from lichen.node.interface.peer import Peer
 from lichen.node.interface.readers import ReaderCheck
@@ -366,6 +367,8 @@ class App(msgspec.Struct, frozen=True):
 
     It is called again after an ``ApiError`` or a restart, so it must sign only what is left.
     """
+    notices: Callable[[Visit], Awaitable[Sequence[Notice]]] | None = None
+    """Returns what the owner should attend to. Home shows the gravest, and a checklist the rest."""
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""

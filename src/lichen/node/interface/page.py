@@ -14,6 +14,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
+    from lichen.node.interface.notices import Notice
     from lichen.node.interface.peer import Peer
     from lichen.node.runtime.service import Service
     from lichen.words import Words
@@ -64,6 +65,8 @@ class OwnVisit(Visit, frozen=True, kw_only=True):
     """The visit that Lichen's own pages get."""
 
     service: "Service"
+    site_notices: Callable[["OwnVisit", str], Awaitable[list["Notice"]]] | None = None
+    """Returns the notices that a host's site has for its member on the page at a path."""
 
     def for_app(self, app: str) -> Visit:
         """Return the visit as the pages of an app get it."""

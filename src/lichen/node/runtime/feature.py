@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Literal, NamedTuple, Self, cast
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from lichen.feed.canonical import JsonValue
     from lichen.feed.identity import Identity
     from lichen.feed.message import MsgId
     from lichen.node.interface.app import Method
     from lichen.node.interface.hooks import Duty
+    from lichen.node.interface.notices import Notice
     from lichen.node.interface.page import OwnVisit, Page, Watch
     from lichen.node.runtime import feature_hooks as hooks
     from lichen.node.runtime.keyring import Keyring
@@ -123,8 +123,8 @@ class Feature(NamedTuple):
     health: Callable[["Service"], Sequence["hooks.HealthProblem"]] | None = None
     """Returns the member of the result of ``lichen.health`` that has the feature's name."""
     checks: Sequence[Check] = ()
-    notices: Callable[["OwnVisit", str], Mapping[str, "JsonValue"]] | None = None
-    """Returns what the page at a path says above its content, as members of ``frame.state``."""
+    notices: Callable[["OwnVisit", str], Iterable["Notice"]] | None = None
+    """Returns the notices of the page at a path: all on Home, elsewhere only what belongs there."""
     broadcast: Callable[["Service"], "hooks.Broadcast"] | None = None
     backup: BackupPart | None = None
     hosted_site: Callable[["Service"], "hooks.HostedSite"] | None = None

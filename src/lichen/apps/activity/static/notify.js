@@ -64,4 +64,9 @@ document.getElementById("notify")?.addEventListener("click", async () => {
 if (owner && window.Notification?.permission === "granted") import("./push_renewal.js").catch(() => null);
 
 showState();
+// Home replaces its line of notices when they change.
+const page = document.getElementById("page");
+if (document.getElementById("notice-line")) {
+  new MutationObserver(showState).observe(page, { childList: true, subtree: true });
+}
 setInterval(askInTurn, ASK_MS);

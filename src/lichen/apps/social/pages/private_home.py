@@ -1,13 +1,12 @@
 """Home while the public network is off: the page of a circle, or the way into one."""
 
 from lichen.appkit.home import home_page
-from lichen.apps.social.pages.tips import next_tip
 from lichen.sdk import JsonValue
 from lichen.sdk.web import Answer, Shown, Visit, digest_of, faces_in, home_parts
 
 
 async def show_private_home(visit: Visit) -> Answer:
-    """Show an app's ``home_page``, with the sections of all apps and a tip in it."""
+    """Show an app's ``home_page``, with the sections of all apps in it."""
     parts = await home_parts(visit)
     page = await home_page(visit) or Shown("social/private_home.html")
     faces = await visit.peer.faces(faces_in(parts))
@@ -17,7 +16,6 @@ async def show_private_home(visit: Visit) -> Answer:
         **page.data,
         "home_parts": parts,
         "home_version": _version_of(parts),
-        "tip": await next_tip(visit),
         "faces": faces,
     }
     return Shown(page.template, data, is_private=True, template_only=page.template_only)

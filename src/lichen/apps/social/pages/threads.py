@@ -10,7 +10,6 @@ from lichen.apps.social.home import subscribe
 from lichen.apps.social.pages.composer import composer_of
 from lichen.apps.social.pages.private_home import show_private_home
 from lichen.apps.social.pages.reactions import reactions_on, show_reactions
-from lichen.apps.social.pages.tips import next_tip
 from lichen.apps.social.pages.undo import held_posts
 from lichen.apps.social.queries import cards, channels, threads, timeline
 from lichen.apps.social.queries.entries import Hidden, Item, causes_of, named_by
@@ -75,7 +74,6 @@ async def show_home(visit: Visit) -> Answer:
             "parts": parts,
             "parts_version": _version_of(parts),
             "is_quiet": all(part.data.get("is_quiet") for part in parts),
-            "tip": await next_tip(visit) if is_top else None,
         }
     return Shown("social/home.html", data, is_private=bool(parts))
 

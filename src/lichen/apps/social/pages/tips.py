@@ -13,7 +13,7 @@ import msgspec
 
 from lichen.people.faces import faces
 from lichen.sdk import ApiError, LogPage, Peer, network_of
-from lichen.sdk.web import Answer, Moved, Visit, read_entry, segment_of
+from lichen.sdk.web import Answer, Button, Moved, Notice, Urgency, Visit, read_entry, segment_of
 from lichen.words import N_
 
 HELD_LINK = "held-link"
@@ -82,6 +82,46 @@ PUBLIC = (MEET, NAME, PICTURE)
 """These lead to public messages."""
 URGENT = (LINK, WORDS)
 """These do not wait for ``PAUSE_S``."""
+_WARNINGS = {tip.name for tip in (LINK, WORDS, HOSTED_WORDS, BEEPS)}
+"""The names of the tips that something depends on. The others are advice."""
+
+
+async def tip_notices(visit: Visit) -> list[Notice]:
+    """Return the tip that is due as a notice, or nothing."""
+    tip = await next_tip(visit)
+    if tip is None:
+        return []
+    if tip.name == BEEPS.name:
+        return [_beeps_question()]
+    label = N_("Dismiss") if tip.can_end else N_("Later")
+    is_in_browser = tip.name == NOTIFY.name and not visit.device
+    browser_states = "off" if visit.has_public_network else "off unable denied"
+    notice = Notice(
+        "tip",
+        Urgency.WARNING if tip.name in _WARNINGS else Urgency.ADVICE,
+        tip.text,
+        button=Button(N_("Open"), tip.path, is_everyday=True),
+        icon=tip.icon,
+        dismissal=Button(label, "/welcome/tip", (("tip", tip.name),), is_everyday=True),
+        version=tip.name,
+        browser_states=browser_states if is_in_browser else "",
+    )
+    return [notice]
+
+
+def _beeps_question() -> Notice:
+    def answer(label: str, choice: str) -> Button:
+        return Button(label, "/network/lan", (("lan", choice), ("back", "/")))
+
+    return Notice(
+        "beeps",
+        Urgency.WARNING,
+        BEEPS.text,
+        N_("Others notice Lichen, but not whose it is."),
+        answer(N_("Let them find me"), "circles"),
+        icon=BEEPS.icon,
+        dismissal=answer(N_("Stay hidden"), "listen"),
+    )
 
 
 async def next_tip(visit: Visit) -> Tip | None:

@@ -5,8 +5,7 @@ from lichen.features.hosting import paths
 from lichen.features.hosting.pages import addresses, phones, question, settings, words
 from lichen.features.hosting.relocation import pages as relocation
 from lichen.features.hosting.standby import pages as standby
-from lichen.node.interface.page import Watch, everyday
-from lichen.node.later import later
+from lichen.node.interface.page import Watch
 
 PATH = paths.HOSTING
 PAGES = (
@@ -20,8 +19,4 @@ PAGES = (
     *standby.PAGES,
 )
 PRIVATE_PAGES = tuple(dict.fromkeys(page.path for page in PAGES))
-_watch_failure = later("lichen.features.hosting.notices:watch_failure")  # most peers host nobody
-WATCHES = (
-    Watch("web.proof", addresses.watch_proof, is_polled=True),
-    *everyday(Watch("web.backup_failure", _watch_failure, ignores_chat=True)),
-)
+WATCHES = (Watch("web.proof", addresses.watch_proof, is_polled=True),)

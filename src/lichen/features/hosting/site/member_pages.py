@@ -18,18 +18,17 @@ from lichen.features.devices.listener.application import COOKIE_AGE_S
 from lichen.features.hosting import limits, paths
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member, member_apps
+from lichen.features.hosting.site.member_notices import REFUSAL_WATCH, member_notices
 from lichen.features.hosting.site.offline_page import show_offline
 from lichen.features.hosting.site.pairing_notices import unseen
 from lichen.features.hosting.site.sessions import COOKIE
-from lichen.features.hosting.standby.notices import notices_at
-from lichen.features.hosting.standby.successors import Replacement, find_replacement
+from lichen.features.hosting.standby.successors import replacement_of
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.app import App
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, Watch, everyday
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.devices import Device
 from lichen.node.runtime.service import Service
-from lichen.node.signing.rules import Reason
 from lichen.program.web_app import WEB_APP
 from lichen.store.errors import StoreError
 from lichen.web.application import PAGE_OWNER, PageServer, Site
@@ -45,11 +44,13 @@ OWN_PAGES = frozenset(
     | {"/settings/me"}
     | {"/face/{feed}.svg", "/blob/{blob}", "/files", "/network/connect", "/network/requests"}
     | {"/circles/{circle}/poster", "/circles/{circle}/poster/print"}
+    | {"/checklist"}
     | {"/circles/{circle}/poster/code.svg", "/circles/{circle}/requests", "/circles/{circle}/sites"}
 )
 OWN_WATCHES = frozenset(
     {"web.state", "web.folding", "web.publishing", "web.route", "web.sync", "web.files"}
     | {"web.copies", "web.waiting", "web.admission", "web.requests", "web.asking", "web.catch_up"}
+    | {"web.notices"}
 )
 """What members get of the web app and the features. Of their apps, they get what devices get."""
 FURTHER_PAGES = frozenset({"/people/{feed}/move"})
@@ -95,7 +96,7 @@ class MemberPages(PageServer):
         self._member = member
         self._service = service
         own, *others = served_apps(host.service)
-        watches = [*own.watches, *everyday(Watch("web.member_refusal", self._watch_refusal))]
+        watches = [*own.watches, *everyday(Watch(REFUSAL_WATCH, self._watch_refusal))]
         apps = [replace(own, watches=watches), *others]
         live = Live(service, apps)
         frames = FrameBuilder(service, Places(apps, live))
@@ -112,7 +113,7 @@ class MemberPages(PageServer):
     async def _watch_refusal(self, visit: OwnVisit) -> JsonValue:
         """Return why the member cannot write, or null once they can."""
         refusal = self._member.notice()
-        return {"text": " ".join(refusal.translate(visit.words))} if refusal else None
+        return {"text": visit.words.translate(refusal.message)} if refusal else None
 
     def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[BaseRoute]:
         offline = replace(OFFLINE_PAGE, function=partial(show_offline, self._host, self._member))
@@ -124,33 +125,27 @@ class MemberPages(PageServer):
     ) -> Response:
         if isinstance(answer, Shown):
             others = self._others_on(request)
-            replacement = await asyncio.to_thread(self._find_replacement)
-            successor = await asyncio.to_thread(self._find_successor, others) if replacement else ""
-            notices = {
-                "hosting_ends_s": self._host.terms.ends_s,
-                "member_refusal": self._member.notice(),
-                "is_left_alone": self._member.reason() is Reason.LEFT_ALONE,
-                "onward": self._host.addresses.onward(visit.origin),
-                "knows_onward": visit.device_id in self._member.record.carried,
-                "shared_by": self._member.record.name if others else "",
-                "replacement": replacement,
-                "successor": successor,
-                "added_browsers": unseen(self._member, self._session_of(request))
-                if request
-                else {},
-                "main_origin": self._host.addresses.origin,
-                "standby_notices": notices_at(visit, request.url.path) if request else [],
+            about_browser: dict[str, object] = {
+                "shared_by": self._member.record.name if others else ""
             }
-            answer = replace(answer, data={**notices, **answer.data})
+            if request is not None and request.url.path == "/account":
+                about_browser |= await asyncio.to_thread(self._explain_notices, request, others)
+            answer = replace(answer, data={**about_browser, **answer.data})
         response = await super()._show(answer, visit, request)
         if isinstance(answer, Shown):
             name_owner_in_forms(response, self._member)
         return response
 
-    def _find_replacement(self) -> Replacement | None:
-        with suppress(StoreError):  # the page says that the views are being rebuilt
-            return find_replacement(self._service.peer_for("").circles, self._member.record.feed)
-        return None
+    def _explain_notices(self, request: Request, others: Sequence[Member]) -> dict[str, object]:
+        """Return what the account's page says about the notices that lead to it. Blocks."""
+        replacement = replacement_of(self._service, self._member.record.feed)
+        session = self._member.sessions.id_of(self._session_of(request))
+        return {
+            "replacement": replacement,
+            "successor": self._find_successor(others) if replacement else "",
+            "main_origin": self._host.addresses.origin,
+            "added_browsers": unseen(self._member, session),
+        }
 
     def _find_successor(self, others: Sequence[Member]) -> str:
         """Return the id of the one among some members who has this one's place, or ""."""
@@ -195,6 +190,8 @@ class MemberPages(PageServer):
             origin=origin,
             feed_url=lambda path: origin + path,
             device=device.name if device else "?",
+            device_id=device.id if device else "",
+            site_notices=partial(member_notices, self._host, self._member),
         )
 
     async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:

@@ -14,6 +14,8 @@ from lichen.features.hosting.records import AddedBrowser
 from lichen.features.hosting.site.sessions import sessions_of_browser
 from lichen.words import N_
 
+ADDED = N_("A phone or browser was added to your account.")
+
 
 def announce(
     member: Member, name: str, session: str, *, is_paired: bool = True, has_words: bool = False
@@ -28,13 +30,11 @@ def announce(
     added = _seen_by(AddedBrowser(session, name, time.time(), has_words=has_words), session)
     member.change(added_browsers=(*earlier, added)[-limits.ADDED_NOTICES_MAX :])
     if member.service is not None:
-        sentence = N_("A phone or browser was added to your account.")
-        member.service.peer_for("").push.announce(sentence, "/account#sessions", f"added-{session}")
+        member.service.peer_for("").push.announce(ADDED, "/account#sessions", f"added-{session}")
 
 
-def unseen(member: Member, cookie: str) -> dict[AddedBrowser, bool]:
-    """Return the notices for the browser with a cookie, and whether each added one is signed in."""
-    session = member.sessions.id_of(cookie)
+def unseen(member: Member, session: str) -> dict[AddedBrowser, bool]:
+    """Return the notices for a session's id, and whether each added browser is signed in."""
     untold = [each for each in _recent(member) if not _has_seen(member, session, each)]
     began_s = {each.id: each.paired_at for each in member.sessions.all()} if untold else {}
     return {

@@ -3,14 +3,16 @@
 A steward is told that everything lies on one computer, a standby that they lack a site or that the
 host is silent, and any member that they are cut off. A host is told that the Wi-Fi is not enough.
 
-Home says each once, until it is put away, and names nobody, since browsers cache it.
+They name nobody, since browsers cache Home. Those that are only warnings can be dismissed.
 """
 
 import asyncio
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 from urllib.parse import urlencode
+
+from msgspec.structs import replace
 
 from lichen.features.hosting import limits, paths
 from lichen.features.sites.isolation import isolations
@@ -20,6 +22,8 @@ from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 from lichen.feed.sites import dialled_sites
 from lichen.node.errors import store_errors
+from lichen.node.interface.home_page import is_home
+from lichen.node.interface.notices import Button, Notice, Urgency
 from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import segment_of
 from lichen.node.later import later
@@ -36,34 +40,31 @@ SETTING = "standby-notices"
 """The keys of the notices that are put away."""
 TAKEN_OVER = "taken-over"
 """The setting that says, with a circle's id, that the owner has taken it over."""
+_NOT_CONNECTED = N_("The host's computer is not connected.")
 
 
-class _Notice(NamedTuple):
-    """A sentence, and the link to the page that helps."""
-
-    text: str
-    label: str
-    path: str
-    key: str = ""
-    """With a key, it can be put away. The key changes when there is news, and reveals nothing."""
-    is_hint: bool = False
-    """It takes one line, since nothing may be wrong."""
-
-
-def notices_at(visit: OwnVisit, path: str) -> list[JsonValue]:
-    """Return the translated notices of the page at a path."""
-    translate = visit.words.translate
-    return [
-        {**each._asdict(), "text": translate(each.text), "label": translate(each.label)}
-        for each in _find(visit, path)
-    ]
+def notices_at(visit: OwnVisit, path: str) -> list[Notice]:
+    """Return the notices of the page at a path."""
+    with suppress(StoreError):  # the page says that the views are being rebuilt
+        if is_home(visit, path):
+            dismissed = _dismissed_keys(visit)
+            return [notice for notice in _on_home(visit) if notice.version not in dismissed]
+        if path in ("/recovery/progress", "/publishing"):
+            return [*_cut_off(visit)]
+        if path.startswith("/circles/"):
+            return [*_in_circle(visit, path)]
+    return []
 
 
 async def put_away(visit: OwnVisit, key: str) -> None:
-    """Put a notice of Home away, and forget those that have ended. Raises ApiError."""
-    hidden = {key, *_hidden(visit)}
+    """Dismiss a notice of Home, and forget those that have ended. Raises ApiError."""
+    dismissed = {key, *_dismissed_keys(visit)}
     with store_errors():
-        keys: list[JsonValue] = [each.key for each in _on_home(visit) if each.key in hidden]
+        keys: list[JsonValue] = [
+            notice.version
+            for notice in _on_home(visit)
+            if notice.dismissal and notice.version in dismissed
+        ]
         await asyncio.wrap_future(visit.service.store.local.set_setting(SETTING, keys))
 
 
@@ -77,83 +78,79 @@ def streets_to_take(visit: OwnVisit) -> list[Circle]:
     return [each for each in visit.peer.circles.joined() if _other_hosts(visit, each)]
 
 
-def _find(visit: OwnVisit, path: str) -> list[_Notice]:
-    with suppress(StoreError):  # the page says that the views are being rebuilt
-        if path == "/":
-            shown = [each for each in _on_home(visit) if each.key not in _hidden(visit)]
-            if not visit.has_public_network:  # then Home is the page of a circle too
-                offered = {each.path for each in shown}
-                shown += [each for each in _in_circle(visit, path) if each.path not in offered]
-            return shown
-        if path in ("/recovery/progress", "/publishing"):
-            return [*_cut_off(visit)]
-        if path.startswith("/circles/"):
-            return [*_in_circle(visit, path)]
-    return []
+def _cut_off(visit: OwnVisit) -> Iterator[Notice]:
+    for isolation in isolations(visit.service):
+        error = isolation.error
+        segment = segment_of(isolation.circle)
+        hint = error.hint
+        button = Button(N_("Who offers a site"), f"/circles/{segment}/sites", is_everyday=True)
+        if isolation.origin:
+            query = urlencode({"address": isolation.origin, "back": "/circles"})
+            hint = ""
+            button = Button(N_("I have left that host"), f"/network/connect?{query}")
+        name = f"cut-off-{segment}"
+        yield Notice(name, Urgency.STOPS_SENDING, error.message, hint, button, icon="offline")
 
 
-def _cut_off(visit: OwnVisit) -> Iterator[_Notice]:
-    for each in isolations(visit.service):
-        error = each.error
-        if each.origin:
-            path = f"/network/connect?{urlencode({'address': each.origin, 'back': '/circles'})}"
-            yield _Notice(error.message, N_("I have left that host"), path)
-        else:
-            text = Phrase("{first} {second}", {"first": error.message, "second": error.hint})
-            path = f"/circles/{segment_of(each.circle)}/sites"
-            key = _key(visit, each.circle, error.slug, each.since_s)
-            yield _Notice(text, N_("Who offers a site"), path, key)
-
-
-def _on_home(visit: OwnVisit) -> Iterator[_Notice]:
+def _on_home(visit: OwnVisit) -> Iterator[Notice]:
     yield from _cut_off(visit)
-    if visit.service.home.is_host and Host.of(visit.service).needs_public_address:
-        yield _first_evening(visit)
     for circle in visit.peer.circles.joined():
-        if _lacks_site(visit, circle):
-            yield _open_site(visit, circle)
-        elif _was_site_left_behind(visit, circle):
-            yield _offer_again(visit, circle)
-        if len(circle.members) > 1 and _is_at_risk(visit, circle):
-            yield _one_computer(circle)._replace(key=_key(visit, circle.id, circle.deputy))
         for host in _absent_hosts(visit, circle):
             heard_s = _heard_s(visit, circle, host)
             if heard_s and visit.now - heard_s > limits.SILENT_S_MIN:
-                text = N_(
+                title = N_(
                     "Nothing has arrived from your street's host since {time}.",
                     time=visit.words.moment(heard_s),
                 )
-                yield _way_on(circle, text)._replace(key=_key(visit, circle.id, heard_s))
+                yield _dismissible(_absent_host(circle, title), _key(visit, circle.id, heard_s))
+            # Without the public network, Home is the page of the circle too.
+            if not (visit.has_public_network or visit.device):
+                yield _absent_host(circle, _NOT_CONNECTED)
+        if _lacks_site(visit, circle):
+            yield _dismissible(_open_site(visit, circle), _key(visit, circle.id, "site"))
+        elif _was_site_left_behind(visit, circle):
+            yield _dismissible(_offer_again(circle), _key(visit, circle.id, "site"))
+        if len(circle.members) > 1 and _is_at_risk(visit, circle):
+            yield _dismissible(_one_computer(circle), _key(visit, circle.id, circle.deputy))
+    if visit.service.home.is_host and Host.of(visit.service).needs_public_address:
+        yield _dismissible(_only_wifi(), _key(visit, "wifi"))
 
 
-def _in_circle(visit: OwnVisit, path: str) -> Iterator[_Notice]:
+def _in_circle(visit: OwnVisit, path: str) -> Iterator[Notice]:
     for circle in visit.peer.circles.joined():
         own_path = f"/circles/{segment_of(circle.id)}"
-        if path in ("/", own_path) and _absent_hosts(visit, circle):
-            text = N_("The host's computer is not connected.")
-            yield _way_on(circle, text)._replace(is_hint=True)
+        if path == own_path and not visit.device and _absent_hosts(visit, circle):
+            yield replace(_absent_host(circle, _NOT_CONNECTED), urgency=Urgency.ADVICE)
         # Naming a deputy leads to the list of members.
         if path == f"{own_path}/minutes" and circle.deputy and _is_at_risk(visit, circle):
-            yield _one_computer(circle)._replace(path="")
+            yield replace(_one_computer(circle), button=None)
 
 
-def _first_evening(visit: OwnVisit) -> _Notice:
-    text = N_("The Wi-Fi address is for the first evening. From home, neighbours cannot reach it.")
-    label = N_("Get an address that works anywhere")
-    return _Notice(text, label, paths.ANYWHERE, _key(visit, "wifi"))
+def _dismissible(notice: Notice, key: str) -> Notice:
+    """Return a notice with a button that dismisses it until its key changes."""
+    dismissal = Button(N_("Dismiss"), paths.PUT_AWAY, (("key", key),), is_everyday=True)
+    return replace(notice, dismissal=dismissal, version=key)
 
 
-def _one_computer(circle: Circle) -> _Notice:
+def _only_wifi() -> Notice:
+    title = N_("Get an address that works anywhere")
+    text = N_("Your neighbours' phones reach you only on this Wi-Fi.")
+    button = Button(N_("Set up"), paths.ANYWHERE)
+    return Notice("only-wifi", Urgency.WARNING, title, text, button, icon="wifi")
+
+
+def _one_computer(circle: Circle) -> Notice:
     text = N_(
-        "Your street depends on one computer. Name a deputy who has a computer of their own, so "
-        "that somebody can take over if it is lost."
+        "Your street depends on one computer. Choose somebody with their own, who can take over."
     )
     if circle.deputy is not None:
         text = N_(
             "Your deputy's Lichen runs on the same computer as yours, so nobody can take over if "
             "it is lost. Name a deputy who has a computer of their own."
         )
-    return _Notice(text, N_("Members and minutes"), f"/circles/{segment_of(circle.id)}/minutes")
+    segment = segment_of(circle.id)
+    button = Button(N_("Choose"), f"/circles/{segment}/minutes", is_everyday=True)
+    return Notice(f"deputy-{segment}", Urgency.WARNING, N_("Name a deputy"), text, button, "people")
 
 
 def _lacks_site(visit: OwnVisit, circle: Circle) -> bool:
@@ -162,7 +159,7 @@ def _lacks_site(visit: OwnVisit, circle: Circle) -> bool:
     return len(sites) == 1 and visit.peer.id not in sites and bool(_other_hosts(visit, circle))
 
 
-def _open_site(visit: OwnVisit, circle: Circle) -> _Notice:
+def _open_site(visit: OwnVisit, circle: Circle) -> Notice:
     text = N_(
         "You are your street's standby. Offer a site of your own, so that your neighbours' "
         "computers can meet there while the host is off."
@@ -173,7 +170,12 @@ def _open_site(visit: OwnVisit, circle: Circle) -> _Notice:
     segment = segment_of(circle.id)
     is_host = visit.service.home.is_host
     path = f"/circles/{segment}/poster" if is_host else f"{paths.ANYWHERE}?circle={segment}"
-    return _Notice(text, N_("Offer a site"), path, _key(visit, circle.id, "site"))
+    return _offer_site(circle, text, Button(N_("Set up"), path, is_everyday=is_host))
+
+
+def _offer_site(circle: Circle, text: str, button: Button) -> Notice:
+    name = f"site-{segment_of(circle.id)}"
+    return Notice(name, Urgency.WARNING, N_("Offer a site"), text, button, icon="network")
 
 
 def _was_site_left_behind(visit: OwnVisit, circle: Circle) -> bool:
@@ -188,18 +190,20 @@ def _was_site_left_behind(visit: OwnVisit, circle: Circle) -> bool:
     )
 
 
-def _offer_again(visit: OwnVisit, circle: Circle) -> _Notice:
+def _offer_again(circle: Circle) -> Notice:
     text = N_(
         "Your circle has moved, and no longer names your site. Offer it again, so that your "
         "neighbours' computers can meet there."
     )
     path = f"/circles/{segment_of(circle.id)}/poster"
-    return _Notice(text, N_("Offer a site"), path, _key(visit, circle.id, "site"))
+    return _offer_site(circle, text, Button(N_("Set up"), path, is_everyday=True))
 
 
-def _way_on(circle: Circle, text: str) -> _Notice:
-    path = f"{paths.TAKE_OVER}?circle={segment_of(circle.id)}"
-    return _Notice(text, N_("If it is gone for good, take the street over"), path)
+def _absent_host(circle: Circle, title: str) -> Notice:
+    segment = segment_of(circle.id)
+    text = N_("If it is gone for good, you can take the street over.")
+    button = Button(N_("Take over"), f"{paths.TAKE_OVER}?circle={segment}")
+    return Notice(f"host-{segment}", Urgency.WARNING, title, text, button, icon="offline")
 
 
 def _is_at_risk(visit: OwnVisit, circle: Circle) -> bool:
@@ -238,10 +242,11 @@ def _heard_s(visit: OwnVisit, circle: Circle, host: FeedId) -> float:
 
 
 def _key(visit: OwnVisit, *parts: object) -> str:
+    """Return the key of a notice. It changes with the parts, and does not reveal them."""
     label = " ".join(map(str, ("lichen notice", *parts)))
     return visit.service.keyring.derive_keys(label.encode())[-1][:9].hex()
 
 
-def _hidden(visit: OwnVisit) -> list[str]:
+def _dismissed_keys(visit: OwnVisit) -> list[str]:
     keys = visit.service.store.local.setting(SETTING)
     return [*map(str, keys)] if isinstance(keys, list) else []

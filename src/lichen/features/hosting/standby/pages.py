@@ -36,7 +36,7 @@ async def take_over(visit: OwnVisit) -> Answer:
 
 
 async def put_away(visit: OwnVisit) -> Answer:
-    """Stop showing a notice on Home."""
+    """Dismiss a notice of Home."""
     await notices.put_away(visit, visit.form.get("key", ""))
     return Moved("/")
 

@@ -1,13 +1,16 @@
-"""Leads phones to where their street goes on. Both functions block."""
+"""Leads phones to where their street goes on. All functions block."""
 
 import hmac
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from typing import NamedTuple
 
 from lichen.feed.circles import Circle
 from lichen.feed.communities import Community
 from lichen.feed.message import FeedId
 from lichen.node.interface.circles import Circles
+from lichen.node.runtime.service import Service
+from lichen.store.errors import StoreError
 
 
 class Replacement(NamedTuple):
@@ -29,6 +32,13 @@ def find_replacement(circles: Circles, feed: FeedId) -> Replacement | None:
         community = circles.community(circle)
         if (key := community.replaced.get(feed)) is not None:
             return Replacement(community.latest.name, _site_of(community, key))
+    return None
+
+
+def replacement_of(service: Service, feed: FeedId) -> Replacement | None:
+    """Return ``find_replacement`` for a member's peer; None while its views are being rebuilt."""
+    with suppress(StoreError):
+        return find_replacement(service.peer_for("").circles, feed)
     return None
 
 

@@ -1,0 +1,1 @@
+"""Gathers the notices of a page, decides which interrupts, and lists the others."""
