@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from home_notices import told_on_home
 
 from lichen.api.client import OfflineClient
 from lichen.api.pause import SENTENCES
@@ -109,7 +110,7 @@ def test_pages_and_methods_agree_and_home_lists_the_duties(
         assert found["words"] in [each["words"] for each in await client.call("lichen.doctor")]
         welcome, home = (await site.get("/welcome")).text, await site.get("/")
         assert all(each in welcome for each in sentences)
-        assert "Close a question</a> · <bdi>A bench?" in home.text
+        assert "Close a question · A bench?" in await told_on_home(site)
         assert ("A secret" in home.text, home.headers["cache-control"]) == (True, "no-store")
         page = await site.get("/publishing")
         assert ("My last words" in page.text, page.headers["cache-control"]) == (True, "no-store")
@@ -129,7 +130,7 @@ def test_pages_and_methods_agree_and_home_lists_the_duties(
         await site.post("/publishing", {"last": last.previous})  # from an outdated page
         await says(site, "unconfirmed", DUTIES_WAIT)
         await site.post("/publishing", {"last": last.key})
-        assert "Close a question" not in (await site.get("/")).text
+        assert "Close a question" not in await told_on_home(site)
         assert "Nothing prevents you" in (await site.get("/publishing")).text
 
     visit(scene)

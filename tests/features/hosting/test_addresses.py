@@ -7,6 +7,7 @@ from pathlib import Path
 
 import httpx
 import pytest
+from home_notices import told_on_home
 from hosts import Phone, Street, text_of
 from ports import HOST, reserve_port
 from public_sites import own_address, visitor
@@ -18,6 +19,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+LEADS_NOWHERE = "know only an address that no longer leads here"
 
 
 @pytest.fixture
@@ -55,7 +57,7 @@ async def test_from_the_wifi_once(wifi: Street, address: SiteAddress) -> None:
 
     assert "Ask to join" in await thief.reads(wifi.link)
     assert str(thief.page.url) == wifi.link.replace(wifi.origin, public)
-    stays = await bea.http.get("/circles", headers={"referer": wifi.origin})
+    stays = await bea.http.get("/", headers={"referer": wifi.origin})
     assert "Mill Lane" in text_of(stays)
     assert "There is a new address" in text_of(stays)
 
@@ -101,14 +103,17 @@ async def test_from_the_wifi_only_in_time(
     assert "ask Ana for a sign-in link" in await bea.sends(action, **form)
     assert "Continue as Bea" in await bea.reads(wifi.link), "she must not join a second time"
     async with wifi.browser() as browser:
-        assert "new poster and sign-in links" in text_of(await browser.get("/"))
+        told = await told_on_home(browser)
+        assert "phones work only on this Wi-Fi" in told
+        assert LEADS_NOWHERE not in told, "she is using that address"
         closing = {"act": "close", "address": wifi.origin, "sure": "on"}
         await browser.post(paths.HOSTING, data=closing)
         with pytest.raises(httpx.TransportError):
             await bea.reads("/")
+        assert LEADS_NOWHERE in text_of(await browser.get("/"))
         assert "Bea" in text_of(await browser.get(paths.PHONES))
         await browser.post(paths.PHONES, data={"act": "done"})
-        assert "new poster and sign-in links" not in text_of(await browser.get("/"))
+        assert "neighbours' phones" not in await told_on_home(browser)
     assert (await wifi.ask(api.SignInMember("Bea"))).link.startswith(public)
 
 
@@ -198,7 +203,7 @@ async def test_an_ip_address_with_a_certificate(street: Street, tmp_path: Path) 
     with reserve_port() as port:
         origin = await street.move_to(own_address(tmp_path, HOST, port))
         async with visitor(origin) as browser:
-            assert "Never type your recovery words" in text_of(await browser.get("/"))
+            assert "Never type your recovery words" in await told_on_home(browser)
 
 
 async def test_not_now_lasts_some_days(

@@ -7,6 +7,7 @@ from contextlib import AsyncExitStack
 
 import httpx
 import pytest
+from home_notices import told_on_home
 from hosts import Street, text_of
 from ports import HOST, reserve_port
 from public_sites import visitor
@@ -20,7 +21,7 @@ pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 NAME = "mill-lane.tail1234.ts.net"
 OWN = {"host": NAME, "x-forwarded-for": "100.64.0.7"}
 OUTSIDE = {"host": NAME, "x-forwarded-for": "11.77.0.9", "tailscale-funnel-request": "?1"}
-FIRST_EVENING = "The Wi-Fi address is for the first evening"
+FIRST_EVENING = "Get an address that works anywhere"
 HTTP2_STREAMS = 256
 
 
@@ -44,11 +45,12 @@ async def poster_link(street: Street) -> str:
 async def test_home_says_that_the_wifi_is_not_enough(wifi: Street) -> None:
     await wifi.until(lambda: wifi.service.circle_feeds.needs.streets)  # the poster is indexed
     async with wifi.browser() as browser:
-        home = await browser.get("/")
-        (form,) = re.findall(rf"(?s){FIRST_EVENING}.*?</form>", home.text)
-        assert f'href="{paths.ANYWHERE}"' in form
-        (key,) = re.findall(r'name="key" value="(\w+)"', form)
-        assert FIRST_EVENING not in text_of(await browser.post(paths.PUT_AWAY, data={"key": key}))
+        assert FIRST_EVENING in await told_on_home(browser)
+        (row,) = re.findall(rf"(?s){FIRST_EVENING}.*?</li>", (await browser.get("/checklist")).text)
+        assert f'href="{paths.ANYWHERE}"' in row
+        (key,) = re.findall(r'name="key" value="(\w+)"', row)
+        await browser.post(paths.PUT_AWAY, data={"key": key})
+        assert FIRST_EVENING not in await told_on_home(browser)
 
 
 async def test_only_a_visit_through_funnel_moves_phones(
@@ -62,7 +64,7 @@ async def test_only_a_visit_through_funnel_moves_phones(
         assert "Waiting for your phone" in text_of(await browser.post(paths.ANYWHERE, data=form))
         assert "proves nothing" in text_of(await proxy.get(paths.PROOF, headers=OWN))
         assert "keep any earlier address" in text_of(await browser.get(paths.ANYWHERE))
-        home = text_of(await browser.get("/"))
+        home = await told_on_home(browser)
         assert "from outside yet" in home
         assert FIRST_EVENING not in home
 
@@ -80,7 +82,7 @@ async def test_only_a_visit_through_funnel_moves_phones(
         assert re.search(r'name="tickets" value="[^"]', phone.page.text)
     async with wifi.browser() as browser:
         assert "Reached from outside" in text_of(await browser.get(paths.ANYWHERE))
-        assert "from outside yet" not in text_of(await browser.get("/"))
+        assert "from outside yet" not in await told_on_home(browser)
 
     await wifi.restart()
     assert (await poster_link(wifi)).startswith(f"https://{NAME}/join/")

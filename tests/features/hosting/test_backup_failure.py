@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from home_notices import told_on_home
 from hosts import Street, text_of
 
 from lichen.api.requests.health import GetHealth
@@ -77,10 +78,10 @@ async def test_every_report_says_that_the_disk_is_gone(street: Street, tmp_path:
     host = street.service
     disk = Disk(host, tmp_path)
     async with street.browser() as browser:
-        assert "No backup" not in text_of(await browser.get("/"))
+        assert "No backup" not in await told_on_home(browser)
         await street.join("Bea")
         host.store.local.set_setting(CHECKED, host.keyring.id)
-        assert "No backup is on another disk" in text_of(await browser.get("/"))
+        assert "No backup is on another disk" in await told_on_home(browser)
         await disk.choose()
         assert (await street.ask(GetHealth())).status == "ok"
 
@@ -176,10 +177,10 @@ async def test_an_open_home_and_its_circles_page_follow(street: Street, tmp_path
     async with street.browser() as browser:
 
         async def version() -> str:
-            polled = await browser.post(POLL_PATH, json={"watches": ["web.backup_failure"]})
+            polled = await browser.post(POLL_PATH, json={"watches": ["web.notices"]})
             return str(polled.json()[0]["answer"]["version"])
 
-        assert 'data-watch="web.backup_failure"' in (await browser.get(circle)).text
+        assert 'data-watch="web.notices"' in (await browser.get(circle)).text
         before = await version()
         await disk.pull()
         await street.until(lambda: "alert" in topics)

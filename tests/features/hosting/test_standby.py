@@ -10,6 +10,7 @@ from typing import Any
 
 import forking
 import pytest
+from home_notices import told_on_home
 from hosts import Phone, Street, text_of
 from ports import reserve_port
 from public_sites import own_address
@@ -26,7 +27,7 @@ ALONE = {"has_lan": False, "has_pubs": False}
 ONE_COMPUTER = "Your street depends on one computer"
 SAME_COMPUTER = "runs on the same computer as yours"
 NO_STANDBY = "There is no standby"
-WAY_ON = "If it is gone for good, take the street over"
+WAY_ON = "If it is gone for good, you can take the street over"
 
 
 @pytest.fixture
@@ -55,8 +56,10 @@ def seen(street: Street) -> Any:
     return street.service.peer_for("").circles.get(street.circle)
 
 
-def key_of(page: Any) -> str:
-    return str(re.findall(r'name="key" value="(\w+)"', page.text)[0])
+async def dismiss(browser: Any) -> None:
+    """Dismiss the first notice about the street's computers in the checklist."""
+    key = re.findall(r'name="key" value="(\w+)"', (await browser.get("/checklist")).text)[0]
+    await browser.post("/notices/put-away", data={"key": key})
 
 
 async def standby_problems(street: Street) -> str:
@@ -79,7 +82,7 @@ async def part(one: Street, other: Street) -> None:
 
 async def comes_to_read(phone: Phone, street: Street, text: str) -> str:
     async def read() -> str:
-        page = await phone.reads("/")
+        page = await told_on_home(phone.http) + await phone.reads("/account")
         return page if text in page else ""
 
     return str(await street.until(read))
@@ -88,24 +91,24 @@ async def comes_to_read(phone: Phone, street: Street, text: str) -> str:
 async def test_a_steward_is_told_once_that_everything_lies_on_one_computer(street: Street) -> None:
     minutes = f"/circles/{segment_of(street.circle)}/minutes"
     async with street.browser() as browser:
-        assert ONE_COMPUTER not in text_of(await browser.get("/"))
+        assert ONE_COMPUTER not in await told_on_home(browser)
         assert not await standby_problems(street)
         bea = await street.join("Bea")
-        home = await browser.get("/")
-        assert ONE_COMPUTER in text_of(home)
-        assert ONE_COMPUTER not in await bea.reads("/")
-        home = await browser.post("/notices/put-away", data={"key": key_of(home)})
-        assert ONE_COMPUTER not in text_of(home)
+        assert ONE_COMPUTER in await told_on_home(browser)
+        assert ONE_COMPUTER not in await told_on_home(bea.http)
+        await dismiss(browser)
+        assert ONE_COMPUTER not in await told_on_home(browser)
 
         await street.until(lambda: seen(street).has_joined(bea.member.record.feed))
         await street.ask(circles.NameDeputy(street.circle, bea.member.record.feed))
         assert SAME_COMPUTER in text_of(await browser.get(minutes))
-        assert SAME_COMPUTER in text_of(await browser.get("/"))
+        assert SAME_COMPUTER in await told_on_home(browser)
     assert NO_STANDBY in await standby_problems(street)
 
     await street.call("circles.handOver", {"circle": street.circle, "to": bea.member.record.feed})
     await comes_to_read(bea, street, ONE_COMPUTER)
-    assert ONE_COMPUTER not in await bea.sends("/notices/put-away", key=key_of(bea.page))
+    await dismiss(bea.http)
+    assert ONE_COMPUTER not in await told_on_home(bea.http)
 
 
 async def test_a_deputy_takes_over_and_the_old_host_shows_the_way(
@@ -140,11 +143,11 @@ async def test_a_deputy_takes_over_and_the_old_host_shows_the_way(
         assert WAY_ON not in text_of(await browser.get(path))
         await part(dan, street)
         assert WAY_ON in text_of(await browser.get(path))
-        assert WAY_ON not in text_of(await browser.get("/"))
+        assert WAY_ON not in await told_on_home(browser)
         with monkeypatch.context() as later:
             later.setattr(limits, "SILENT_S_MIN", 0)
             later.setattr(limits, "STANDBY_SYNC_S_MAX", 0)
-            assert WAY_ON in text_of(await browser.get("/"))
+            assert WAY_ON in await told_on_home(browser)
             assert "0 days ago" in await standby_problems(street)
 
         code, output = await lichen(dan.service, "host", "take-over", "mill")

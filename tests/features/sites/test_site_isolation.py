@@ -5,6 +5,7 @@ import time
 from typing import Any
 
 import pytest
+from home_notices import told_on_home
 from host_reports import reported, run_lichen
 from hosts import Street, text_of
 from laptops import Laptops, circle_at, failures, feed_of, has_all_of, is_connected
@@ -24,7 +25,7 @@ CUT_OFF = "has reached no other computer of your circle"
 
 async def home(computer: Street) -> str:
     async with computer.browser() as browser:
-        return text_of(await browser.get("/"))
+        return await told_on_home(browser)
 
 
 async def test_the_steward_sees_a_site_fail_while_its_owner_is_connected(
