@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from lichen.text.contact_details import contact_details
 from lichen.web.text.markdown import PATHS, render
 
@@ -31,7 +33,7 @@ def found(text: str) -> list[tuple[str, str]]:
 
 
 def test_numbers_of_many_countries() -> None:
-    sentences = ("{}", "Bea ({}).", "Try {} or knock", "{} 10-12", "At 18:00 {}!", "Tel.{}")
+    sentences = ("{}", "Bea ({}).", "Try {} or knock", "{} 10:00-12:00", "At 18:00 {}!", "Tel.{}")
     wrong = [
         text
         for number in NUMBERS.split("|")
@@ -54,13 +56,34 @@ def test_a_quantity_after_a_number_is_not_dialled() -> None:
         *("+33 6 12 34 56 78", "612 345 678", "079 123 45 67", "02 9876 5432", "0171 234 56 78"),
         *("+45 20 12 34 56", "+7 495 123 45 67", "+351 912 345 678", "+55 11 91234 5678"),
     ):
-        assert [typed for typed, _ in found(f"{number} 15 Mill Lane")] == [number]
+        assert found(f"{number} 15 Mill Lane") == []
+
+
+@pytest.mark.parametrize(
+    "number",
+    [
+        *("030 23125678", "030/23125678", "+49 30 2312-5678", "+49 (0)30 2312 5678", "030 231256"),
+        *("01 23 45 67 89", "(020) 7946 0958", "+33 1 23 45 67 89", "612 345 678", "089 123 4567"),
+        *("(202) 555-0143", "+351 912 345 678", "٠٥٠١٢٣٤٥٦٧", "+966 50 123 4567", "0171 234 56 78"),
+    ],
+)
+def test_a_number_with_an_uncertain_end_is_no_link(number: str) -> None:
+    endings = (
+        "/79|/9| / 79|/ 679|/5679|-79|-0|\u201379| - 79| -12|,79|.79|(9)| (79)| (-79)|/٧٩|\\79"
+        "|x12| x12| x 12| ext. 12|, Ext 12| Durchwahl 12| (DW -12)| poste 12| ramal 12| تحويلة ١٢"
+        "| 9-12 Uhr| 10-12| 9 Uhr| 9h| 9.30| 12a| 5 times| 12| 10115 Berlin|  678| 12/13"
+        f"| {number.lstrip('+')}|/{number.lstrip('+(')}"
+    )
+    assert [typed for typed, _ in found(f"Tel. {number}")] == [number]
+    assert [end for end in endings.split("|") if found(f"Tel. {number}{end}")] == []
+    for end in (", 9-12 Uhr", " (9-12 Uhr)", " Mo-Fr 9-12", " 16.01.2027", " oder 79", ". 12 Uhr"):
+        assert [typed for typed, _ in found(f"Tel. {number}{end}")] == [number]
 
 
 def test_a_short_last_group_stays_in_its_number() -> None:
     for number in (
         *("0151 123 456 78", "0176 12 34 56 78", "+49 151 123 456 78", "06221 123 45 67"),
-        *("030 123 45 67 89", "+43 664 123 456 78", "+44 20 7946 09 58", "+86 138 0013 80 01"),
+        *("030 123 45 67", "+43 664 123 456 78", "+44 20 7946 09 58", "+86 138 0013 80 01"),
         *("8 495 123 45 67", "+90 532 123 45 67", "+380 44 123 45 67", "+39 333 123 45 67"),
     ):
         assert [typed for typed, _ in found(f"Call {number}.")] == [number]
@@ -77,9 +100,13 @@ def test_what_is_dialled() -> None:
     cases = {
         "+44 (0)20 7946 0958": ["tel:+442079460958"],
         "رقمي ٠٥٠١٢٣٤٥٦٧": ["tel:0501234567"],
-        "No. 14 07700 900123 5 times": ["tel:07700900123"],
+        "No. 14 07700 900123": ["tel:07700900123"],
+        "+49 030 23125678, +49 (030) 23125678": [],
+        "+39 06 1234 5678 +49 6221/123456": ["tel:+390612345678", "tel:+496221123456"],
+        "033203 12345, +447700 900123": ["tel:03320312345", "tel:+447700900123"],
         "0171 2345678 / 030 1234567": ["tel:01712345678", "tel:0301234567"],
         "Call 555-0143, tlf 20 12 34 56": ["tel:5550143", "tel:20123456"],
+        "079 123 45 67 12": [],
         "Lottery: 20 12 34 56": [],
         "<o'neil+x@example.co.uk>.": ["mailto:o%27neil+x@example.co.uk"],
         "07700900123@example.org?bcc=x": ["mailto:07700900123@example.org"],

@@ -2,25 +2,30 @@
 
 Digits are a phone number if they begin as one does, with ``+`` or ``0``, or are grouped as in a
 country that has no such prefix. Other groupings count only after a word such as "call". Dates,
-times, amounts, ranges and parts of longer codes are left alone, as is a quantity after a number.
+times, amounts, ranges and parts of longer codes are left alone.
+
+A wrong link is worse than none, so the end of a number is never guessed. A *run* is a stretch of
+digits with spaces and punctuation, and its *parts* stand between the spaces. A run is cut only
+where something else clearly begins, such as a time with a colon. Each piece is then linked whole,
+or not at all: 030 23125678/79 may be one number, two alternatives, or have an extension.
 """
 
 import re
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 from typing import NamedTuple
 from urllib.parse import quote
 
 DIGITS_MIN = 7
 DIGITS_MAX = 15
 """The length of a number with its country code, by ITU-T E.164."""
-WHOLE_DIGITS = 10
-"""With so many digits a number may be complete, and further ones may be something else."""
-LAST_PART_CHARACTERS = 6
-"""A part of this length, between spaces, ends such a number."""
+AREA_DIGITS_MAX = 5
+"""The length of an area code without its zero."""
+LAST_GROUP_DIGITS = 6
+"""A group of so many digits after the area code is usually all the rest of a number."""
 NATIONAL_DIGITS_WHOLE = 9
 NATIONAL_DIGITS_MAX = 11
 """The length of a number without its prefixes: in most countries at least 9, and at most 11."""
-QUANTITY_DIGITS_MAX = 3
 CONTEXT_CHARACTERS = 30
 """How far before the digits a word can say what they are."""
 
@@ -28,16 +33,20 @@ _EMAIL = re.compile(
     r"(?<![\w.+%/@-])\w[\w.+%'-]{0,63}@(?:[^\W_][\w-]{0,62}\.){1,8}[^\W\d_]{2,24}(?![\w@]|:\w)"
 )
 _VARIANTS = str.maketrans(
-    "\u00a0\u2009\u202f\u2010\u2011\u2012\u2013\uff0d\uff0b\uff08\uff09", "   -----+()"
+    "\u00a0\u2009\u202f\u2010\u2011\u2012\u2013\u2014\u2212\uff0d\uff0b\uff08\uff09\uff0f",
+    "   -------+()/",
 )
 _OTHER_DIGIT = re.compile(r"[^\D0-9]")
 _PART = r"(?:\(\+?\d{1,6}\)|\+ ?\d+|\d+)(?:[-./:,]?\d+|-?\(\d+\))*"
 _PARTS = re.compile(_PART)
 _RUN = re.compile(rf"{_PART}(?:(?: [-/] ?|[-/] | ){_PART})*")
 _DAY = r"(?:[0-2]?\d|3[01])"
+_DATE_WITH_YEAR = (
+    rf"{_DAY}(?:\.{_DAY}\.|/{_DAY}/|-{_DAY}-)(?:19|20)\d\d|(?:19|20)\d\d[-./]{_DAY}[-./]{_DAY}"
+)
 _DATE = (
-    rf"(?:{_DAY}(?:\.{_DAY}\.|/{_DAY}/|-{_DAY}-)(?:19|20)?\d\d"
-    rf"|(?:19|20)\d\d[-./]{_DAY}[-./]{_DAY}|{_DAY}[./](?:\d\d?|20\d\d))"
+    rf"(?:{_DATE_WITH_YEAR}|{_DAY}(?:\.{_DAY}\.|/{_DAY}/|-{_DAY}-)\d\d"
+    rf"|{_DAY}[./](?:\d\d?|20\d\d))"
 )
 _CLOCK = r"(?:[01]\d|2[0-4])[0-5][05]"
 _NO_PART = re.compile(rf"(?:{_DAY}-)?{_DATE}(?:-{_DATE})?|{_DAY}-{_DAY}|.*[:,].*")
@@ -75,19 +84,32 @@ _OTHER_BEFORE = re.compile(
 _UNIT_AFTER = re.compile(
     rf"[a-z_@°]| ?(?:%|{_CURRENCY}|(?:km|kg|kwh|pm|uhr|min|minutes)\b)", re.IGNORECASE
 )
-_PREFIXES = re.compile(
-    r"(?:(?:\+|00)(?:[17]|2[07]|3[0-469]|4[013-9]|5[1-8]|6[0-6]|8[1246]|9[0-58]|\d{3}))?0?"
-)
-"""A country code, whose length follows from its first digits, and the zero before an area code."""
-_EIGHT_DIGITS = re.compile(r"(?:\+|00)(?:45|47|65|852)")
-"""The countries whose numbers all have eight digits."""
-_ANY_LENGTH = re.compile(r"\(?(?:(?:\+|00) ?4[39]|0[1-9]\d\d)")
-"""How numbers begin in Germany and Austria, where they have no fixed length."""
-_WORD_AFTER = re.compile(r" [^\W\d]")
-_DURATION_AFTER = re.compile(
-    r" (?:(?:h|hrs?|hours?|days?|std|stunden?|tage?n?|heures?|jours?|horas?|d[ií]as?)\b|ساع)",
+_COUNTRY = r"(?:\+|00)(?:[17]|2[07]|3[0-469]|4[013-9]|5[1-8]|6[0-6]|8[1246]|9[0-58]|\d{3})"
+"""A country code, whose length follows from its first digits."""
+_PREFIXES = re.compile(rf"(?:{_COUNTRY})?0?")
+_PREFIX_WITHOUT_ZERO = re.compile(r"^[18][-. (]")
+"""What North America and Russia dial before an area code."""
+_ZERO_IS_DIALLED = re.compile(r"(?:\+|00)(?:39|378|22[59]|24[12])")
+"""The countries that keep a number's first zero after the country code, such as Italy."""
+_EIGHT_DIGITS = re.compile(r"(?:\+|00)(?:45|47|65|852|216|965|968|97[34])")
+"""Countries whose numbers have eight digits."""
+_MAY_BE_LONG = re.compile(r"\(?(?:(?:\+|00) ?(?:4[39]|86)|0[1-9]\d\d)")
+"""How numbers begin in Germany, Austria and China, where they can have eleven digits."""
+_GROUP = re.compile(r"(?P<gap>\D*)(?P<digits>\d+)")
+_DURATION = r"(?:h|hrs?|hours?|days?|std|stunden?|tage?n?|heures?|jours?|horas?|d[ií]as?)\b|ساع"
+_SOMETHING_ELSE = re.compile(
+    rf"\(?\+|\d\d?:\d\d|(?:{_DATE_WITH_YEAR}|24/7)(?!\d)|(?:24|365) ?(?:{_DURATION})",
     re.IGNORECASE,
 )
+"""What cannot continue a number: another country code, a time, a date, or "24 hours"."""
+_MAY_CONTINUE = re.compile(
+    rf" (?:{_DURATION})"  # the last part may be a quantity
+    r"|(?:[-/\\\s\u200b-\u200f\u202a-\u202e\u2066-\u2069]+| ?\([-/] ?)\d"
+    r"|[-,;/ (]*(?:x|#|ext(?:n|ensi[oó]n|ens[aã]o)?|durchw(?:ahl)?|dw|app(?:arat)?|nebenstelle"
+    r"|nst|klappe|poste|ramal|anexo|int(?:erno)?|تحويل[ةه]|داخلي)[-.: ]*\d",
+    re.IGNORECASE,
+)
+"""What makes the end of a run uncertain: a unit of time, further digits, or an extension."""
 
 
 class ContactDetail(NamedTuple):
@@ -114,75 +136,98 @@ def _numbers(text: str, start: int, end: int) -> Iterator[ContactDetail]:
         before = text[max(0, run.start() - CONTEXT_CHARACTERS) : run.start()]
         if len(run[0]) < DIGITS_MIN or _OTHER_BEFORE.search(before):
             continue
-        parts = [*_PARTS.finditer(text, *run.span())]
-        if _UNIT_AFTER.match(text, run.end()):
-            parts.pop()
-        yield from _numbers_among(parts, is_announced=bool(_PHONE_WORD.search(before)))
+        is_announced = bool(_PHONE_WORD.search(before))
+        for piece_start, piece_end in _pieces([*_PARTS.finditer(text, *run.span())]):
+            typed = text[piece_start:piece_end]
+            number = _dialled(typed, is_announced=is_announced)
+            if number and not _may_end_earlier(typed):
+                yield ContactDetail(piece_start, piece_end, f"tel:{number}")
 
 
-def _numbers_among(
-    parts: Sequence[re.Match[str]], *, is_announced: bool
-) -> Iterator[ContactDetail]:
-    """Yield the numbers in a run of digits, which may also have a house number or a date."""
-    first = 0
-    while first < len(parts):
-        last = _last_part(parts, first)
-        start = parts[first].start()
-        end = parts[last].end()
-        if number := _dialled(parts[first].string[start:end], is_announced=is_announced):
-            yield ContactDetail(start, end, f"tel:{number}")
-        first = last + 1
+def _pieces(parts: Sequence[re.Match[str]]) -> Iterator[tuple[int, int]]:
+    """Yield the start and end of each piece of a run that the text after it cannot continue."""
+    text = parts[0].string
+    run_end = parts[-1].end()
+    start = parts[0].start()
+    for part, following in pairwise(parts):
+        is_house = part.start() == start and _HOUSE_AND_NUMBER.match(f"{part[0]} {following[0]}")
+        if is_house or _NO_PART.fullmatch(part[0]):
+            start = following.start()
+        elif _SOMETHING_ELSE.match(text, following.start()) or _is_between_numbers(
+            start, part, following, run_end
+        ):
+            yield start, part.end()
+            start = following.start()
+        # 10-12 may be opening hours or the last digits, so the piece before it is left out.
+        elif _NO_PART.fullmatch(following[0]):
+            start = following.start()
+    if not (_UNIT_AFTER.match(text, run_end) or _MAY_CONTINUE.match(text, run_end)):
+        yield start, run_end
 
 
-def _last_part(parts: Sequence[re.Match[str]], first: int) -> int:
-    """Return the last part that belongs with the one at ``first``."""
-    count = 0
-    for index in range(first, len(parts) - 1):
-        part = parts[index][0]
-        following = parts[index + 1][0]
-        count += sum(map(str.isdigit, part))
-        if _NO_PART.fullmatch(part) or _NO_PART.fullmatch(following) or "+" in following:
-            return index
-        if index == first and _HOUSE_AND_NUMBER.match(f"{part} {following}"):
-            return index
-        gap = parts[index].string[parts[index].end() : parts[index + 1].start()]
-        is_closed = len(part) >= LAST_PART_CHARACTERS or len(following) == 1 or gap != " "
-        if count >= WHOLE_DIGITS and is_closed:
-            return index
-        if gap == " " and _is_quantity(parts[index + 1], parts[first], parts[index]):
-            return index
-    return len(parts) - 1
-
-
-def _is_quantity(part: re.Match[str], first: re.Match[str], last: re.Match[str]) -> bool:
-    """Return whether a short part, as in "24 hours", follows a whole number instead of ending it.
-
-    The number so far reaches from ``first`` to ``last``.
-    """
+def _is_between_numbers(
+    start: int, part: re.Match[str], following: re.Match[str], run_end: int
+) -> bool:
+    """Return whether a slash or dash after ``part`` has a whole number on each side."""
     text = part.string
-    typed = text[first.start() : last.end()]
-    number = re.sub(r"[^\d+]", "", typed)
-    count = len(_PREFIXES.sub("", number, count=1))
-    if len(part[0]) > QUANTITY_DIGITS_MAX or count < DIGITS_MIN:
+    if text[part.end() : following.start()] == " ":
         return False
-    if _DURATION_AFTER.match(text, part.end()):
-        return True
-    if count < NATIONAL_DIGITS_WHOLE:
-        return count > DIGITS_MIN and _EIGHT_DIGITS.match(number) is not None
-    if count + len(part[0]) > NATIONAL_DIGITS_MAX:
-        return True
-    return _WORD_AFTER.match(text, part.end()) is not None and not _ANY_LENGTH.match(typed)
+    # Reading only the nearest characters keeps the cost of a long run linear.
+    before = text[max(start, part.end() - CONTEXT_CHARACTERS) : part.end()]
+    after = text[following.start() : min(run_end, following.start() + CONTEXT_CHARACTERS)]
+    return all(sum(map(str.isdigit, side)) >= NATIONAL_DIGITS_WHOLE for side in (before, after))
+
+
+def _may_end_earlier(typed: str) -> bool:
+    """Return whether a number may be whole before one of its groups of digits.
+
+    The rest would be an alternative, an extension, a house number or a second number.
+    """
+    total_digits = _national_digits(typed)
+    is_abroad_with_eight = _EIGHT_DIGITS.match(_digits(typed)) is not None
+    whole_digits = 8 if is_abroad_with_eight else NATIONAL_DIGITS_WHOLE
+    for previous, group in pairwise(_GROUP.finditer(typed)):
+        digits_before = _national_digits(typed[: group.start()])
+        if digits_before <= AREA_DIGITS_MAX:
+            continue
+        previous_size, size = len(previous["digits"]), len(group["digits"])
+        # A slash or bracket belongs to an area code, and that has ended.
+        if "/" in group["gap"] or "(" in group["gap"] or previous_size >= LAST_GROUP_DIGITS:
+            return True
+        if digits_before < DIGITS_MIN:
+            continue
+        if total_digits > NATIONAL_DIGITS_MAX or size == 1:
+            return True
+        has_dash = "-" in group["gap"]
+        # Groups do not shrink from four digits to two at the end of a number: 089 123 4567 12.
+        if size == 2 and previous_size >= 4 and (has_dash or digits_before > DIGITS_MIN):
+            return True
+        if digits_before >= whole_digits and (has_dash or not _MAY_BE_LONG.match(typed)):
+            return True
+    return False
+
+
+def _digits(typed: str) -> str:
+    return re.sub(r"[^\d+]", "", typed)
+
+
+def _national_digits(typed: str) -> int:
+    """Return how many digits follow a number's country code and the prefix of its area code."""
+    return len(_PREFIXES.sub("", _digits(_PREFIX_WITHOUT_ZERO.sub("", typed)), count=1))
 
 
 def _dialled(typed: str, *, is_announced: bool) -> str | None:
     """Return the digits to dial, or None if the text is no phone number."""
     is_abroad = typed.lstrip("(").startswith(("+", "00"))
-    number = re.sub(r"[^\d+]", "", typed.replace("(0)", "") if is_abroad else typed)
+    number = _digits(typed.replace("(0)", "") if is_abroad else typed)
     if not DIGITS_MIN <= len(number.lstrip("+").removeprefix("00")) <= DIGITS_MAX:
         return None
     if _NO_PART.fullmatch(typed) or _NO_NUMBER.fullmatch(typed):
         return None
     if is_abroad:
-        return number if _INTERNATIONAL.fullmatch(number) else None
+        # In +49 030 23125678, the zero of the area code must not be dialled.
+        national = re.sub(_COUNTRY, "", number, count=1)
+        has_stray_zero = national.startswith("0") and not _ZERO_IS_DIALLED.match(number)
+        return number if _INTERNATIONAL.fullmatch(number) and not has_stray_zero else None
     is_likely = is_announced or _NATIONAL.fullmatch(number) or _GROUPED.fullmatch(typed)
     return number if is_likely else None
