@@ -6,6 +6,7 @@ from contextlib import suppress
 
 import msgspec
 
+from lichen.node.times.moments import WeekdayOrMonthError, weekday_or_month
 from lichen.sdk import ApiError, Zone, parse_day, parse_time, parse_zone
 from lichen.words import N_, moment_at
 
@@ -162,8 +163,8 @@ def _parse_moment(text: str, zone: Zone, now: dt.datetime, not_a_day: ApiError) 
         raise not_a_day
     try:
         return _epoch_ms(parse_time(_BARE_HOUR.sub(_with_minutes, text), zone, now, now))
-    except ApiError:
-        if ":" in text:
+    except ApiError as error:
+        if ":" in text or isinstance(error, WeekdayOrMonthError):
             raise
         raise not_a_day from None
 
@@ -179,7 +180,8 @@ def _find_range(text: str, today: dt.date) -> re.Match[str] | None:
     found = _RANGE.fullmatch(text)
     if found is None or re.search(r"\d", found["day"]):
         return found
-    if find_day(f"{found['day']} {found['start']}", today):
+    with_number = f"{found['day']} {found['start']}"
+    if weekday_or_month(with_number) or find_day(with_number, today):
         return None
     return None if found["last_day"] and not find_day(found["last_day"], today) else found
 

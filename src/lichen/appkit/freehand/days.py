@@ -7,6 +7,7 @@ from functools import cache
 from typing import Literal
 
 from lichen.appkit.calendar_names import months, weekdays
+from lichen.node.times import moments
 from lichen.sdk import ApiError, parse_day
 from lichen.words import N_
 
@@ -142,6 +143,15 @@ def next_numbered(number: int, today: dt.date) -> dt.date | None:
     """Return the first day from today on that has a number in its month."""
     coming = (today + dt.timedelta(ahead) for ahead in range(2 * 31))
     return next((each for each in coming if each.day == number), None)
+
+
+def weekday_or_month(found: re.Match[str]) -> str:
+    """Return the name of a matched month if it may be a weekday instead, as in "mar. 13"."""
+    parts = found.groupdict("")
+    is_settled = parts.get("year") or parts.get("weekday") or parts.get("weekday_after")
+    if is_settled or "month" not in parts or found.start("day") < found.start("month"):
+        return ""
+    return moments.weekday_or_month(found.string[found.start("month") : found.end()].rstrip("°"))
 
 
 def weekdays_in(name: str) -> set[int]:

@@ -12,7 +12,6 @@ from lichen.appkit.spans import NOON, Span
 from lichen.sdk import ApiError, Zone
 from lichen.words import N_
 
-_TUESDAY = 1
 _HALF_DAY_MS = NOON * spans.MINUTE_MS
 
 
@@ -29,10 +28,12 @@ def about_date(
     if parts.time and clocks.may_be_two(parts.time):
         yield N_("The times in “{text}” are read as a start and an end.", text=text)
     read = spans.encode_span(span, zone)
-    if tuesday := _tuesday_instead(parts, today):
-        other = re.sub(r"^\S+", str(tuesday), read)
-        if other != read:
-            yield read_otherwise(text, read, other)
+    if word := next(filter(None, map(days.weekday_or_month, parts.days)), ""):
+        yield N_(
+            "In “{text}”, “{word}” is read as a month. If it is a weekday, add the month.",
+            text=text,
+            word=word,
+        )
     with suppress(ApiError):
         later = lines.span_of(parts, zone, now_ms, order, ignores_unit=True)
         if later != span:
@@ -122,15 +123,6 @@ def _until_noon(parts: Parts, span: Span) -> Span | None:
         return None
     is_long = span.end_ms - span.start_ms > _HALF_DAY_MS
     return Span(span.start_ms - (0 if is_long else _HALF_DAY_MS), span.end_ms - _HALF_DAY_MS)
-
-
-def _tuesday_instead(parts: Parts, today: dt.date) -> dt.date | None:
-    """Return the Tuesday that "mar. 12" is in French and Spanish, where English has March."""
-    found = parts.days[0]
-    if parts.form != "month first" or found["month"] != "mar" or found["weekday"] or found["year"]:
-        return None
-    day = days.next_numbered(int(found["day"]), today)
-    return day if day and day.weekday() == _TUESDAY else None
 
 
 def _may_be_evening(parts: Parts) -> bool:

@@ -245,9 +245,10 @@ def is_date(parts: Parts) -> bool:
 def find_date(text: str, zone: Zone, now_ms: float) -> Span | None:
     """Return the date that is the whole of a text, unless it needs a preview."""
     parts = find_parts(tidied(text), spans.moment_in(now_ms, zone).date())
-    if parts and is_date(parts) and parts.form != "decimal":
-        with suppress(ApiError):
-            return span_of(parts, zone, now_ms)
+    if parts is None or parts.form == "decimal" or any(map(days.weekday_or_month, parts.days)):
+        return None
+    with suppress(ApiError):
+        return span_of(parts, zone, now_ms) if is_date(parts) else None
     return None
 
 

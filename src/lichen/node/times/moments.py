@@ -82,6 +82,17 @@ class _Typed(NamedTuple):
         return dt.datetime.combine(day, dt.time()) + self.clock
 
 
+class WeekdayOrMonthError(ApiError):
+    """A word before a day's number can be a weekday or a month, as ``mar`` in "mar. 13" can."""
+
+    def __init__(self, text: str, word: str) -> None:
+        super().__init__(
+            "usage",
+            N_("In “{text}”, “{word}” can be a weekday or a month.", text=shown(text), word=word),
+            N_("Write the day first, and then its month."),
+        )
+
+
 def parse_time(
     text: str, zone: Zone, now: dt.datetime, after: dt.datetime | None = None
 ) -> dt.datetime:
@@ -230,9 +241,24 @@ def find_day(text: str, today: dt.date, direction: int = 1) -> dt.date | None:
     with suppress(ValueError):
         if (day := dt.date.fromisoformat(typed.upper())).year <= YEAR_MAX:
             return day
+    if word := weekday_or_month(text):
+        raise WeekdayOrMonthError(text, word)
     if parts := _numeric(typed) or _worded(typed):
         return _date(text, parts, today, direction)
     return _with_weekday(text, today, direction)
+
+
+def weekday_or_month(date: str) -> str:
+    """Return the word of a date that can be its weekday or its month; empty if there is none.
+
+    Only a date of that word and a day's number is open. A year, a second name or an English ordinal
+    settles it, and so does the number before the word. Today's date plays no part.
+    """
+    typed = plain(date)
+    if re.search(r"\d(?:st|nd|rd|th)\b", typed):
+        return ""
+    found = re.fullmatch(r"[ ,./-]*([^\W\d]+)[ ,./-]*\d\d?[ ,./-]*", re.sub(_FILLERS, " ", typed))
+    return found[1] if found and found[1] in months() and found[1] in weekdays() else ""
 
 
 def _with_weekday(text: str, today: dt.date, direction: int) -> dt.date | None:
