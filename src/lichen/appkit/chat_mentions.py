@@ -1,7 +1,6 @@
 """Mentions in the composer of a chat, where a reader's first name is enough."""
 
-import unicodedata
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 from msgspec.structs import replace
 
@@ -14,9 +13,7 @@ from lichen.people.mentions import CANDIDATES_MAX, Choices, Named, Resolved, res
 from lichen.people.names import names_of
 from lichen.people.network import network_of
 from lichen.people.rules import plain_name
-
-_SPELLED_OUT = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue", "å": "aa", "æ": "ae", "ø": "oe"})
-_WITHOUT_STROKES = str.maketrans("øłđ\u0131", "oldi")
+from lichen.text.search_keys import search_key, spellings
 
 
 def resolve_among(
@@ -35,7 +32,7 @@ def resolve_among(
     chosen = {**choices}
     asked = []
     for name in said.unknown:
-        feeds = sorted({*map(network.preferred, called.get(plain_name(name), ()))})[:CANDIDATES_MAX]
+        feeds = sorted({*map(network.preferred, _meant_by(name, called))})[:CANDIDATES_MAX]
         if len(feeds) == 1:
             chosen[name] = feeds[0]
         elif feeds:
@@ -43,7 +40,7 @@ def resolve_among(
             fits = tuple(Acquaintance(feed, seen[feed], IN_THREAD) for feed in feeds)
             asked.append(Named(name, None, fits, is_open=True))
     said = resolve(peer, peer.id, text, chosen, others, is_private=True)
-    unknown = tuple(name for name in said.unknown if plain_name(name) not in called)
+    unknown = tuple(name for name in said.unknown if not _meant_by(name, called))
     return replace(said, named=(*said.named, *asked), unknown=unknown), chosen
 
 
@@ -63,11 +60,12 @@ def _by_first_name(
             found.setdefault(plain_name(name).partition(" ")[0], set()).add(FeedId(feed))
     plainer: dict[str, set[FeedId]] = {}
     for name, feeds in found.items():
-        for spelling in (name, name.translate(_SPELLED_OUT)):
-            plainer.setdefault(_without_accents(spelling), set()).update(feeds)
+        for spelling in spellings(name):
+            plainer.setdefault(spelling, set()).update(feeds)
     return plainer | found
 
 
-def _without_accents(name: str) -> str:
-    signs = unicodedata.normalize("NFD", name).translate(_WITHOUT_STROKES)
-    return "".join(each for each in signs if not unicodedata.combining(each))
+def _meant_by(name: str, called: Mapping[str, set[FeedId]]) -> set[FeedId]:
+    """Return who has a first name as it was typed or, if nobody has, in a plainer spelling."""
+    as_typed = plain_name(name)
+    return called.get(as_typed) or called.get(search_key(as_typed), set())

@@ -26,6 +26,7 @@ from lichen.people.network import (
 from lichen.people.records import Records
 from lichen.people.rules import NAME_CHARACTERS_MAX, plain_name
 from lichen.text.lines import clean_line
+from lichen.text.search_keys import spellings, typed_spellings
 
 INTRODUCERS_MAX = 50
 """Followed people whose follows are counted."""
@@ -120,8 +121,8 @@ def people_called(
         names[feed] = plain_name(" ".join([*given, names.get(feed, "")]))
     ranks = dict.fromkeys(fellows, len(first) + 1) | {feed: rank for rank, feed in enumerate(first)}
     wanted = plain_name(clean_line(text, NAME_CHARACTERS_MAX).removeprefix("@"))
-    # The leading space makes the first word match like the others.
-    found = [feed for feed in known if f" {wanted}" in f" {names.get(feed, '')}"]
+    beginnings = typed_spellings(wanted)
+    found = [feed for feed in known if _has_word_beginning(names.get(feed, ""), beginnings)]
     found.sort(
         key=lambda feed: (ranks.get(feed, len(first)), feed not in names, names.get(feed, ""))
     )
@@ -139,3 +140,9 @@ def people_called(
     everybody[:0] = [*([FeedId(pasted)] if pasted else []), *map(network.preferred, everybody)]
     nobody = {*network.blocks, *besides, viewer}
     return [feed for feed in dict.fromkeys(everybody) if feed not in nobody][:OFFERED_MAX]
+
+
+def _has_word_beginning(name: str, beginnings: Sequence[str]) -> bool:
+    # The leading space makes the first word match like the others.
+    words = "".join(f" {spelling}\n" for spelling in spellings(name))
+    return any(f" {beginning}" in words for beginning in beginnings)

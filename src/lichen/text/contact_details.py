@@ -190,7 +190,8 @@ def _may_end_earlier(typed: str) -> bool:
         digits_before = _national_digits(typed[: group.start()])
         if digits_before <= AREA_DIGITS_MAX:
             continue
-        previous_size, size = len(previous["digits"]), len(group["digits"])
+        previous_size = len(previous["digits"])
+        size = len(group["digits"])
         # A slash or bracket belongs to an area code, and that has ended.
         if "/" in group["gap"] or "(" in group["gap"] or previous_size >= LAST_GROUP_DIGITS:
             return True

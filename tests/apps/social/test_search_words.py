@@ -12,7 +12,7 @@ from lichen.apps.social.search.excerpts import (
     find_terms,
     plain_text,
 )
-from lichen.apps.social.search.query import Term
+from lichen.apps.social.search.query import Term, term_of
 from lichen.apps.social.search.view import SearchView
 from lichen.apps.social.search.words import (
     IMAGE,
@@ -20,7 +20,6 @@ from lichen.apps.social.search.words import (
     author_facet,
     channel_facet,
     facets_of,
-    fold_text,
     indexed_text,
     mention_facet,
     named_text,
@@ -65,7 +64,7 @@ NOT_FOUND_BY = [
 @pytest.mark.parametrize(("text", "asked"), FOUND_BY)
 def test_a_text_is_found_by(text: str, asked: str) -> None:
     assert is_found(text, asked)
-    assert find_terms(plain_text(text), [Term(" ".join(fold_text(asked).lower().split()))])
+    assert find_terms(plain_text(text), [term_of(asked, is_beginning=False)])
 
 
 @pytest.mark.parametrize(("text", "asked"), NOT_FOUND_BY)
@@ -77,7 +76,7 @@ def is_found(text: str, asked: str) -> bool:
     db = apsw.Connection(":memory:")
     db.execute(SearchView.schema)
     db.execute("INSERT INTO search(rowid, said) VALUES(1, ?)", (indexed_text({"text": text}),))
-    match = f'"{fold_text(asked)}"'
+    match = f'"{term_of(asked, is_beginning=False).text}"'
     return bool(db.execute("SELECT 1 FROM search WHERE search MATCH ?", (match,)).fetchall())
 
 
@@ -143,7 +142,7 @@ def test_marks_are_those_of_the_words_as_written() -> None:
 
 @given(st.text(max_size=400), st.lists(st.text(min_size=1, max_size=6), max_size=4))
 def test_marks_are_in_the_text_and_in_order(text: str, asked: list[str]) -> None:
-    said = [Term(" ".join(fold_text(one).replace('"', " ").lower().split())) for one in asked]
+    said = [term_of(one, is_beginning=False) for one in asked]
     excerpt = excerpt_of(text, said)
     assert "".join(piece for piece, _ in excerpt.pieces) == excerpt.text
     ends = [place for mark in excerpt.marks for place in mark]

@@ -1,7 +1,6 @@
 """Methods that look up and publish names and profiles."""
 
 import asyncio
-import unicodedata
 
 from msgspec import UNSET
 
@@ -15,10 +14,11 @@ from lichen.people import names as known_names
 from lichen.people.abouts import encode_name, encode_profile
 from lichen.people.faces import lookalikes
 from lichen.people.names import ranked_names
-from lichen.people.rules import NAME_CHARACTERS_MAX, Name, plain_name
+from lichen.people.rules import NAME_CHARACTERS_MAX, Name
 from lichen.people.suggestions import KNOWN_MAX, people_named
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.sdk import ApiError, Peer, Published, check_limit, link_of, message_json, network_of
+from lichen.text.search_keys import search_key, word_filter
 from lichen.words import N_
 
 NAMES_ASKED_MAX = 1000
@@ -114,24 +114,21 @@ def _closest(peer: Peer, name: str) -> list[api.Named]:
 async def follows_by_name(peer: Peer, request: api.FollowsByName) -> list[api.Named]:
     """Return the followed people whose name contains some words."""
     await folded(peer, "contacts")
-    return await asyncio.to_thread(_follows_with, peer, _unaccented(request.name).split())
+    return await asyncio.to_thread(_follows_with, peer, request.name)
 
 
-def _follows_with(peer: Peer, words: list[str]) -> list[api.Named]:
+def _follows_with(peer: Peer, typed: str) -> list[api.Named]:
     """Return the matches by name, but "Ann Lee" before "Joanna" for "ann"."""
     network = network_of(peer, peer.id)
+    words = search_key(typed).split()
+    has_words = word_filter(typed)
     follows = sorted(network.follows - network.hidden)[:KNOWN_MAX] if words else []
     found = []
     for feed, name in known_names.names_of(peer, peer.id, follows).items():
-        plain = _unaccented(name)
-        if all(word in plain for word in words):
+        if has_words(name):
+            plain = search_key(name)
             found.append((f" {words[0]}" not in f" {plain}", plain, feed, name))
     return [api.Named(feed, name) for *_, feed, name in sorted(found)]
-
-
-def _unaccented(text: str) -> str:
-    letters = unicodedata.normalize("NFD", plain_name(text))
-    return "".join(each for each in letters if not unicodedata.combining(each))
 
 
 async def things_by_name(peer: Peer, request: api.ThingsByName) -> list[api.Named]:

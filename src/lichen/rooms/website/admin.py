@@ -19,6 +19,7 @@ from lichen.rooms.relay.room import Room
 from lichen.rooms.server import Deleting
 from lichen.rooms.site import ROOM
 from lichen.rooms.website.visit import STATUS, Visit, no_page
+from lichen.text.search_keys import word_filter
 from lichen.words import N_
 
 _NOT_ALLOWED = N_("Your role does not allow this. Ask an admin.")
@@ -135,10 +136,11 @@ def _chosen(visit: Visit) -> str:
 
 
 def _find(visit: Visit, part: Part, wanted: str) -> list[msgspec.Struct]:
+    has_words = word_filter(wanted)
     return [
         row
         for row in part.rows(visit)
-        if any(wanted in str(cell).casefold() for cell in msgspec.structs.astuple(row))
+        if any(has_words(str(cell)) for cell in msgspec.structs.astuple(row))
     ]
 
 
@@ -148,7 +150,7 @@ async def show(visit: Visit, error: ApiError | None = None, code: str = "") -> R
         return RedirectResponse("/login", 303)
     name = _chosen(visit)
     wanted = visit.query.get("q", "").strip()
-    rows = await visit.db.write(_find, visit, _PARTS[name], wanted.casefold())  # may be many
+    rows = await visit.db.write(_find, visit, _PARTS[name], wanted)  # may be many
     page = _number(visit.query.get("page", "1"))
     end = page * limits.ROWS_PER_PAGE
     is_room = visit.site.kind == ROOM

@@ -3,6 +3,8 @@
 // j and k move the focus over articles and list items. Within the focused one, o, r and l click the
 // element that has that letter as its data-key.
 
+import { spellings, typedSpellings } from "./search_keys.js";
+
 const SECOND_KEY_MS = 2000;
 const ITEMS = "main article:not(.gap), main .list > li";
 const TYPED_IN = "textarea, select, input:not([type=checkbox], [type=radio], [type=file])";
@@ -62,7 +64,9 @@ function show(focused) {
 
 function narrow() {
   const typed = field.value.trim();
-  for (const place of places) place.hidden = !place.firstChild.text.toLowerCase().startsWith(typed.toLowerCase());
+  const beginnings = typedSpellings(typed);
+  const isWanted = (name) => beginnings.some((beginning) => name.startsWith(beginning));
+  for (const place of places) place.hidden = !spellings(place.firstChild.text).some(isWanted);
   search.hidden = !typed;
   search.firstChild.search = new URLSearchParams({ q: typed });
   dialog.querySelector("[data-others]").hidden = Boolean(typed);

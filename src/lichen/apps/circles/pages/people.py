@@ -1,7 +1,7 @@
 """The members of a circle, the profile of each, and the form for the owner's."""
 
 import asyncio
-from unicodedata import category, normalize
+from collections.abc import Iterable
 
 from lichen.appkit.forms import read_form, shown_form
 from lichen.apps.circles import api
@@ -13,6 +13,7 @@ from lichen.feed.member_profiles import MemberProfile
 from lichen.people.namesakes import place_label
 from lichen.sdk import BLOCKS, ApiError, clean_line, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, feed_at, segment_of
+from lichen.text.search_keys import spellings, typed_spellings
 
 QUERY_CHARACTERS_MAX = 60
 
@@ -26,17 +27,21 @@ async def show_people(visit: Visit) -> Answer:
     faces = await peer.faces(circle.members, circle=circle)
     people = await asyncio.to_thread(profiles.people_of, peer, circle, faces)
     query = clean_line(visit.query.get("q", ""), QUERY_CHARACTERS_MAX)
-    wanted = _search_key(query).split()
+    wanted = [_in_capitals(typed_spellings(word)) for word in query.split()]
     others = {
         feed: f" {e.own_name}" for feed, e in faces.items() if e.own_name and not e.is_own_name
     }
     names = {each.feed: f"{each.name}{others.get(each.feed, '')}" for each in people}
-    keys = {
-        each.feed: _search_key(
-            f"{names[each.feed]} {place_label(each.place, visit.words)} {each.text}"
-        )
+    lines = {
+        each.feed: f"{names[each.feed]} {place_label(each.place, visit.words)} {each.text}"
         for each in people
     }
+    keys = {feed: " ".join(_in_capitals(spellings(line))) for feed, line in lines.items()}
+    found = [
+        feed
+        for feed, key in keys.items()
+        if all(any(spelling in key for spelling in word) for word in wanted)
+    ]
     data = {
         "version": version,
         "details": details,
@@ -44,7 +49,7 @@ async def show_people(visit: Visit) -> Answer:
         "people": people,
         "query": query,
         "keys": keys,
-        "found": [feed for feed, key in keys.items() if all(word in key for word in wanted)],
+        "found": found,
         "request_count": await asyncio.to_thread(results.request_count, peer, circle),
         "has_poster": results.has_poster(circle),
         "faces": faces,
@@ -96,7 +101,6 @@ async def submit(visit: Visit) -> Answer:
     return Moved(f"{circle_path(key)}/people/{segment_of(visit.peer.id)}")
 
 
-def _search_key(text: str) -> str:
-    """Return a text without case, accents and punctuation, as ``people.js`` does."""
-    signs = normalize("NFKD", text).upper()
-    return "".join(each for each in signs if category(each) in ("Lu", "Lo", "Nd", "Zs"))
+def _in_capitals(texts: Iterable[str]) -> list[str]:
+    """Return texts in capitals and without punctuation, as ``people.js`` does."""
+    return ["".join(c for c in text.upper() if c.isalnum() or c == " ") for text in texts]

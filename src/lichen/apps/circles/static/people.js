@@ -1,19 +1,17 @@
 // Filters the members while a search is typed, and shows a chosen photo before it is sent.
 
+import { typedSpellings } from "../search_keys.js";
+
 const PREVIEW_PIXELS = 512;
 
 // The server makes each row's data-words in the same way.
-function searchKey(text) {
-  return text
-    .normalize("NFKD")
-    .toUpperCase()
-    .replace(/[^\p{Lu}\p{Lo}\p{Nd}\p{Zs}]/gu, "");
-}
+const inCapitals = (text) => text.toUpperCase().replace(/[^\p{L}\p{N} ]/gu, "");
 
 function filter(query) {
-  const wanted = searchKey(query.value).split(" ");
+  const wanted = query.value.split(/\s+/).map((word) => typedSpellings(word).map(inCapitals));
+  const isFound = (key) => wanted.every((word) => word.some((spelling) => key.includes(spelling)));
   const rows = [...document.querySelectorAll("#people [data-words]")];
-  for (const row of rows) row.hidden = !wanted.every((word) => row.dataset.words.includes(word));
+  for (const row of rows) row.hidden = !isFound(row.dataset.words);
   document.getElementById("people-none").hidden = rows.some((row) => !row.hidden);
 }
 

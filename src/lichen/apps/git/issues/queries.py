@@ -23,6 +23,7 @@ from lichen.feed.uris import from_uri
 from lichen.sdk import EVERYTHING, ApiError, LogPage, Peer, network_of
 from lichen.text.emoji import qualified
 from lichen.text.lines import clean_line
+from lichen.text.search_keys import word_filter
 from lichen.words import N_
 
 ROWS_AT_ONCE = 200
@@ -129,7 +130,7 @@ def filter_issues(
 ) -> list[Issue]:
     """Return the first matching issues, without their events. ``closed`` includes ``merged``."""
     hidden = network_of(peer, peer.id).hidden
-    words = search.casefold().split()
+    has_words = word_filter(search)
     fitting = (
         each
         for each in issues
@@ -137,7 +138,7 @@ def filter_issues(
         and each.author not in hidden
         and (not label or label_of(label) in each.labels)
         and (not assignee or assignee in each.assignees)
-        and all(word in f"{each.title} {each.text}".casefold() for word in words)
+        and has_words(f"{each.title} {each.text}")
     )
     found = list(islice(fitting, limit))
     add_checks(peer, found)

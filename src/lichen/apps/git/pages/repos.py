@@ -25,6 +25,7 @@ from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import RefError, extract_ref, is_msg_id
 from lichen.sdk import EVERYTHING, ApiError, Peer, network_of
 from lichen.sdk.web import Answer, Moved, Visit, message_of, query_number, segment_of
+from lichen.text.search_keys import word_filter
 
 PAGE_REPOS = 50
 FORKS_MAX = 200
@@ -42,7 +43,7 @@ async def show_repos(visit: Visit, error: ApiError | None) -> Answer:
     await queries.folded(peer)
     is_kept = bool(visit.query.get("kept"))
     before = query_number(visit, "before") or EVERYTHING
-    repos, after = await asyncio.to_thread(_page, peer, search.casefold(), is_kept, before)
+    repos, after = await asyncio.to_thread(_page, peer, search, is_kept, before)
     data = {"repos": repos, "next": after, "q": search, "is_kept": is_kept}
     faces = await peer.faces({repo.owner for repo in repos})
     circles = {} if visit.is_twin else {each.id: each.name for each in await own_circles(peer)}
@@ -52,10 +53,11 @@ async def show_repos(visit: Visit, error: ApiError | None) -> Answer:
 def _page(peer: Peer, search: str, is_kept: bool, before: int) -> tuple[list[Repo], int]:
     limit = SEARCHED_MAX if search else PAGE_REPOS + 1
     repos = kept_repos(peer) if is_kept else queries.list_repos(peer, limit=limit, before=before)
+    has_words = word_filter(search)
     repos = [
         each
         for each in repos
-        if each.received_no < before and search in f"{each.name} {each.description}".casefold()
+        if each.received_no < before and has_words(f"{each.name} {each.description}")
     ]
     hidden = () if is_kept else network_of(peer, peer.id).hidden
     shown = [each for each in repos[:PAGE_REPOS] if each.owner not in hidden]

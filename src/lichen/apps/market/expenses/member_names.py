@@ -1,21 +1,16 @@
 """Which members a name fits, be it typed or the title of an imported column. Nothing here reads."""
 
-import unicodedata
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
 from lichen.feed.message import FeedId
 from lichen.people.rules import named_as, plain_name
-
-_WITHOUT_STROKES = str.maketrans("øłđħ\u0131", "oldhi")
-"""Unicode does not take these letters apart."""
-_ACCENTS = dict.fromkeys(range(0x300, 0x370))
+from lichen.text.search_keys import search_key
 
 
 def bare_name(name: str) -> str:
-    """Return a name without case and accents."""
-    letters = unicodedata.normalize("NFKD", plain_name(name))
-    return letters.translate(_ACCENTS).translate(_WITHOUT_STROKES)
+    """Return a name without case, accents and letter variants."""
+    return search_key(plain_name(name))
 
 
 def people_called(name: str, names: Mapping[FeedId, str]) -> list[FeedId]:

@@ -14,8 +14,9 @@ import re
 import sys
 import unicodedata
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
+from functools import lru_cache
 from itertools import islice
 from operator import itemgetter
 from typing import Any
@@ -28,7 +29,6 @@ from lichen.apps.market.offers.scopes import Scope, read_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.people.rules import plain_name
 from lichen.sdk import (
     BLOCKS,
     ApiError,
@@ -40,6 +40,7 @@ from lichen.sdk import (
     content_of,
     network_of,
 )
+from lichen.text.search_keys import search_key, word_filter
 from lichen.words import N_
 
 REMINDER_MS = 3 * DAY_MS
@@ -299,8 +300,8 @@ class Filter(msgspec.Struct, frozen=True):
         return (
             self.list in {"all", "own", offer.side}
             and self.kind in {"", offer.kind}
-            and _has_all(offer.area, self.area)
-            and _has_all(f"{offer.title} {offer.text}", self.words)
+            and _filter_for(self.area)(offer.area)
+            and _filter_for(self.words)(f"{offer.title} {offer.text}")
         )
 
 
@@ -373,20 +374,14 @@ def _clues(offer: Offer) -> list[str]:
 
 def _words(text: str) -> set[str]:
     """Return the significant words without a plural ``s``, or all words if none is significant."""
-    words = set(re.findall(r"\w+", _plain(text)))
+    words = set(re.findall(r"\w+", search_key(text)))
     return {word.removesuffix("s") for word in words - _SKIPPED if len(word) > 2} or words
 
 
-def _has_all(text: str, typed: str) -> bool:
-    words = re.findall(r"\w+", _plain(typed)) or typed.split()
-    plain = _plain(text) if words else ""
-    return all(word in plain for word in words)
-
-
-def _plain(text: str) -> str:
-    """Return a text without case, accents and typography."""
-    text = plain_name(text)
-    if text.isascii():
-        return text.lower()
-    letters = unicodedata.normalize("NFKD", text).casefold()
-    return "".join(letter for letter in letters if not unicodedata.combining(letter))
+@lru_cache(maxsize=8)
+def _filter_for(typed: str) -> Callable[[str], bool]:
+    """Return a filter that ignores typed punctuation, unless nothing else was typed."""
+    # An apostrophe after one or two letters may be that of l'eau, which the filter understands.
+    signs = re.sub(r"(?<=\w{3})['\u2019]", " ", typed)
+    words = (s if s in "'\u2019" or unicodedata.category(s)[0] not in "PS" else " " for s in signs)
+    return word_filter("".join(words).strip() or typed)

@@ -21,8 +21,7 @@ from lichen.apps.social.queries.profiles import (
     largest_first,
 )
 from lichen.apps.social.search.excerpts import find_terms
-from lichen.apps.social.search.query import Term
-from lichen.apps.social.search.words import searched_text
+from lichen.apps.social.search.query import term_of
 from lichen.feed.message import FeedId
 from lichen.people.faces import NOBODY, faces
 from lichen.people.network import Relation, as_numbers, feeds_marked, read_network, relation_word
@@ -176,7 +175,7 @@ def _with_name(
     store: Records, viewer: FeedId, found: Iterator[_Ranked], name: str
 ) -> Iterator[_Ranked]:
     """Yield the people whose displayed name has a word that starts with ``name``."""
-    term = Term(searched_text(name), is_beginning=True)
+    term = term_of(name, is_beginning=True)
     while some := list(islice(found, NAMES_AT_ONCE)):
         names = names_of(store, viewer, [feed for feed, _, _ in some])
         for one in some:

@@ -5,16 +5,18 @@ the caller must escape.
 """
 
 import re
+import unicodedata
 from collections.abc import Sequence
 from functools import lru_cache
 
 from lichen.apps.social.api import Excerpt
 from lichen.apps.social.search.query import Term
-from lichen.apps.social.search.words import folded_with_places, is_dense
+from lichen.apps.social.search.words import is_dense
 from lichen.text.chat import chat_text
 from lichen.text.lines import clean_line, join_lines
 from lichen.text.markdown import blocks_of
 from lichen.text.references import TEXT_CHARACTERS_MAX
+from lichen.text.search_keys import spellings_with_positions
 
 EXCERPT_CHARACTERS = 240
 """The length of an excerpt: three lines on a page."""
@@ -77,10 +79,11 @@ def find_terms(text: str, terms: Sequence[Term]) -> list[tuple[int, int]]:
     """Return the spans of the terms in a text, in order and without overlaps."""
     if not terms:
         return []
-    folded, places = folded_with_places(text)
+    spelled_terms = [spelling for term in terms for spelling in term.spellings()]
     found = [
         (places[match.start()], _place_after(places, match.end(), len(text)))
-        for one in terms
+        for folded, places in spellings_with_positions(text)
+        for one in spelled_terms
         for match in _pattern(one).finditer(folded)
         if is_dense(one.text) or not folded[max(0, match.start() - 1) : match.start()].isalnum()
     ]
@@ -101,7 +104,8 @@ def _plain_pattern(term: Term) -> re.Pattern[str]:
 @lru_cache(maxsize=200)
 def _pattern(term: Term) -> re.Pattern[str]:
     """Return the pattern that matches a term in a folded text, much as the tokenizer does."""
-    parts = [part for part in re.split(r"[\W_]+", term.text) if part]
+    # The spellings of a text have Korean and Japanese syllables taken apart.
+    parts = [unicodedata.normalize("NFD", part) for part in re.split(r"[\W_]+", term.text) if part]
     core = (r"[\W_]*" if is_dense(term.text) else r"[\W_]+").join(map(re.escape, parts))
     # The caller checks for the start of a word, which would be slow in the expression.
     is_open = term.is_beginning or is_dense(term.text)

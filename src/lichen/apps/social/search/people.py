@@ -6,8 +6,7 @@ from msgspec.structs import replace
 
 from lichen.apps.social.queries.entries import read_numbers
 from lichen.apps.social.search.excerpts import find_terms
-from lichen.apps.social.search.query import Query, Term, match_expression
-from lichen.apps.social.search.words import searched_text
+from lichen.apps.social.search.query import Query, Term, match_expression, term_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
 from lichen.people.abouts import parse_about
@@ -66,7 +65,7 @@ def people_called(
     The nearest come first. Of many strangers, only exact and recent names are considered.
     Blocked people are included; only their messages are hidden.
     """
-    term = Term(searched_text(text), is_beginning=True)
+    term = term_of(text, is_beginning=True)
     if not term.text:
         return {}
     near = network or network_of(store, viewer)
@@ -91,7 +90,7 @@ def people_called(
 
 def people_asking_as(store: Records, viewer: FeedId, text: str) -> dict[FeedId, str]:
     """Return who is shown by a matching name from a poster request. Such a name is private."""
-    term = Term(searched_text(text), is_beginning=True)
+    term = term_of(text, is_beginning=True)
     subjects = _subjects(all_asked_names(store, viewer).items(), term) if term.text else []
     shown = asked_names(store, viewer, ranked_names(store, network_of(store, viewer), subjects))
     return {FeedId(feed): names[0].text for feed, names in shown.items()}
@@ -102,8 +101,8 @@ def members_matching(peer: Peer, text: str) -> list[tuple[Circle, list[FeedId]]]
 
     Each returned circle has only the profiles that pages may show.
     """
-    words = filter(None, map(searched_text, text.split()))
-    terms = [Term(word, is_beginning=not word.isdigit()) for word in words]
+    typed = (term_of(word, is_beginning=not word.isdigit()) for word in text.split())
+    terms = [term for term in typed if term.text]
     found = []
     for circle in peer.circles.current() if terms else ():
         members = circle.remaining()

@@ -53,6 +53,26 @@ class Term(msgspec.Struct, frozen=True):
 
     text: str
     is_beginning: bool = False
+    other_texts: tuple[str, ...] = ()
+    """Further spellings, of which any one is enough."""
+
+    def spellings(self) -> Iterator["Term"]:
+        """Yield a term for each spelling."""
+        yield Term(self.text, self.is_beginning)
+        for text in self.other_texts:
+            # Without its article, a word may be so short that it begins too many others.
+            is_long = len(_last_word(text)) >= WIDENED_LETTERS_MIN
+            yield Term(text, self.is_beginning and is_long)
+
+
+def term_of(typed: str, *, is_beginning: bool) -> Term:
+    """Return the term for typed words. Its text is empty if they have no letter or digit."""
+    text, *other_texts = words.searched_texts(typed) or [""]
+    return Term(text, is_beginning, tuple(other_texts))
+
+
+def _last_word(text: str) -> str:
+    return re.split(r"[\W_]+", text)[-1]
 
 
 class Facet(msgspec.Struct, frozen=True):
@@ -189,7 +209,8 @@ def match_expression(query: Query, people: Mapping[str, Sequence[FeedId]]) -> st
 
 def _quoted(part: Part, people: Mapping[str, Sequence[FeedId]]) -> Iterator[str]:
     if isinstance(part, Term):
-        yield f'"{part.text}"' + (" *" if part.is_beginning else "")
+        for term in part.spellings():
+            yield f'"{term.text}"' + (" *" if term.is_beginning else "")
     elif part.kind in PEOPLE:
         facet = words.author_facet if part.kind == "author" else words.mention_facet
         yield from (f'"{facet(feed)}"' for feed in people.get(part.value, ()))
@@ -246,21 +267,21 @@ def _read_part(parser: _Parser, found: re.Match[str]) -> None:
 
 
 def _may_widen(text: str) -> bool:
-    last = re.split(r"[\W_]+", words.searched_text(text))[-1]
+    last = _last_word(term_of(text, is_beginning=True).text)
     return len(last) >= WIDENED_LETTERS_MIN and not last.isdigit()
 
 
 def _read_term(parser: _Parser, text: str, is_beginning: bool, is_excluded: bool) -> None:
-    term = words.searched_text(text)
-    if not term:
+    term = term_of(text, is_beginning=is_beginning)
+    if not term.text:
         return
-    letters = len(re.split(r"[\W_]+", term)[-1])
-    if is_beginning and letters < BEGINNING_LETTERS_MIN and not words.is_dense(term):
+    letters = len(_last_word(term.text))
+    if is_beginning and letters < BEGINNING_LETTERS_MIN and not words.is_dense(term.text):
         raise _QueryError(
             N_("{text}* matches too many words.", text=text.strip()),
             N_("Type at least {least} letters before the *.", least=BEGINNING_LETTERS_MIN),
         )
-    parser.add(Term(term, is_beginning), is_excluded=is_excluded)
+    parser.add(term, is_excluded=is_excluded)
 
 
 def _read_person(kind: str, parser: _Parser, value: str, is_excluded: bool) -> None:

@@ -97,7 +97,7 @@ class SearchView:
 
     name = "social_search"
     title = N_("Search index")
-    version = 7
+    version = 8
     is_deferrable = is_last = True
     table = "search"
     schema = f"""{_tables(table)}
@@ -157,7 +157,7 @@ class PrivateSearchView(SearchView):
 
     name = "social_private_search"
     title = N_("Private messages")
-    version = 9
+    version = 10
     is_last = False  # the whole log would be decrypted twice
     table = "private_search"
     schema = _tables(table)

@@ -1,10 +1,10 @@
 """Text normalization for search, the same for indexed text and for queries.
 
 FTS5's unicode61 tokenizer splits a text at everything but letters, marks and digits. Before that,
-this module folds case, accents and compatibility forms (``strasse`` finds ``Straße``, and ``iyabo``
-finds ``Ìyábọ̀``). In scripts without spaces each character becomes a word, so that part of a
-Japanese sentence is found as a phrase. Ids are not indexed, because an id leads directly to its
-page.
+``text.search_keys`` folds case, accents and letter variants. A text with a second spelling is
+indexed in both, one after the other, so that phrases are found in either. In scripts without spaces
+each character becomes a word, so that part of a Japanese sentence is found as a phrase. Ids are not
+indexed, because an id leads directly to its page.
 
 A message also has facets. They are indexed as words that nobody can type: they start with a
 private-use character, which is removed from every text.
@@ -24,6 +24,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes, is_feed_id, is_msg_id
 from lichen.sdk import link_of
 from lichen.text.references import channels_meant, without_references
+from lichen.text.search_keys import spellings, typed_spellings
 
 TOKENIZER = "unicode61 remove_diacritics 0 categories 'L* M* N* Co'"
 """The FTS5 tokenizer; ``has_tokens`` uses the same character categories."""
@@ -42,19 +43,12 @@ TEXT_MEMBERS = (
 """The members that are indexed, in a content of any type."""
 FACETS_OF_A_KIND_MAX = 20
 """The most channels, and the most mentions, indexed for one message: more than is ever meant."""
-CHARS_CACHED_MAX = 10_000
-"""The size of the cache of folded characters: enough for all common scripts."""
 
 _FACET = "\ue000"
 _IMAGE = re.compile(r"!\[[^\[\]]*\]\(&")
 _FILE = re.compile(r"(?<!\\)(!?)\[(audio:|video:)?(?:\\.|[^\[\]\\])*\]\(&[^()\s]{1,200}\)")
-_MARKS = re.compile(
-    "[\u0300-\u036f\u0483-\u0487\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u0610-\u061a"
-    "\u0640\u064b-\u065f\u0670\u06d6-\u06dc\u06df-\u06e4\u06e7\u06e8\u06ea-\u06ed\u1ab0-\u1aff"
-    "\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f]"
-)
-_APOSTROPHES = re.compile("[\u00b4\u02b9\u02bb-\u02bf]")
-"""Those that would count as letters or accents. The usual ones separate words anyway."""
+_BETWEEN_SPELLINGS = f" {_FACET} "
+"""A word that nobody can type, so that no phrase runs from one spelling into the next."""
 _WITHOUT_SPACES = (
     "([\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u31f0-\u31ff\u3400-\u9fff\uac00-\ud7a3"
     "\uf900-\ufaff\U00020000-\U0003ffff])"
@@ -69,16 +63,19 @@ class LinkedFile(NamedTuple):
 
 
 def fold_text(text: str) -> str:
-    """Return a text without the differences that a search ignores."""
+    """Return the spellings of a text, as the tokenizer gets them."""
     # Most texts are ASCII, whose case the tokenizer folds.
-    return text if text.isascii() else _fold(text)
+    return text if text.isascii() else _BETWEEN_SPELLINGS.join(map(_as_words, spellings(text)))
 
 
-def searched_text(text: str) -> str:
-    """Return typed words in the form that is searched for; empty if they contain no token."""
+def searched_texts(text: str) -> list[str]:
+    """Return the spellings of typed words that are searched for; none if they contain no token."""
     # A quotation mark would end FTS5's string, and NUL its input; neither is part of a word.
-    folded = fold_text(without_references(text)).replace('"', " ").replace("\0", " ")
-    return " ".join(folded.lower().split()) if has_tokens(folded) else ""
+    texts = (
+        _as_words(spelling).replace('"', " ").replace("\0", " ")
+        for spelling in typed_spellings(without_references(text))
+    )
+    return [" ".join(spelling.split()) for spelling in texts if has_tokens(spelling)]
 
 
 def texts_of(content: Mapping[str, JsonValue], members: Sequence[str]) -> list[str]:
@@ -195,38 +192,16 @@ def named_text(content: Mapping[str, JsonValue]) -> str:
     return fold_text(name) if isinstance(name, str) else ""
 
 
-def folded_with_places(text: str) -> tuple[str, Sequence[int]]:
-    """Fold a text by characters; return it with each character's position in ``text``."""
-    if text.isascii():
-        return text.lower(), range(len(text))
-    chars = list(map(_folded_chars.__getitem__, text))
-    folded = "".join(chars)
-    if len(folded) == len(text) == sum(map(bool, chars)):
-        return folded, range(len(text))
-    return folded, [place for place, char in enumerate(chars) for _ in char]
-
-
 @cache
 def _without_spaces() -> re.Pattern[str]:
     return re.compile(_WITHOUT_SPACES)  # takes 5 ms, so not at import time
 
 
-def _fold(text: str) -> str:
-    text = _APOSTROPHES.sub("'", text)
-    text = _MARKS.sub("", unicodedata.normalize("NFKD", text))
-    text = unicodedata.normalize("NFC", text).casefold().replace(_FACET, " ")
+def _as_words(spelling: str) -> str:
+    """Return a spelling with spaces around each syllable of a script that has none."""
+    if spelling.isascii():
+        return spelling
+    # A spelling has Korean and Japanese syllables taken apart.
+    composed = unicodedata.normalize("NFC", spelling).replace(_FACET, " ")
     # Splitting and joining takes half the time of substituting spaces around each character.
-    return " ".join(_without_spaces().split(text))
-
-
-class _FoldedChars(dict[str, str]):
-    """A cache from each character to its folded form."""
-
-    def __missing__(self, char: str) -> str:
-        if len(self) >= CHARS_CACHED_MAX:
-            self.clear()
-        folded = self[char] = " " if char.isspace() else _fold(char).strip(" ")
-        return folded
-
-
-_folded_chars = _FoldedChars()
+    return " ".join(_without_spaces().split(composed))
