@@ -80,7 +80,7 @@ def test_a_range_is_read_as_a_date_and_as_a_shift(text: str) -> None:
             for each in ("9 Jan 18:00 New York", "2031-01-09T18:00-05:00", "9 Jan 18:00 -05:00")
         ),
         ("10 Jan 0:00", "01-10 00:00"),
-        *((each, "03-17 18:00") for each in ("March 17 - 18:00", "Mon 17-03-2031 18:00")),
+        *((each, "03-17 18:00") for each in ("Mar 17 - 18:00", "Mon 17-03-2031 18:00")),
         ("9 Jan 8 to midnight", "01-09 20:00 - 2031-01-10 00:00"),
         ("10 Jan", "01-10"),
         ("26 Oct 2:30 UTC+1", "10-26 01:30 UTC"),

@@ -41,7 +41,7 @@ def test_both_readers_know_the_same_open_words() -> None:
     time=st.sampled_from(TIMES),
 )
 @example(today=dt.date(2027, 1, 4), word="mar", form="{}. {}", number=13, time=" à 18h")
-@example(today=dt.date(2029, 3, 1), word="Mar", form="{} {}", number=13, time="")  # a Tuesday too
+@example(today=dt.date(2029, 3, 1), word="mar", form="{} {}", number=13, time="")  # a Tuesday too
 def test_an_open_word_is_questioned(
     today: dt.date, word: str, form: str, number: int, time: str
 ) -> None:
@@ -88,3 +88,20 @@ def test_the_rest_of_a_date_can_settle_the_word(typed: str, meant: str) -> None:
     span = spans.parse_span(typed, ZONE, now_ms)
     assert spans.encode_span(span, ZONE) == meant
     assert reader.read_date(typed, ZONE, now_ms, "day") == (span, [])
+
+
+def test_scripts_can_still_write_march_in_english() -> None:
+    now = noon(dt.date(2027, 1, 4))
+    now_ms = now.timestamp() * 1000
+    assert (
+        parse_day("Mar 13", now.date()) == parse_day("Mar. 13", now.date()) == dt.date(2027, 3, 13)
+    )
+    assert parse_time("Mar 13 18:00", ZONE, now).month == 3
+    for typed in "Mar 13", "Mar 13 - 18:00", "Mar 13 10:00-12:00":
+        assert spans.encode_span(spans.parse_span(typed, ZONE, now_ms), ZONE).startswith(
+            "2027-03-13"
+        )
+        assert Reader(ZONE, now_ms).doubts(Kind.DATE, [typed])
+    for typed in "Mar. 13 à 18h", "Mar 13 a las 18:00":
+        with pytest.raises(ApiError, match="can be a weekday or a month"):
+            spans.parse_span(typed, ZONE, now_ms)

@@ -160,7 +160,8 @@ def _is_range(text: str) -> bool:
 
 def _read(text: str, today: dt.date, direction: int) -> _Typed | None:
     """Parse a text that has a time of day. Raises ApiError."""
-    typed = re.sub(_COMPACT, lambda iso: "{} {}:{}:{}".format(*iso.groups("00")), plain(text))
+    typed = plain(with_english_march(text))
+    typed = re.sub(_COMPACT, lambda iso: "{} {}:{}:{}".format(*iso.groups("00")), typed)
     found = re.fullmatch(_CLOCK, typed)
     if found is None:
         return None
@@ -241,11 +242,22 @@ def find_day(text: str, today: dt.date, direction: int = 1) -> dt.date | None:
     with suppress(ValueError):
         if (day := dt.date.fromisoformat(typed.upper())).year <= YEAR_MAX:
             return day
-    if word := weekday_or_month(text):
+    if word := weekday_or_month(with_english_march(text)):
         raise WeekdayOrMonthError(text, word)
     if parts := _numeric(typed) or _worded(typed):
         return _date(text, parts, today, direction)
     return _with_weekday(text, today, direction)
+
+
+def with_english_march(text: str) -> str:
+    """Spell out "Mar" where it is written as English and ``date`` write March: "Mar 13 18:00".
+
+    Scripts rely on that reading, so it is not refused. French and Spanish write their Tuesday in
+    lower case, or give it away by the words before the time.
+    """
+    if re.search(r"(?i)\b(?:[àa]|las?|de) \d|\dh", text):
+        return text
+    return re.sub(r"\b(?:Mar|MAR)\b", "March", text)
 
 
 def weekday_or_month(date: str) -> str:
