@@ -24,11 +24,11 @@ from lichen.features.radio.api import Setup
 from lichen.features.radio.radios import Radios
 from lichen.features.reach.reach import WAYS, Reach
 from lichen.node.net import lan
-from lichen.node.net.blob_quota import QUOTA_SETTING
 from lichen.node.net.monitor import Network
 from lichen.node.runtime import loops
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.automatic import is_automatic
+from lichen.node.runtime.declared_settings import BLOB_QUOTA
 from lichen.node.runtime.service import Service
 from lichen.program.web_server import open_web
 from lichen.rooms.lending.https_port import HttpsPort
@@ -157,7 +157,7 @@ async def turn_on_the_rest(at: Any, street: Street, other: Service, stack: Async
     port = HttpsPort(listener, at.room, lambda _pipe: asyncio.sleep(0))
     await stack.enter_async_context(aclosing(port))
     await other.blobs.add(b"more than the quota")
-    other.store.local.set_setting(QUOTA_SETTING, 1)
+    other.store.local.set_setting(BLOB_QUOTA.name, 1)
     other.blob_quota.check_again()
 
 

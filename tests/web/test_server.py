@@ -54,7 +54,7 @@ def serve(tmp_path: Path) -> Iterator[Callable[..., Any]]:
 def test_a_port_that_is_taken(serve: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(port: int) -> None:
         with socket.create_server(("127.0.0.1", port)):
-            monkeypatch.setattr(web, "PORT_DEFAULT", port)
+            monkeypatch.setattr(web, "WEB_PORT", web.WEB_PORT._replace(default=port))
             async with serve(None) as (_service, server):
                 assert server.port not in {0, port}
             with pytest.raises(ApiError, match=f"port {port}") as caught:

@@ -1,7 +1,8 @@
 """The settings of commands. Precedence: flag, variable, config file, default.
 
-A flag may come before or after the command's name. Each setting is declared once, in ``START``,
-which yields its flag, its ``LICHEN_`` variable, its name in the file and its help.
+A flag may come before or after the command's name. ``START`` gives each setting of
+``node/runtime/declared_settings.py`` that a peer takes at its start a flag, a ``LICHEN_`` variable
+and a help text.
 """
 
 import base64
@@ -16,6 +17,7 @@ import click
 
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
+from lichen.node.runtime import declared_settings as declared
 
 Plain = str | int | bool | None
 """A value as the config file and ``--json`` write it."""
@@ -50,7 +52,7 @@ def _parse_lan(text: str) -> str:
 
 def _parse_blob_limit(text: str) -> int:
     number = re.sub(r"(?i)\s*m(i?b)?$", "", text)
-    return click.IntRange(5, 128).convert(cast("int", number), None, None)  # it parses a text
+    return cast("int", _parser_for(declared.BLOB_LIMIT).convert(number, None, None))
 
 
 def _check_proxy(text: str) -> str:
@@ -70,6 +72,7 @@ class Setting(NamedTuple):
     type: "click.ParamType[Any]"
     metavar: str
     help: str
+    default: Plain = None
 
     @property
     def variable(self) -> str:
@@ -108,17 +111,36 @@ class Setting(NamedTuple):
             raise click.UsageError(f"{self.variable}: {error.message}") from error
 
 
+def _setting(
+    declaration: declared.Setting[Any],
+    metavar: str,
+    help_text: str,
+    parser: "click.ParamType[Any] | None" = None,
+) -> Setting:
+    """Return the command line's form of a setting. Without a parser, its declared type is used."""
+    parser = parser or _parser_for(declaration)
+    return Setting(declaration.name, parser, metavar, help_text, declaration.default)
+
+
+def _parser_for(declaration: declared.Setting[Any]) -> "click.ParamType[Any]":
+    allowed = declaration.allowed
+    if isinstance(allowed, range):
+        return click.IntRange(allowed[0], allowed[-1])
+    if allowed is not None:
+        return click.Choice(tuple(allowed), case_sensitive=False)
+    return click.BOOL if declaration.kind is bool else click.STRING
+
+
 _KEY = click.types.FuncParamType(parse_key)
 
-HMAC_KEY = Setting("hmac_key", _KEY, "KEY", _("HMAC key for signatures in this network."))
+HMAC_KEY = _setting(declared.HMAC_KEY, "KEY", _("HMAC key for signatures in this network."), _KEY)
 COMMON: tuple[Setting, ...] = (
-    Setting("home", click.Path(), "DIR", _("Store all data in this folder.")),
-    Setting("network_key", _KEY, "KEY", _("Network key, in base64.")),
+    _setting(declared.HOME, "DIR", _("Store all data in this folder."), click.Path()),
+    _setting(declared.NETWORK_KEY, "KEY", _("Network key, in base64."), _KEY),
     HMAC_KEY,
 )
-VERIFY = Setting(
-    "verify",
-    click.Choice(("chain", "all"), case_sensitive=False),
+VERIFY = _setting(
+    declared.VERIFY,
     "HOW",
     _(
         "Signatures to check before a message is shown: all, or only those not covered by its "
@@ -126,72 +148,64 @@ VERIFY = Setting(
     ),
 )
 SERVING: tuple[Setting, ...] = (
-    Setting("port", click.IntRange(0, 65535), "PORT", _("Port to listen on; 0: a free one.")),
-    Setting(
-        "ws_port",
-        click.IntRange(0, 65535),
-        "PORT",
-        _("Also accept peers over WebSocket on this port; 0: a free one."),
+    _setting(declared.PORT, "PORT", _("Port to listen on; 0: a free one.")),
+    _setting(
+        declared.WS_PORT, "PORT", _("Also accept peers over WebSocket on this port; 0: a free one.")
     ),
-    Setting("host", click.STRING, "HOST", _("Interface to listen on; default: all.")),
-    Setting(
-        "hops",
-        click.IntRange(0, 8),
+    _setting(declared.HOST, "HOST", _("Interface to listen on; default: all.")),
+    _setting(
+        declared.HOPS,
         "N",
         _("How far to fetch: 1: people you follow, 2: also the people they follow."),
     ),
     VERIFY,
-    Setting(
-        "blob_limit",
-        click.types.FuncParamType(_parse_blob_limit),
+    _setting(
+        declared.BLOB_LIMIT,
         "MIB",
         _("Size limit for files in MiB, up to 128; default: 5, as most peers have it."),
+        click.types.FuncParamType(_parse_blob_limit),
     ),
 )
 ALL = COMMON + SERVING
 """The settings that peers, rooms and pubs have in common."""
 START: tuple[Setting, ...] = (
     *ALL,
-    Setting(
-        "lan",
-        click.types.FuncParamType(_parse_lan),
+    _setting(
+        declared.LAN,
         "",
         _(
             "Be visible on the local network, or turn local discovery off; the choice is saved. "
             "For the choices in between, see: lichen lan --help"
         ),
+        click.types.FuncParamType(_parse_lan),
     ),
-    Setting(
-        "proxy",
-        click.types.FuncParamType(_check_proxy),
+    _setting(
+        declared.PROXY,
         "PROXY",
         _("SOCKS5 proxy for all outgoing connections: HOST:PORT, tor or off; the choice is saved."),
+        click.types.FuncParamType(_check_proxy),
     ),
-    Setting(
-        "metered",
-        click.BOOL,
+    _setting(
+        declared.METERED,
         "",
         _("Keep fewer neighbours to save data, or the usual number; the choice is saved."),
     ),
-    Setting(
-        "pubs",
-        click.BOOL,
+    _setting(
+        declared.PUBS,
         "",
         _("Connect to pubs that people announce (the default), or not; the choice is saved."),
     ),
-    Setting(
-        "tell_strangers",
-        click.BOOL,
+    _setting(
+        declared.TELL_STRANGERS,
         "",
         _(
             "Tell every peer which files you want and have and who is in your private groups, or "
             "only the peers you chose (the default); the choice is saved."
         ),
     ),
-    Setting("web", click.BOOL, "", _("Run the web app (the default), or not.")),
-    Setting(
-        "web_port",
-        click.IntRange(0, 65535),
+    _setting(declared.WEB, "", _("Run the web app (the default), or not.")),
+    _setting(
+        declared.WEB_PORT,
         "PORT",
         _("Port of the web app on this computer; default: 8990, or a free one."),
     ),

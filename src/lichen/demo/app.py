@@ -10,7 +10,7 @@ from lichen.demo.neighbourhood import Neighbourhood
 from lichen.demo.pages import MapPages
 from lichen.demo.script import VISITOR
 from lichen.demo.tour import Tour
-from lichen.web.navigation import PLACES_SETTING
+from lichen.web.navigation import PLACES
 
 
 @asynccontextmanager
@@ -21,7 +21,7 @@ async def open_demo(folder: Path, open_web: OpenWeb, web_port: int = 0) -> Async
     peers = Neighbourhood(folder, apps, open_web)
     async with peers.running():
         optional = (place for app in apps for place in app.places if place.used)
-        peers.visitor.store.local.set_setting(PLACES_SETTING, {it.path: True for it in optional})
+        peers.visitor.store.local.set_setting(PLACES.name, {it.path: True for it in optional})
         await peers[VISITOR].web_app(web_port)
         pages.tour = Tour(peers)
         yield pages.tour

@@ -18,6 +18,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.methods import typed_methods
 from lichen.node.logs import log
 from lichen.node.runtime.apps import are_built_in, check_names
+from lichen.node.runtime.declared_settings import WEB_PORT
 from lichen.node.runtime.service import Service
 from lichen.program.pages.desktop import path_for_link
 from lichen.program.web_app import TAKEN, WEB_APP
@@ -35,8 +36,6 @@ from lichen.web.rendering import Renderer
 from lichen.words import N_
 
 HOST = "127.0.0.1"
-PORT_DEFAULT = 8990
-"""8989 belongs to the WebSocket transport of Secure Scuttlebutt."""
 TICK_S = 1.0
 """The ``Date`` header has a resolution of one second."""
 
@@ -180,7 +179,7 @@ async def _open_link(server: WebServer, request: OpenWeb) -> LoginLink:
 
 
 def _listen(port: int | None) -> socket.socket:
-    wanted = PORT_DEFAULT if port is None else port
+    wanted = WEB_PORT.default if port is None else port
     try:
         return _bind(wanted)
     except OSError as error:

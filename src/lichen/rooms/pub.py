@@ -17,6 +17,7 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites.guests import Guests
 from lichen.node.net.links import Link
 from lichen.node.runtime.automatic import automatic
+from lichen.node.runtime.declared_settings import HOPS
 from lichen.node.runtime.service import Service
 from lichen.node.signing.status import publishing_of
 from lichen.rooms import adoption, limits
@@ -42,7 +43,7 @@ class Pub(Server):
         self._shell.guests = _InviteGuests(self)
         self._shell.handshakes.strangers_max = limits.HANDSHAKES_MAX
         self._shell.deliver(DisclosureChanged(offers_all=True))
-        if service.store.local.setting("hops") is None:
+        if not HOPS.is_saved(service.store.local):
             service.set_hops(HOPS_DEFAULT)
         if not self._may_publish:
             db.settings.put(adoption.WAITS, "yes")  # for the commands

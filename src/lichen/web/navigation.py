@@ -15,13 +15,14 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import App, NavItem
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Watch
+from lichen.node.runtime.declared_settings import Setting
 from lichen.web import limits
 from lichen.web.live import Live, ask
 from lichen.words import N_
 from lichen.words.words import MINUTE_S
 
-PLACES_SETTING = "places"
-"""The setting that says, by path, whether the owner has switched an optional place on or off."""
+PLACES = Setting[dict[str, JsonValue]]("places", dict, {})
+"""Says, by path, whether the owner has switched an optional place on or off."""
 PRIVATE_PLACES = (
     NavItem("/", N_("Home"), "home"),
     NavItem("/private", N_("Chats"), "chat"),
@@ -90,7 +91,7 @@ class Places:
         if not visit.has_public_network:
             return await self._private_tabs(visit, here, counts=counts)
         numbers = await self._numbers(visit, self._names if counts else ())
-        chosen = _chosen(visit)
+        chosen = PLACES.read(visit.service.store.local)
         return [
             Tab(
                 place.path,
@@ -170,14 +171,9 @@ async def switch_place(visit: OwnVisit) -> Answer:
         each.used and each.path == path for app in visit.service.apps for each in app.places
     ):
         raise ApiError("not-found", N_("This page does not exist."))
-    chosen = {**_chosen(visit), path: visit.form.get("shown") == "on"}
-    visit.service.store.local.set_setting(PLACES_SETTING, chosen)
+    local = visit.service.store.local
+    local.set_setting(PLACES.name, {**PLACES.read(local), path: visit.form.get("shown") == "on"})
     return Moved("/settings#menu")
-
-
-def _chosen(visit: OwnVisit) -> dict[str, JsonValue]:
-    chosen = visit.service.store.local.setting(PLACES_SETTING)
-    return chosen if isinstance(chosen, dict) else {}
 
 
 def _watches_of(places: Iterable[NavItem]) -> list[str]:

@@ -13,8 +13,6 @@ from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.program.commands.peer.status import redact
-from lichen.program.commands.scripting.config import DEFAULTS
-from lichen.program.web_server import PORT_DEFAULT
 
 Lichen = Callable[..., Any]
 KEY = "MTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTI="
@@ -124,7 +122,6 @@ def test_the_list_hides_secrets(lichen: Lichen, home: Path) -> None:
 def test_every_setting_is_documented() -> None:
     page = (Path(__file__).parents[3] / "docs" / "reference" / "settings.md").read_text("utf-8")
     assert not [each.name for each in settings.START if f"| `{each.name}` |" not in page]
-    assert DEFAULTS["web_port"] == PORT_DEFAULT
 
 
 def test_quiet_keeps_results_and_the_reason_of_a_failure(lichen: Lichen, client: Any) -> None:

@@ -15,7 +15,7 @@ from lichen.features.hosting import api
 from lichen.features.hosting.problems import hosting_problems
 from lichen.feed.message import BlobId
 from lichen.node.net import blob_uploads
-from lichen.node.net.blob_quota import QUOTA_SETTING
+from lichen.node.runtime.declared_settings import BLOB_QUOTA
 from lichen.node.runtime.home import Hosted
 from lichen.node.runtime.quota import uploaded_bytes
 from lichen.node.runtime.service import Service
@@ -61,7 +61,7 @@ async def fill_cache(street: Street) -> None:
     """Have the host evict all that it may."""
     host = street.service
     cached = host.store.blobs.add(os.urandom(SIZE), SIZE)
-    host.store.local.set_setting(QUOTA_SETTING, 100)
+    host.store.local.set_setting(BLOB_QUOTA.name, 100)
 
     async def is_evicted() -> bool:
         await host.blob_quota.evict()
@@ -109,7 +109,7 @@ async def test_a_host_without_marks_waits_for_every_member(street: Street) -> No
     await arrive(street, bea.service, cy.service)
     await delete(street, bea)
     host.blobs.set_mark(photo, None)
-    host.store.local.set_setting(QUOTA_SETTING, 100)
+    host.store.local.set_setting(BLOB_QUOTA.name, 100)
     async with street.host.roster._shared.opening:
         await street.restart()
         await street.until(lambda: host.blob_quota.review_hosted)

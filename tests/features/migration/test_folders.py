@@ -26,9 +26,9 @@ from lichen.node.errors import ApiError
 from lichen.node.migration import logs
 from lichen.node.migration.config import read_config, served_folder
 from lichen.node.migration.predecessor import Predecessors
-from lichen.node.neighbours.candidates import PUBS
 from lichen.node.net import blob_quota
 from lichen.node.runtime import limits
+from lichen.node.runtime.declared_settings import BLOB_QUOTA
 from lichen.node.runtime.home import Home, write_secret
 from lichen.store.binding import Binding, read_binding
 from lichen.store.blobs import Blobs
@@ -221,7 +221,8 @@ def test_linked_blobs_raise_the_quota_and_no_command_changes_the_original(
             service.store.blobs.add(b"12345", 5)
             assert service.store.blobs.remove(blob)
 
-    monkeypatch.setattr("lichen.features.migration.importer.QUOTA_BYTES", 3)
+    small_quota = BLOB_QUOTA._replace(default=3)
+    monkeypatch.setattr("lichen.features.migration.importer.BLOB_QUOTA", small_quota)
     home, copy, secret = tmp_path / "peer", str(tmp_path / "copy"), old.path / "secret"
     blob = old.add_blob(b"12345")
     secret.chmod(0o644)  # as from an archive
@@ -307,7 +308,7 @@ def test_settings_and_addresses_come_along(old: OldFolder, tmp_path: Path, open_
             assert saved == set(map(address, (1, 2, 5)))
             assert (service.hops_max, service.rooms.find("").name) == (1, "Hall")
             setting = service.store.local.setting
-            assert (service.lan.mode, setting(PUBS), setting("proxy")) == ("off", False, "tor")
+            assert (service.lan.mode, setting("pubs"), setting("proxy")) == ("off", False, "tor")
 
     asyncio.run(scene())
 

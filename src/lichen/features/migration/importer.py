@@ -23,10 +23,9 @@ from lichen.node.migration.findings import ImportNote
 from lichen.node.migration.folder import without_server
 from lichen.node.migration.logs import LogImport
 from lichen.node.migration.predecessor import SETTING, WAITING, Predecessor, owner_of
-from lichen.node.neighbours.candidates import PUBS
 from lichen.node.neighbours.public import PublicRoute
-from lichen.node.net.blob_quota import QUOTA_BYTES, QUOTA_SETTING
 from lichen.node.net.transports import proxy
+from lichen.node.runtime.declared_settings import BLOB_QUOTA, HOPS, PROXY, PUBS
 from lichen.node.runtime.home import HOPS_MAX, Settings
 from lichen.node.runtime.service import Service
 from lichen.node.values import phrase_json, to_json
@@ -116,13 +115,13 @@ class FolderImport:
         """Import the settings that the user has not set in Lichen."""
         service = self._service
         local = self._service.store.local
-        if config.friends.hops is not None and local.setting("hops") is None:
+        if config.friends.hops is not None and not HOPS.is_saved(local):
             service.set_hops(int(min(max(0, config.friends.hops), HOPS_MAX)))
         if config.local is False and not service.lan.is_chosen:
             await service.set_lan("off")
-        if not config.uses_pubs and local.setting(PUBS) is None:
+        if not config.uses_pubs and not PUBS.is_saved(local):
             service.candidates.set_pubs(False)
-        if config.uses_only_tor and local.setting(proxy.SETTING) is None:
+        if config.uses_only_tor and not PROXY.is_saved(local):
             await proxy.set_proxy(service.context, "tor")
         if names := ", ".join(config.unused):
             self._note(N_("Lichen does not use these settings: {names}", names=names))
@@ -135,9 +134,9 @@ class FolderImport:
             found = await asyncio.to_thread(lambda: [*find_blobs(self._path / BLOBS_FOLDER)])
         new = [each for each in found if blobs.size(each[0]) is None]
         needed = blobs.total_bytes + sum(size for _, _, size in new)
-        is_chosen = service.store.local.setting(QUOTA_SETTING) is not None
-        if needed > QUOTA_BYTES and not is_chosen:  # or they would be evicted
-            service.store.local.set_setting(QUOTA_SETTING, needed + QUOTA_BYTES)
+        is_chosen = BLOB_QUOTA.is_saved(service.store.local)
+        if needed > BLOB_QUOTA.default and not is_chosen:  # or they would be evicted
+            service.store.local.set_setting(BLOB_QUOTA.name, needed + BLOB_QUOTA.default)
         counts.step, counts.blobs = "blobs", len(found) - len(new)
         for start in range(0, len(new), BLOBS_AT_ONCE):
             some = new[start : start + BLOBS_AT_ONCE]

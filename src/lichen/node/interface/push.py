@@ -21,6 +21,7 @@ from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.net.http import HttpClient, parse_wait
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.declared_settings import LANGUAGE
 from lichen.node.runtime.devices import Devices
 from lichen.words import LANGUAGES, Words, words_for
 
@@ -98,8 +99,8 @@ class Push:
 
     def words(self, subscription: Subscription) -> Words:
         """Return the language of the owner's settings, or else that of the device."""
-        wanted = self._context.store.local.setting("language"), subscription.language, "en"
-        return words_for(next(code for code in map(str, wanted) if code in LANGUAGES))
+        wanted = LANGUAGE.read(self._context.store.local), subscription.language, "en"
+        return words_for(next(code for code in wanted if code in LANGUAGES))
 
     def announce(self, sentence: str, path: str, tag: str) -> None:
         """Notify every subscribed device in the background. Mark ``sentence`` with ``N_``."""

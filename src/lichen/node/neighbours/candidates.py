@@ -16,6 +16,7 @@ from lichen.node.neighbours.public import PublicRoute
 from lichen.node.net.endpoints import transports_over
 from lichen.node.net.transports.transport import Transport
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.declared_settings import METERED, PUBS, TELL_STRANGERS
 from lichen.node.runtime.hub import content_of
 from lichen.node.runtime.loops import Loops
 from lichen.node.tasks import wait_at_most
@@ -24,12 +25,8 @@ from lichen.store.log import Stored
 from lichen.store.views.queries import EVERYTHING, LogPage
 from lichen.words import N_
 
-# Names of settings.
-METERED = "metered"
-PUBS = "pubs"
 FORGOTTEN = "pubs-forgotten"
-STRANGERS = "tell_strangers"
-
+"""The name in ``local.db`` of the list of peers whose address the user has removed."""
 
 CLOCKS_MAX = 128  # the latest saved clocks that are loaded
 EARLY_CLOCK_BYTES_MAX = 1 << 20  # read before the first dial; the rest follows later
@@ -62,21 +59,21 @@ class Candidates:
     @property
     def is_metered(self) -> bool:
         """Return whether the connection is metered."""
-        return self._local.setting(METERED) is True
+        return METERED.read(self._local)
 
     def set_metered(self, is_metered: bool) -> None:
         """Dial fewer neighbours, or the usual number, now and in later runs."""
-        self._local.set_setting(METERED, is_metered)
+        self._local.set_setting(METERED.name, is_metered)
         self._context.shell.deliver(events.LinksChanged(is_metered=is_metered))
 
     @property
     def discloses_to_strangers(self) -> bool:
         """Return whether wanted and stored blobs and group members are disclosed to all peers."""
-        return self._local.setting(STRANGERS) is True
+        return TELL_STRANGERS.read(self._local)
 
     def set_strangers(self, discloses_to_strangers: bool) -> None:
         """Disclose these to every peer, or only to confidants, now and in later runs."""
-        self._local.set_setting(STRANGERS, discloses_to_strangers)
+        self._local.set_setting(TELL_STRANGERS.name, discloses_to_strangers)
         self._context.shell.deliver(events.DisclosureChanged(tells_all=discloses_to_strangers))
 
     @property
@@ -87,11 +84,11 @@ class Candidates:
     @property
     def uses_pubs(self) -> bool:
         """Return whether the addresses in ``pub`` messages are dialled."""
-        return self.may_use_pubs and self._local.setting(PUBS) is not False
+        return self.may_use_pubs and PUBS.read(self._local)
 
     def set_pubs(self, uses_pubs: bool) -> None:
         """Dial the addresses in ``pub`` messages or not, now and in later runs."""
-        self._local.set_setting(PUBS, uses_pubs)
+        self._local.set_setting(PUBS.name, uses_pubs)
         shell = self._context.shell
         for link in [shell.link_of(each.connection) for each in shell.core.exchanges()]:
             if not uses_pubs and self._is_from_message(link.address):
@@ -128,9 +125,9 @@ class Candidates:
         if settings.hosted:
             host = settings.hosted.host
             self._context.shell.deliver(events.HostingChanged(host, frozenset([host]), frozenset()))
-        for name, value in ((METERED, settings.is_metered), (PUBS, settings.uses_pubs)):
+        for setting, value in ((METERED, settings.is_metered), (PUBS, settings.uses_pubs)):
             if value is not None:
-                self._local.set_setting(name, value)
+                self._local.set_setting(setting.name, value)
         links = events.LinksChanged(self.is_metered, allows_loopback=settings.allows_loopback)
         self._context.shell.deliver(links)
         if settings.tell_strangers is not None:

@@ -27,6 +27,7 @@ from lichen.node.net.blobs import ADDED, HOSTED, PINNED, SENT, SORTED, UNSENT
 from lichen.node.private.memberships import Memberships
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.declared_settings import BLOB_QUOTA
 from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.quota import uploaded_bytes
 from lichen.node.tasks import wait_at_most
@@ -41,8 +42,6 @@ else:  # only hosts and their members need them
     BlobNames = later("lichen.node.net.blob_names:BlobNames")
     review_uploads = later("lichen.node.net.blob_uploads:review_uploads")
 
-QUOTA_SETTING = "blob_quota"
-QUOTA_BYTES = 5_000_000_000
 QUOTA_BYTES_MIN = 100_000_000
 QUOTA_BYTES_MAX = 10**13
 FREED_SHARE = 0.05
@@ -72,8 +71,7 @@ def quota_of(context: Context) -> int:
     """Return how many bytes blobs may take."""
     if context.settings.hosted:
         return uploaded_bytes(context) + limits.CACHED_BLOB_BYTES_MAX
-    chosen = context.store.local.setting(QUOTA_SETTING)
-    return chosen if isinstance(chosen, int) else QUOTA_BYTES
+    return BLOB_QUOTA.read(context.store.local)
 
 
 async def _is_folded(context: Context) -> bool:
@@ -105,7 +103,7 @@ class BlobQuota:
 
     async def change(self, quota: int) -> None:
         """Set how many bytes blobs may take, and apply it at once."""
-        self._context.store.local.set_setting(QUOTA_SETTING, quota)
+        self._context.store.local.set_setting(BLOB_QUOTA.name, quota)
         await self.evict()
 
     async def evict(self) -> int:

@@ -24,6 +24,7 @@ from lichen.node.net.monitor import Network, own_networks
 from lichen.node.net.udp import UdpPort
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.declared_settings import LAN
 from lichen.node.runtime.loops import Loops
 from lichen.store.local import BEEPS_BY_DEFAULT
 from lichen.system import local_network
@@ -40,8 +41,6 @@ LISTEN = "listen"
 OFF = "off"
 """Neither listen nor send."""
 CHOICES = (ANNOUNCE, CIRCLES, LISTEN, OFF)
-
-SETTING = "lan"
 
 
 class LanStatus(msgspec.Struct, frozen=True):
@@ -204,9 +203,9 @@ class Lan:
 def saved_choice(context: Context) -> str:
     """Return the one of ``CHOICES`` that the owner has made, or else their default."""
     local = context.store.local
-    if (chosen := local.setting(SETTING)) in CHOICES:
-        return str(chosen)
-    return CIRCLES if local.setting(BEEPS_BY_DEFAULT) else LISTEN
+    if not LAN.is_saved(local) and local.setting(BEEPS_BY_DEFAULT):
+        return CIRCLES
+    return LAN.read(local)
 
 
 def status_of(context: Context, lan: Lan | None) -> LanStatus:
@@ -214,7 +213,7 @@ def status_of(context: Context, lan: Lan | None) -> LanStatus:
     choice = saved_choice(context)
     return LanStatus(
         choice=LISTEN if choice != OFF and context.route.proxy is not None else choice,
-        is_chosen=context.store.local.setting(SETTING) in CHOICES,
+        is_chosen=LAN.is_saved(context.store.local),
         is_open=lan is not None and lan.is_open,
         problems=lan.problems if lan is not None else (),
     )

@@ -23,6 +23,7 @@ from lichen.feed.identity import (
 )
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
+from lichen.node.runtime import declared_settings as declared
 from lichen.store.errors import DISK_FULL, reason_of
 from lichen.store.server_files import PUB_FILE, server_file_in
 from lichen.system import drives, shell, sockets
@@ -40,13 +41,12 @@ from lichen.words import N_, phrase_of
 if TYPE_CHECKING:
     from lichen.store.store import Store
 
-MAIN_NETWORK_KEY_BASE64 = "1KHLiKZvAvjbY1ziZEHMXawbCEIM6qwjCDm3VYRan/s="
-PORT_DEFAULT = 8008
-HOPS_MAX = 8
-HOPS_DEFAULT = 2
-BLOB_LIMIT_DEFAULT = 5
-BLOB_LIMIT_MAX = 128
-"""In MiB. A whole blob is held in memory while it is added, decrypted or shown."""
+MAIN_NETWORK_KEY_BASE64 = declared.NETWORK_KEY.default
+PORT_DEFAULT = declared.PORT.default
+HOPS_MAX = declared.HOPS_MAX
+HOPS_DEFAULT = declared.HOPS.default
+BLOB_LIMIT_DEFAULT = declared.BLOB_LIMIT.default
+BLOB_LIMIT_MAX = declared.BLOB_LIMIT_MAX
 # The path of a Unix socket can have 108 bytes on Linux, 104 elsewhere.
 SOCKET_PATH_BYTES_MAX = 100
 _TEMPORARY = ".new"
@@ -95,7 +95,7 @@ class Settings(msgspec.Struct, frozen=True):
     network_key: bytes | None = None
     hmac_key: bytes | None = None
     hops: int | None = None
-    verify: Literal["chain", "all"] = "chain"
+    verify: Literal["chain", "all"] = declared.VERIFY.default
     """Which signatures are verified on receipt: those that cannot wait for the audit, or all."""
     has_lan: bool = False
     """Open the sockets for the local network. Only set for a peer that the user starts."""

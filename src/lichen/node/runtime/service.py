@@ -41,7 +41,7 @@ from lichen.node.net.blob_sharing import BlobSharing
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.endpoints import TRANSPORTS, transports_over
 from lichen.node.net.http import HttpClient
-from lichen.node.net.lan import SETTING, Lan, LanStatus, saved_choice, status_of
+from lichen.node.net.lan import Lan, LanStatus, saved_choice, status_of
 from lichen.node.net.links import LinkOwner
 from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import NetworkMonitor, read_clocks
@@ -56,11 +56,11 @@ from lichen.node.runtime.circle_backlog import CircleBacklog
 from lichen.node.runtime.circle_feeds import CircleFeeds
 from lichen.node.runtime.composed import composed
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.declared_settings import HOPS, LAN
 from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.feature import Feature, Part, used_features
 from lichen.node.runtime.feed_limit import FeedLimit, Tie
 from lichen.node.runtime.home import (
-    HOPS_DEFAULT,
     Home,
     Settings,
     draw_identity,
@@ -415,7 +415,7 @@ class Service:
         """Change how far to replicate, now and in later runs."""
         self.context.hops_max = hops_max
         if not self.settings.hosted:  # the host's limit must not stay in the member's backup
-            self.store.local.set_setting("hops", hops_max)
+            self.store.local.set_setting(HOPS.name, hops_max)
         if self._has_core:
             self.shell.deliver(events.HopsChanged(hops_max))
 
@@ -455,7 +455,7 @@ class Service:
 
     async def set_lan(self, mode: str | None) -> None:
         """Apply and save one of ``lan.CHOICES`` for the local network; None means the default."""
-        self.store.local.set_setting(SETTING, mode)
+        self.store.local.set_setting(LAN.name, mode)
         if self.local_network is not None:
             await self.local_network.apply(saved_choice(self.context))
 
@@ -575,8 +575,7 @@ class Service:
 
     async def _start_run(self, is_online: bool) -> None:
         self.is_clean_start = self.store.local.begin_run()
-        hops = self.store.local.setting("hops")
-        self.context.hops_max = hops if isinstance(hops, int) else HOPS_DEFAULT
+        self.context.hops_max = HOPS.read(self.store.local)
         if self.settings.hops is not None:
             self.set_hops(self.settings.hops)
         if self.settings.lan is not None:

@@ -7,9 +7,8 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.net.transports.route import open_proxy
 from lichen.node.net.transports.socks import Proxy, ProxyError, parse_proxy
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.declared_settings import PROXY
 from lichen.words import N_
-
-SETTING = "proxy"
 
 
 async def load_proxy(context: Context) -> None:
@@ -19,8 +18,8 @@ async def load_proxy(context: Context) -> None:
     if context.settings.proxy is not None:
         context.route.change(parse_proxy(context.settings.proxy))
         await _save(context, context.settings.proxy)
-    elif isinstance(saved := context.store.local.setting(SETTING), str):
-        context.route.change(parse_proxy(saved))
+    elif PROXY.is_saved(context.store.local):
+        context.route.change(parse_proxy(PROXY.read(context.store.local)))
 
 
 async def set_proxy(context: Context, text: str) -> None:
@@ -37,7 +36,8 @@ async def set_proxy(context: Context, text: str) -> None:
 async def _save(context: Context, text: str) -> None:
     # Durable: a peer that forgot its proxy in a power cut would dial directly.
     with store_errors():
-        await asyncio.wrap_future(context.store.local.set_setting(SETTING, text, is_durable=True))
+        saved = context.store.local.set_setting(PROXY.name, text, is_durable=True)
+        await asyncio.wrap_future(saved)
 
 
 async def find_problem(proxy: Proxy) -> str | None:

@@ -26,6 +26,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.runtime.autostart import Autostart, declare_local_network
+from lichen.node.runtime.declared_settings import WEB
 from lichen.node.runtime.home import refuse_retired
 from lichen.node.values import to_json
 from lichen.program.commands.peer.events import EventPrinter
@@ -99,7 +100,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
                 apps,
                 announce=run.printer.announce,
                 on_ready=run.ready,
-                frontend=run.frontend if given.get("web", True) else nullcontext,
+                frontend=run.frontend if given.get(WEB.name, WEB.default) else nullcontext,
                 on_wait=lambda words: session.out.info(WORDS.translate(words)),
             )
     except ApiError as error:

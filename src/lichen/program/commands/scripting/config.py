@@ -14,7 +14,8 @@ from lichen.cli.settings import LAN_MODES, LAN_WORDS, Plain, Setting
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import store_errors
-from lichen.node.runtime.home import HOPS_DEFAULT, MAIN_NETWORK_KEY_BASE64, Settings
+from lichen.node.runtime.declared_settings import NETWORK_KEY
+from lichen.node.runtime.home import Settings
 from lichen.store.binding import LOG_FILE, read_binding
 from lichen.store.blobs import BLOBS_FOLDER, written_folder
 from lichen.store.lock import LOCK_FILE
@@ -28,19 +29,6 @@ FILES = {
     "private": PRIVATE_FILE,
     "blobs": BLOBS_FOLDER,
     "lock": LOCK_FILE,
-}
-DEFAULTS: dict[str, Plain] = {
-    "network_key": MAIN_NETWORK_KEY_BASE64,
-    "port": Settings().port,
-    "hops": HOPS_DEFAULT,
-    "verify": Settings().verify,
-    "blob_limit": Settings().blob_limit,
-    "proxy": "off",
-    "metered": False,
-    "pubs": True,
-    "tell_strangers": False,
-    "web": True,
-    "web_port": 8990,
 }
 HIDDEN = "***"
 
@@ -170,7 +158,8 @@ def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
     with store_errors():
         saved = read_saved(directory)
         bound = read_binding(directory)
-    defaults = DEFAULTS | {"lan": LAN_WORDS[default_lan(session.home, saved)]}
+    defaults = {setting.name: setting.default for setting in settings.START}
+    defaults["lan"] = LAN_WORDS[default_lan(session.home, saved)]
     saved["lan"] = LAN_WORDS.get(str(saved.get("lan")))
     found: dict[str, tuple[Plain, str, str]] = {}
     for setting in settings.START:
@@ -184,7 +173,7 @@ def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
             (getattr(bound, name, None), "saved", directory / LOG_FILE),
         )
         given = (layer for layer in layers if layer[0] is not None)
-        value, kind, source = next(given, (defaults.get(name), "default", ""))
+        value, kind, source = next(given, (defaults[name], "default", ""))
         found[name] = (settings.plain(directory if name == "home" else value), kind, str(source))
     return found
 
@@ -209,7 +198,7 @@ def _text(value: Plain) -> str:
 
 
 def _without_secrets(name: str, value: Plain) -> Plain:
-    if not isinstance(value, str) or value == DEFAULTS.get(name):
+    if not isinstance(value, str) or (name, value) == (NETWORK_KEY.name, NETWORK_KEY.default):
         return value
     if name == "proxy":
         return re.sub(r"^(\w+://)?.*@", rf"\1{HIDDEN}@", value)
