@@ -303,11 +303,10 @@ def test_a_missing_picture_says_what_it_shows_and_appears_when_it_comes(
 def test_settings_show_disk_use(two: tuple[WebPeer, WebPeer], open_window: OpenWindow) -> None:
     window = open_window(two[0])
     window.peer.add_blob(bytes(2_000_000))
-    window.go("/settings#files")
+    window.go("/settings/storage")
     page = window.page
     expect(page.get_by_text("2 MB of 5 GB taken")).to_be_visible()
     expect(page.get_by_text("2 MB, 1 file")).to_be_visible()
-    page.get_by_label("Use at most").select_option("10 GB")
-    page.get_by_role("button", name="Save this limit").click()
+    page.get_by_role("button", name="10 GB").click()
     expect(page.get_by_text("2 MB of 10 GB taken")).to_be_visible()
     audit_page(page)

@@ -34,9 +34,8 @@ def test_a_post_is_suggested_undone_published_and_found(
     window, plain = open_window(anna), open_window(anna, java_script_enabled=False)
     page, text = window.page, window.page.get_by_label("Your text")
     plain.go("/settings/writing")
-    plain.page.get_by_label("Time to undo").select_option("300")
-    plain.page.get_by_role("button", name="Save").click()
-    expect(plain.page.get_by_text("Saved.")).to_be_visible()
+    plain.page.get_by_role("button", name="300 seconds").click()
+    expect(plain.page.get_by_role("button", name="300 seconds", pressed=True)).to_be_visible()
     window.go("/settings/writing")
     audit_page(page)
 

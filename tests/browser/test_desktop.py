@@ -35,8 +35,9 @@ def test_the_menu_a_link_and_quitting(
     page.wait_for_url(f"{peer.origin}/people/{segment_of(peer.feed)}")
     window.faults = [each for each in window.faults if each != f"request: {file.as_uri()}"]
     window.go("/settings")
-    expect(page.get_by_text("1 browser is signed in.")).to_be_visible()
+    expect(page.get_by_role("link", name="Devices 1 browser")).to_be_visible()
 
+    page.get_by_role("link", name="Quit Lichen").click()
     page.get_by_role("button", name="Quit Lichen").click()
     expect(page.get_by_text("Choose Lichen in the applications menu.")).to_be_visible()
     audit_page(page)

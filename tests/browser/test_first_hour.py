@@ -36,10 +36,10 @@ def test_the_first_hour(make_web_peer: MakeWebPeer, open_window: OpenWindow) -> 
     plain.peer.call("conn.disconnect", live.peer.feed)
     expect(page.locator("#nearby")).not_to_contain_text("Usnea")
 
-    live.go("/settings")
-    page.get_by_label("Language of Lichen").select_option(label="العربية")
-    page.get_by_role("button", name="Save language").click()
+    live.go("/settings/language")
+    page.get_by_role("button", name="العربية").click()
     expect(page.locator("html")).to_have_attribute("dir", "rtl")
+    live.go("/settings/public-network")
     expect(page.locator("#you p.id")).to_have_css("direction", "ltr")
     live.go("/guide")
     audit_page(page)

@@ -30,6 +30,7 @@ def test_taking_data_out(
     page.get_by_role("link", name="News reader").click()
     addresses = [page.get_by_label("Address for the news reader").input_value()]
     window.go("/settings")
+    page.get_by_role("link", name="Storage").click()
     page.get_by_role("link", name="Backup, export and access keys").click()
     page.get_by_label("Name of a new access key").fill(HOSTILE)
     page.keyboard.press("Enter")

@@ -59,7 +59,6 @@ ALIKE = {
     "question-task": "circle",
     "search-found": "search-words",
     "search-japanese": "search-words",
-    "settings": "settings-saved",
     "thread-side": "thread",
     "no-page": "fault",
 }

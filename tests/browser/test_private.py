@@ -335,7 +335,7 @@ def test_going_back_after_signing_out_shows_nothing_private(
     page, path = window.page, f"/private/{segment_of(window.peer.feed)}"
     window.go(path)
     send(page, "The heron is back.")
-    window.go("/settings")
+    window.go("/settings/devices")
     page.get_by_role("button", name="Sign out this browser").click()
     expect(page.get_by_role("heading", name="Sign in to Lichen")).to_be_visible()
     page.go_back()

@@ -18,7 +18,7 @@ def test_from_settings_to_checked_words(
     page.on("request", lambda request: urls.append(request.url))
     page.add_init_script("window.print = () => { document.title = 'printed' }")
     window.go("/settings")
-    page.get_by_role("link", name="Recovery words, backups and moving").click()
+    page.get_by_role("link", name="Recovery and backups").click()
     page.get_by_role("link", name="Write down my words").click()
     page.get_by_role("button", name="Show my words").click()
     page.get_by_role("button", name="Print").click()

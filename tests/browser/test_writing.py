@@ -55,7 +55,7 @@ def test_words_come_back_when_the_session_is_gone_and_can_be_sent(
 def test_words_about_oneself_come_back_too(open_window: OpenWindow, peer: WebPeer) -> None:
     window = open_window(peer)
     page = window.page
-    window.go("/settings")
+    window.go("/settings/public-network")
     page.get_by_role("link", name="Name, picture and description").click()
     page.get_by_label("Your name").fill("Somebody")
     page.get_by_label("A few words about you").fill("I was born in\nthe rain.")
@@ -145,13 +145,13 @@ def test_two_peers_in_one_browser_do_not_turn_each_other_out(
     names = {cookie["name"] for cookie in window.context.cookies()}
     assert len(names) == 2
     for each in (peer, other, peer):
-        window.page.goto(f"{each.origin}/settings")
+        window.page.goto(f"{each.origin}/settings/devices")
         window.page.get_by_text("Show the id").click()
         expect(window.page.get_by_text(each.feed).first).to_be_visible()
     window.page.get_by_role("button", name="Sign out this browser").click()
     expect(window.page.get_by_role("heading", name="Sign in to Lichen")).to_be_visible()
     window.page.goto(f"{other.origin}/settings")
-    expect(window.page.get_by_role("heading", name="Settings")).to_be_visible()
+    expect(window.page.get_by_role("heading", name="Devices", exact=True)).to_be_visible()
 
 
 def test_links_that_were_used_let_nobody_in(open_window: OpenWindow, peer: WebPeer) -> None:

@@ -264,7 +264,7 @@ def test_leaving_and_letting_no_other_in(visit: Visit) -> None:
         other = site.browser.cookies[name]
         assert mine != other
         answer = await site.post("/leave", {"others": "1"})
-        assert answer.headers["location"] == "/settings"
+        assert answer.headers["location"] == "/settings/devices#browsers"
         assert (await site.get("/people")).status_code == 200
         site.browser.cookies.set(name, mine, domain="127.0.0.1", path="/")
         site.browser.cookies.clear()

@@ -67,8 +67,8 @@ def test_status_has_boxes_for_errors_only(
         page = (await site.get("/status")).text
         assert page.count('class="notice ') == 2
         assert "2 checks passed" in page
-        assert 'href="/settings#lan"' in page
-        assert 'href="/settings#files"' not in page
+        assert 'href="/settings/privacy#lan"' in page
+        assert 'href="/settings/storage#files"' not in page
 
     visit(scene)
 

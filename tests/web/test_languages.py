@@ -124,7 +124,7 @@ async def furnish(site: Any, writer: Any) -> list[str]:
     threads = [root, reply, side, strange, sealed, careful, empty, lost, missing]
     people = [site.own, anna.id, bert.id, carl.id, writer(9).id]
     return [
-        "/", "/?before=3", "/welcome", "/write", "/network", "/settings", "/settings?saved",
+        "/", "/?before=3", "/welcome", "/write", "/network", "/settings", "/quit",
         "/status", "/search", "/search?q=zz", "/search?q=" + quote(anna.id[:6]), "/nowhere",
         "/people/x", "/blob/x", "/thread/x", f"/channel/{quote('ʒ')}", "/channel/zz", "/channel/.",
         "/people?name=zz", "/people?before=1", "/?before=1", "/channel/zz?before=1",
@@ -133,7 +133,8 @@ async def furnish(site: Any, writer: Any) -> list[str]:
         *(f"/market/{page}/{segment_of(offer)}" for page in ("offers", "deals/new")),
         *(f"/market/{page}/{segment_of(need)}" for page in ("offers", "things")),
         "/mirror?saved", f"/mirror/{segment_of(anna.id)}", f"/thread/{segment_of(listing)}",
-        "/settings/writing", "/write/held/x",
+        *(f"/settings/{page}" for page in ("appearance", "language", "privacy", "storage")),
+        "/settings/public-network", "/settings/writing", "/write/held/x",
         *(f"/people?kind={kind}" for kind in ("follows", "followers", "nearby", "blocked")),
         *(f"/people/{segment_of(feed)}" for feed in people),
         "/channels", "/moderation", "/?show=nearby", "/?show=channels", "/?hidden",

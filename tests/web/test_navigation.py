@@ -83,7 +83,8 @@ def test_market_and_repositories_can_be_added_and_removed(visit: Play) -> None:
     async def scene(site: Any) -> None:
         assert await menu_of(site) == ALWAYS
         assert "/market" in await menu_of(site, "/market/add")
-        assert (await site.get("/settings")).text.count('name="shown" value="on"') == 2
+        switches = (await site.get("/settings/public-network")).text
+        assert switches.count('name="shown" value="on"') == 2
         assert [await switch(site, path, "on") for path in ("/market", "/git")] == [303, 303]
         assert await menu_of(site) == [*ALWAYS[:-1], "/market", "/git", "/network"]
         await site.call("market.add", {"side": "need", "title": "A ladder"})

@@ -105,7 +105,7 @@ def test_settings_choose_what_strangers_are_reported(visit: Visit) -> None:
         for value, expected in (("on", True), ("off", False)):
             await site.post("/settings", {"strangers": value})
             assert await site.call("lichen.tellStrangers") is expected
-            page = await site.get("/settings")
-            assert re.search(f'name="strangers" value="{value}"[^>]* checked', page.text)
+            page = await site.get("/settings/privacy")
+            assert re.search(f'name="strangers" value="{value}" aria-pressed="true"', page.text)
 
     visit(scene)

@@ -16,6 +16,6 @@ def test_the_proxy_is_set_tested_and_turned_off(visit: Any) -> None:
             assert words in refused.text
         assert "hidden-word" not in refused.text
         await site.post("/settings", {"proxy": "off"})
-        assert "No proxy is set" in (await site.get("/settings")).text
+        assert "No proxy is set" in (await site.get("/settings/privacy")).text
 
     visit(scene)

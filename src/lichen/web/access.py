@@ -216,3 +216,9 @@ async def revoke_feeds(local: Local) -> None:
 
 def _feed_token(secret: str, path: str) -> str:
     return hmac.digest(secret.encode(), path.encode("utf-8", "replace"), "sha256")[:16].hex()
+
+
+def count_sessions(local: Local) -> int:
+    """Return how many browsers are signed in on this computer."""
+    sessions = local.setting(SESSIONS_SETTING)
+    return len(sessions) if isinstance(sessions, dict) else 0

@@ -474,7 +474,7 @@ class Application(PageServer):
             except StoreError as error:
                 visit = self._visit(request)
                 return await self._show(_error_page(error, visit), visit, request)
-            return RedirectResponse("/settings", HTTPStatus.SEE_OTHER)
+            return RedirectResponse("/settings/devices#browsers", HTTPStatus.SEE_OTHER)
         self._access.end_session(cookie)
         response = RedirectResponse("/", HTTPStatus.SEE_OTHER)
         response.delete_cookie(self._access.cookie)

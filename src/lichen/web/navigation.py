@@ -173,7 +173,7 @@ async def switch_place(visit: OwnVisit) -> Answer:
         raise ApiError("not-found", N_("This page does not exist."))
     local = visit.service.store.local
     local.set_setting(PLACES.name, {**PLACES.read(local), path: visit.form.get("shown") == "on"})
-    return Moved("/settings#menu")
+    return Moved("/settings/public-network#menu")
 
 
 def _watches_of(places: Iterable[NavItem]) -> list[str]:

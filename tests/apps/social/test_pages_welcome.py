@@ -97,7 +97,7 @@ def test_with_a_proxy_being_visible_is_not_offered(visit: Visit) -> None:
         await set_proxy(site.service, f"127.0.0.1:{site.server.port}")
         page = (await site.get("/network")).text
         assert "Be visible" not in page
-        assert "While a proxy is set" in (await site.get("/settings")).text
+        assert "While a proxy is set" in (await site.get("/settings/privacy")).text
 
     visit(scene)
 

@@ -10,6 +10,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Sent, Shown, Watch, digest_of
 from lichen.node.values import to_json
 from lichen.sdk.forms import number_in
+from lichen.web.access import count_sessions
 from lichen.words import N_, parse_phrase
 
 PATH = "/settings/devices"
@@ -39,7 +40,8 @@ async def show_devices(visit: OwnVisit, error: ApiError | None) -> Answer:
         "typed_site": visit.form.get("act") == "site"
         and read_site_form(visit, status.site_address),
     }
-    return Shown("web/devices/all.html", data, 400 if error else 200)
+    browsers = {"session_count": count_sessions(visit.service.store.local)}
+    return Shown("web/devices/all.html", data, 400 if error else 200, template_only=browsers)
 
 
 async def watch_devices(visit: OwnVisit) -> JsonValue:

@@ -45,6 +45,11 @@ async def show_link(visit: OwnVisit) -> Answer:
     return Shown("web/link.html", {"link": typed, "blob": ref})
 
 
+async def ask_to_quit(_visit: OwnVisit) -> Answer:
+    """Say what quitting means, and ask for a confirmation."""
+    return Shown("web/settings/quit.html")
+
+
 async def quit_lichen(visit: OwnVisit) -> Answer:
     """Stop the peer, and say how to start it again."""
     autostart = visit.service.autostart
@@ -56,4 +61,4 @@ async def quit_lichen(visit: OwnVisit) -> Answer:
     return Shown("web/stopped.html", {"is_in_menu": is_in_menu, "command": command})
 
 
-PAGES = (Page("/link", show_link), Page("/quit", quit_lichen, "POST"))
+PAGES = (Page("/link", show_link), Page("/quit", ask_to_quit), Page("/quit", quit_lichen, "POST"))

@@ -1,6 +1,7 @@
-"""The Settings page: hops, visibility, language, appearance and sessions.
+"""Settings: a list of rows with their present values, and the pages behind the rows.
 
-Each form changes one thing: the fields that are present are saved, and the others are unchanged.
+A form saves the fields that it contains, leaves the other settings unchanged, and leads back to
+the page with those fields.
 """
 
 from lichen.api.client import OfflineClient
@@ -8,57 +9,120 @@ from lichen.api.requests.blobs import BlobQuota
 from lichen.api.requests.connections import SetLan
 from lichen.features.recovery.backups import Backups
 from lichen.node.errors import ApiError
-from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, everyday
 from lichen.node.net.blob_quota import quota_of
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.transports.proxy import find_problem, set_proxy
 from lichen.node.recovery.checked_words import is_checked
-from lichen.node.runtime.home import HOPS_MAX, SESSIONS_SETTING
-from lichen.web.frame import CHOICES, LANGUAGE_SETTING
-from lichen.words import LANGUAGES, N_
+from lichen.node.runtime.declared_settings import HOPS_MAX, LANGUAGE
+from lichen.node.runtime.service import Service
+from lichen.web.access import count_sessions
+from lichen.web.appearance import APPEARANCE
+from lichen.words import N_
 
 STEPS_OFFERED = (1, 2, 3)
 QUOTAS_OFFERED = tuple(gb * 10**9 for gb in (1, 2, 5, 10, 20, 50, 100))
 QUOTA_DIGITS_MAX = 16
+PATHS_BY_FIELD = {
+    "proxy": "/settings/privacy#proxy",
+    "strangers": "/settings/privacy#strangers",
+    "lan": "/settings/privacy#lan",
+    "quota": "/settings/storage#files",
+    "hops": "/settings/storage#far",
+    LANGUAGE.name: "/settings/language",
+    **{setting.name: f"/settings/appearance#{setting.name}" for setting in APPEARANCE},
+}
+"""Where each field of the forms is shown."""
 
 
-async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) -> Answer:
-    """Show all settings with their values."""
+async def show_settings(visit: OwnVisit) -> Answer:
+    """Show the list. Its JSON form has the values of the pages behind the rows too."""
     service = visit.service
-    local = visit.service.store.local
-    sessions = local.setting(SESSIONS_SETTING)
-    usage = await BlobQuota().call(OfflineClient(service))
+    local = service.store.local
+    data = {
+        "own": service.keyring.id,
+        "secret": service.home.secret,
+        "is_checked": is_checked(local, service.keyring.id),
+        "backups": Backups.of(service).status(),
+        **_look_data(service),
+        **await _storage_data(service),
+        # The list does not show the proxy's state, so it need not wait for the test.
+        **await _privacy_data(visit, tests_proxy=visit.is_twin),
+        "session_count": count_sessions(local),
+        "can_quit": service.autostart is not None,
+        "is_saved": "saved" in visit.query,
+    }
+    row_values = {
+        "has_push": bool(visit.device) and visit.device_id in visit.peer.push.subscriptions(),
+        "device_count": len(service.devices.all()),
+        "is_host": service.home.is_host,
+        "hosted_count": len(service.shell.core.hosting.running - {service.keyring.id}),
+    }
+    return Shown("web/settings.html", data, template_only=row_values)
+
+
+async def show_appearance(visit: OwnVisit) -> Answer:
+    """Show the choices of theme, contrast, text size and keyboard shortcuts."""
+    return Shown("web/settings/appearance.html", _look_data(visit.service))
+
+
+async def show_language(visit: OwnVisit) -> Answer:
+    """Show the languages."""
+    return Shown("web/settings/language.html", _look_data(visit.service))
+
+
+async def show_privacy(visit: OwnVisit, proxy_error: ApiError | None = None) -> Answer:
+    """Show the settings that decide what other computers learn."""
+    data = await _privacy_data(visit, tests_proxy=True, proxy_error=proxy_error)
+    data["may_use_pubs"] = visit.service.candidates.may_use_pubs
+    return Shown("web/settings/privacy.html", data, status=400 if proxy_error else 200)
+
+
+async def show_storage(visit: OwnVisit) -> Answer:
+    """Show the disk space for files, and whose messages are kept."""
+    return Shown("web/settings/storage.html", await _storage_data(visit.service))
+
+
+async def show_this_device(visit: OwnVisit) -> Answer:
+    """Show what a phone can set for itself. The computer has the page Devices instead."""
+    return Shown("web/settings/this_device.html") if visit.device else Moved("/settings")
+
+
+def _look_data(service: Service) -> dict[str, object]:
+    local = service.store.local
+    return {
+        "language": LANGUAGE.read(local),
+        "looks": {setting.name: setting.read(local) for setting in APPEARANCE},
+    }
+
+
+async def _storage_data(service: Service) -> dict[str, object]:
+    return {
+        "directory": service.home.directory,
+        "hops": service.hops_max,
+        "steps_offered": sorted({*STEPS_OFFERED, service.hops_max}),
+        "room": await BlobQuota().call(OfflineClient(service)),
+        "quotas_offered": sorted({*QUOTAS_OFFERED, quota_of(service.context)}),
+    }
+
+
+async def _privacy_data(
+    visit: OwnVisit, *, tests_proxy: bool, proxy_error: ApiError | None = None
+) -> dict[str, object]:
+    service = visit.service
     proxy = service.route.proxy
-    problem = None if proxy is None or visit.device else await find_problem(proxy)
-    return Shown(
-        "web/settings.html",
-        {
-            "own": service.keyring.id,
-            "secret": service.home.secret,
-            "is_checked": is_checked(local, service.keyring.id),
-            "backups": Backups.of(service).status(),
-            "directory": service.home.directory,
-            "hops": service.hops_max,
-            "steps_offered": sorted({*STEPS_OFFERED, service.hops_max}),
-            "language": local.setting(LANGUAGE_SETTING) or "",
-            "looks": {name: local.setting(name) or choices[0] for name, choices in CHOICES.items()},
-            "lan": service.lan.mode,
-            "lan_choice": service.lan.choice,
-            "strangers": "on" if service.candidates.discloses_to_strangers else "off",
-            "uses_pubs": service.candidates.uses_pubs,
-            "proxy": service.route.shown,
-            "proxy_problem": problem
-            and N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem)),
-            "proxy_fault": proxy_error,
-            "proxy_typed": visit.form["proxy"] if proxy_error else "",
-            "room": usage,
-            "quotas_offered": sorted({*QUOTAS_OFFERED, quota_of(service.context)}),
-            "session_count": len(sessions) if isinstance(sessions, dict) else 0,
-            "can_quit": service.autostart is not None,
-            "is_saved": "saved" in visit.query,
-        },
-        status=400 if proxy_error else 200,
-    )
+    problem = await find_problem(proxy) if tests_proxy and proxy is not None else None
+    return {
+        "lan": service.lan.mode,
+        "lan_choice": service.lan.choice,
+        "strangers": "on" if service.candidates.discloses_to_strangers else "off",
+        "uses_pubs": service.candidates.uses_pubs,
+        "proxy": service.route.shown,
+        "proxy_problem": problem
+        and N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem)),
+        "proxy_fault": proxy_error,
+        "proxy_typed": visit.form["proxy"] if proxy_error else "",
+    }
 
 
 async def save_settings(visit: OwnVisit) -> Answer:
@@ -80,8 +144,7 @@ async def save_settings(visit: OwnVisit) -> Answer:
         try:
             await set_proxy(service.context, form["proxy"])
         except ApiError as error:
-            return await show_settings(visit, error)
-        return Moved("/settings?saved#proxy")
+            return await show_privacy(visit, error)
     return saved
 
 
@@ -89,14 +152,13 @@ async def save_look(visit: OwnVisit) -> Answer:
     """Save the language and the appearance, which a paired device may change too."""
     local = visit.service.store.local
     form = visit.form
-    if "language" in form:
-        local.set_setting(
-            LANGUAGE_SETTING, form["language"] if form["language"] in LANGUAGES else None
-        )
-    for name, choices in CHOICES.items():
-        if form.get(name) in choices:
-            local.set_setting(name, form[name])
-    return Moved("/settings?saved")
+    if (language := form.get(LANGUAGE.name)) is not None:
+        local.set_setting(LANGUAGE.name, language if LANGUAGE.is_valid(language) else None)
+    for setting in APPEARANCE:
+        if setting.is_valid(form.get(setting.name)):
+            local.set_setting(setting.name, form[setting.name])
+    paths = (path for field, path in PATHS_BY_FIELD.items() if field in form)
+    return Moved(next(paths, "/settings"))
 
 
 def _parse_hops(text: str) -> int:
@@ -104,3 +166,17 @@ def _parse_hops(text: str) -> int:
     if not text.isascii() or not text.isdigit() or len(text) > 9 or int(text) > HOPS_MAX:
         raise ApiError("usage", N_("Steps must be a whole number from 0 to {most}.", most=HOPS_MAX))
     return int(text)
+
+
+PAGES = (
+    *everyday(
+        Page("/settings", show_settings),
+        Page("/settings/appearance", show_appearance),
+        Page("/settings/language", show_language),
+        Page("/settings/this-device", show_this_device),
+        Page("/settings/look", save_look, "POST"),
+    ),
+    Page("/settings", save_settings, "POST"),
+    Page("/settings/privacy", show_privacy),
+    Page("/settings/storage", show_storage),
+)

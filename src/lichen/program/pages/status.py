@@ -17,12 +17,12 @@ from lichen.words import N_
 
 REMEDIES = {
     "backups": ("/recovery/backups", N_("Automatic backups")),
-    "disk": ("/settings#files", N_("Limit the disk space for files")),
+    "disk": ("/settings/storage#files", N_("Limit the disk space for files")),
     "views": ("#views", N_("Show the progress")),
     "publishing": ("/publishing", N_("What this means and what you can do")),
     "network": ("/network", N_("Connect to somebody")),
-    "lan": ("/settings#lan", N_("Change local discovery")),
-    "proxy": ("/settings#proxy", N_("Change the proxy")),
+    "lan": ("/settings/privacy#lan", N_("Change local discovery")),
+    "proxy": ("/settings/privacy#proxy", N_("Change the proxy")),
     "hosting": ("/settings/hosting", N_("Hosting")),
 }
 """For each check, the page that helps with a finding, and the text of its link."""

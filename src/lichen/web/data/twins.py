@@ -121,7 +121,7 @@ def ask_for_token(visit: Visit) -> Response:
     error = ApiError(
         "refused",
         N_("The token is missing, wrong, expired or revoked."),
-        N_("Create a token under Settings, Your data."),
+        N_("Create a token under Settings, Storage, Your data."),
     )
     response = json_response(error, visit, HTTPStatus.UNAUTHORIZED)
     response.headers["www-authenticate"] = "Bearer"

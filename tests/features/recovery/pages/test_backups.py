@@ -72,14 +72,15 @@ def test_forms_choose_change_and_end_them(visit: Any, tmp_path: Path) -> None:
     async def scene(site: Any) -> None:
         await set_up(site, tmp_path / "stick")
         assert "same disk" in (await site.get(PATH)).text
-        for path in (PATH, "/recovery", "/settings"):
+        for path in (PATH, "/recovery"):
             assert "Last automatic backup" in (await site.get(path)).text
         assert (await site.post(PATH, {"act": "every", "every": "never"})).status_code == 400
         await site.post(PATH, {"act": "every", "every": "weekly"})
         await site.reopen()
         assert (await site.call("lichen.backups"))["every"] == "weekly"
+        assert "Backups off" not in (await site.get("/settings")).text
         await site.post(PATH, {"act": "off"})
-        assert "Automatic backups are off." in (await site.get("/settings")).text
+        assert "Backups off" in (await site.get("/settings")).text
         assert find_backups(tmp_path / "stick")
 
     visit(scene)
@@ -91,7 +92,7 @@ def test_the_first_page_reminds_of_an_overdue_one_until_dismissed(
     async def scene(site: Any) -> None:
         async def warned() -> list[str]:
             paths = ("/", "/network", "/settings", "/status")
-            return [path for path in paths if "is overdue" in (await site.get(path)).text]
+            return [path for path in paths if "overdue" in (await site.get(path)).text.lower()]
 
         await site.call("publish", {"type": "post", "text": "hello"})
         await set_up(site, tmp_path / "stick")
@@ -114,7 +115,8 @@ def test_after_a_move_they_wait_for_the_new_words(visit: Any, tmp_path: Path) ->
         await hand_over(site.service, generate_identity(b"\3" * 32), is_new=True)
         await site.reopen()
         assert await Backups.of(site.service).begin_if_due() is None
-        page = (await site.get("/settings")).text
+        assert "Words not checked" in (await site.get("/settings")).text
+        page = (await site.get("/recovery")).text
         assert "No automatic backup has been made yet." in page
         assert "until you have checked" in page
         await site.call("lichen.noteWordsChecked", site.own)

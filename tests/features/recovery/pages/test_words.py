@@ -12,7 +12,7 @@ from lichen.node.errors import ApiError
 
 WORDS, CHECK = "/recovery/words", "/recovery/words/check"
 OFFER = "I already have an identity"
-REMINDER = "Write down your recovery words"
+REMINDER = "Words not checked"
 
 
 def text_of(html: str) -> str:

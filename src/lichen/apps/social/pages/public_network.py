@@ -1,6 +1,7 @@
-"""The page that turns the public network on and off."""
+"""The page that turns the public network on and off, and lists the settings that need it."""
 
 from lichen.appkit.forms import shown_form
+from lichen.apps.social.holds import wait_of
 from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Moved, Visit
 from lichen.words import N_
@@ -10,7 +11,7 @@ PATH = "/settings/public-network"
 
 async def show_switch(visit: Visit, error: ApiError | None) -> Answer:
     """Explain the setting, and offer to change it."""
-    data = {"is_on": visit.has_public_network}
+    data = {"is_on": visit.has_public_network, "wait_s": wait_of(visit.peer)}
     return shown_form(visit, "social/public_network.html", data, error)
 
 

@@ -141,4 +141,4 @@ async def show_wait(visit: Visit) -> Answer:
 async def save_wait(visit: Visit) -> Answer:
     """Set how long posts are held."""
     holds.set_wait(visit.peer, number_in(visit.form, "seconds"))
-    return Moved("/settings/writing?saved")
+    return Moved("/settings/writing")

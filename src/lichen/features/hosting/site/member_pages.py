@@ -42,7 +42,7 @@ from lichen.web.routing import PageRoute
 
 OWN_PAGES = frozenset(
     {"/guide", "/settings", "/settings/menu", "/settings/look", paths.PUT_AWAY}
-    | {"/settings/me"}
+    | {"/settings/me", "/settings/appearance", "/settings/language", "/settings/this-device"}
     | {"/face/{feed}.svg", "/blob/{blob}", "/files", "/network/connect", "/network/requests"}
     | {"/circles/{circle}/poster", "/circles/{circle}/poster/print"}
     | {"/circles/{circle}/poster/code.svg", "/circles/{circle}/requests", "/circles/{circle}/sites"}

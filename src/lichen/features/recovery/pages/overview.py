@@ -1,4 +1,4 @@
-"""Keep your identity safe: a card for each way to recover.
+"""Recovery and backups: a card for each way to recover.
 
 The data of a card comes from ``card`` in the part's module, and its template is ``PART_card.html``.
 """
