@@ -9,7 +9,7 @@ ON_EVERY_DEVICE = {
     *("/settings/look shortcuts", "/settings/public-network on", "/activity/settings", "/guide"),
 }
 WITH_PUBLIC_NETWORK = {"/settings/writing seconds", "/settings/menu shown", "/people/ID/edit"}
-_FOLLOWED = ("/settings", "/quit", "/account", "/welcome/start")
+_FOLLOWED = ("/settings", "/account", "/welcome/start")
 
 
 def main_of(page: Any) -> str:

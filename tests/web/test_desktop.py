@@ -85,7 +85,7 @@ def test_only_a_peer_of_its_own_can_be_quit(visit: Play, tmp_path: Path) -> None
             await site.call("lichen.stop")
         site.service.autostart = Autostart(tmp_path, False, lambda: None)
         assert "/quit" in (await site.get("/settings")).text
-        assert 'action="/quit"' in (await site.get("/quit")).text
+        assert 'action="/quit"' in (await site.get("/settings/quit")).text
         assert "lichen start --open --home" in (await site.post("/quit", {})).text
         await site.service.run_until_stopped()
 

@@ -124,7 +124,7 @@ async def furnish(site: Any, writer: Any) -> list[str]:
     threads = [root, reply, side, strange, sealed, careful, empty, lost, missing]
     people = [site.own, anna.id, bert.id, carl.id, writer(9).id]
     return [
-        "/", "/?before=3", "/welcome", "/write", "/network", "/settings", "/quit",
+        "/", "/?before=3", "/welcome", "/write", "/network", "/settings", "/settings/quit",
         "/status", "/search", "/search?q=zz", "/search?q=" + quote(anna.id[:6]), "/nowhere",
         "/people/x", "/blob/x", "/thread/x", f"/channel/{quote('ʒ')}", "/channel/zz", "/channel/.",
         "/people?name=zz", "/people?before=1", "/?before=1", "/channel/zz?before=1",

@@ -15,5 +15,5 @@ async def test_every_setting_is_reachable(street: Street) -> None:
     await bea.sends("/settings/public-network", on="yes")
     controls = await reachable_controls(bea.http.get)
     assert (ON_EVERY_DEVICE | OF_MEMBERS | WITH_PUBLIC_NETWORK) - controls == set()
-    for path in ("/settings/privacy", "/settings/storage", "/quit"):
+    for path in ("/settings/privacy", "/settings/storage", "/settings/quit"):
         assert (await bea.http.get(path)).status_code == 404

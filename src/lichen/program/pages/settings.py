@@ -27,7 +27,7 @@ PATHS_BY_FIELD = {
     "proxy": "/settings/privacy#proxy",
     "strangers": "/settings/privacy#strangers",
     "lan": "/settings/privacy#lan",
-    "quota": "/settings/storage#files",
+    "quota": "/settings/storage#quota",
     "hops": "/settings/storage#far",
     LANGUAGE.name: "/settings/language",
     **{setting.name: f"/settings/appearance#{setting.name}" for setting in APPEARANCE},
