@@ -145,13 +145,14 @@ def test_two_peers_in_one_browser_do_not_turn_each_other_out(
     names = {cookie["name"] for cookie in window.context.cookies()}
     assert len(names) == 2
     for each in (peer, other, peer):
-        window.page.goto(f"{each.origin}/settings/devices")
+        window.page.goto(f"{each.origin}/settings/public-network")
         window.page.get_by_text("Show the id").click()
         expect(window.page.get_by_text(each.feed).first).to_be_visible()
+    window.page.goto(f"{peer.origin}/settings/devices")
     window.page.get_by_role("button", name="Sign out this browser").click()
     expect(window.page.get_by_role("heading", name="Sign in to Lichen")).to_be_visible()
     window.page.goto(f"{other.origin}/settings")
-    expect(window.page.get_by_role("heading", name="Devices", exact=True)).to_be_visible()
+    expect(window.page.get_by_role("heading", name="Settings")).to_be_visible()
 
 
 def test_links_that_were_used_let_nobody_in(open_window: OpenWindow, peer: WebPeer) -> None:

@@ -70,7 +70,7 @@ HOSTED_WORDS = Tip(
     can_end=False,
 )
 BEEPS = Tip(
-    "beeps", "wifi", "/settings/privacy#lan", N_("Let your circle find this computer on any Wi-Fi?")
+    "beeps", "wifi", "/settings#lan", N_("Let your circle find this computer on any Wi-Fi?")
 )
 """A question with its own form. It is not in ``TIPS``, since only an answer dismisses it."""
 TIPS = {
