@@ -61,4 +61,8 @@ async def quit_lichen(visit: OwnVisit) -> Answer:
     return Shown("web/stopped.html", {"is_in_menu": is_in_menu, "command": command})
 
 
-PAGES = (Page("/link", show_link), Page("/settings/quit", ask_to_quit), Page("/quit", quit_lichen, "POST"))
+PAGES = (
+    Page("/link", show_link),
+    Page("/settings/quit", ask_to_quit),
+    Page("/quit", quit_lichen, "POST"),
+)
