@@ -26,6 +26,12 @@ REMEDIES = {
     "hosting": ("/settings/hosting", N_("Hosting")),
 }
 """For each check, the page that helps with a finding, and the text of its link."""
+DIRECT_PATHS = {
+    "/settings#files": "/settings/storage#files",
+    "/settings#lan": "/settings/privacy#lan",
+    "/settings#proxy": "/settings/privacy#proxy",
+}
+"""Where the page links instead of a row of Settings. Its JSON form keeps the released paths."""
 WITH_PATHS = {"version", "apps", "secret", "hosting"}
 """The checks whose findings may name files of the computer. Any remedy may, too."""
 
@@ -60,6 +66,7 @@ async def show_status(visit: OwnVisit) -> Answer:
                 for reason, count in service.shell.close_reasons.items()
             ],
         },
+        template_only={"direct_paths": DIRECT_PATHS},
     )
 
 
