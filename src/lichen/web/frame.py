@@ -12,6 +12,7 @@ from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import OwnVisit, Shown, Upload, Watch, everyday
+from lichen.node.runtime.declared_settings import LANGUAGE
 from lichen.node.runtime.progress import Backlog
 from lichen.node.runtime.service import Service
 from lichen.node.signing.rules import Reason
@@ -19,7 +20,7 @@ from lichen.node.signing.status import awaits_confirmation, guard_progress
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
-from lichen.web import limits
+from lichen.web import appearance, limits
 from lichen.web.access import feed_url
 from lichen.web.catch_up import watch_catch_up
 from lichen.web.delivery import DeliveryTexts, broadcast_of, watch_route
@@ -30,22 +31,10 @@ from lichen.web.notices.rules import Arrangement
 from lichen.web.notices.sources import arrange
 from lichen.web.old_keys import describe_old_readers
 from lichen.web.rendering import Frame
-from lichen.words import LANGUAGES, Words, phrase_of, words_for_browser
+from lichen.words import Words, phrase_of, words_for_browser
 
 DEMO_SETTING = "demo"
 """Set in the data folders that ``lichen demo`` makes."""
-LANGUAGE_SETTING = "language"
-THEME_SETTING = "theme"
-CONTRAST_SETTING = "contrast"
-TEXT_SIZE_SETTING = "text_size"
-SHORTCUTS_SETTING = "shortcuts"
-CHOICES: Mapping[str, tuple[str, ...]] = {
-    THEME_SETTING: ("auto", "light", "dark"),
-    CONTRAST_SETTING: ("auto", "more", "normal"),
-    TEXT_SIZE_SETTING: ("normal", "large", "larger"),
-    SHORTCUTS_SETTING: ("on", "off"),
-}
-"""The choices for each appearance setting. The first is the default."""
 
 
 class FrameBuilder:
@@ -114,9 +103,9 @@ class FrameBuilder:
             path=path,
             places=await self._places.tabs(visit, path, counts=is_current) if path else (),
             now=visit.now,
-            theme=self._choice(THEME_SETTING),
-            contrast=self._choice(CONTRAST_SETTING),
-            text_size=self._choice(TEXT_SIZE_SETTING),
+            theme=appearance.THEME.read(self._service.store.local),
+            contrast=appearance.CONTRAST.read(self._service.store.local),
+            text_size=appearance.TEXT_SIZE.read(self._service.store.local),
             state=connection_state(self._service, visit.words) | state,
             message_parts=partial(message_parts, self._service),
             find_message=self._service.store.log.get,
@@ -128,7 +117,7 @@ class FrameBuilder:
             waiting=waiting_state(self._service, visit.words),
             old_readers=partial(describe_old_readers, visit.peer),
             files=self._files,
-            has_shortcuts=self._choice(SHORTCUTS_SETTING) == "on",
+            has_shortcuts=appearance.SHORTCUTS.read(self._service.store.local) == "on",
             device=visit.device,
             hosted=self._service.settings.hosted,
             notices=await arrange(visit, path) if path and is_current else Arrangement(),
@@ -159,14 +148,9 @@ class FrameBuilder:
             return False
 
     def _words(self, accepted: str) -> Words:
-        chosen = self._service.store.local.setting(LANGUAGE_SETTING)
-        if isinstance(chosen, str) and chosen in LANGUAGES:
+        if chosen := LANGUAGE.read(self._service.store.local):
             return words_for_browser(accepted, chosen)
         return words_for_browser(accepted)
-
-    def _choice(self, name: str) -> str:
-        chosen = self._service.store.local.setting(name)
-        return chosen if isinstance(chosen, str) and chosen in CHOICES[name] else CHOICES[name][0]
 
 
 def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:

@@ -107,7 +107,7 @@ def _about_disk(host: Host) -> Iterator[Notice]:
         yield Notice("members-disk", Urgency.STOPS_SENDING, DISK_FULL, button=_TO_HOSTING)
     if warning := host.roster.files.warning():
         title = N_("Allow more space for files")
-        button = Button(N_("Settings"), "/settings#files")
+        button = Button(N_("Settings"), "/settings/storage#files")
         yield Notice("files", Urgency.WARNING, title, warning.message, button, icon="image")
 
 
