@@ -127,7 +127,7 @@ def test_a_phone_gets_through_an_outage(
     assert errors == []
 
 
-def test_on_the_wifi_reload_leads_to_the_browsers_warning(
+def test_on_the_wifi_a_page_stays_while_a_new_tab_shows_the_browsers_warning(
     browser: Browser, make_web_peer: MakeWebPeer, tmp_path: Path, stack: ExitStack
 ) -> None:
     port = stack.enter_context(reserve_port())
@@ -151,11 +151,14 @@ def test_on_the_wifi_reload_leads_to_the_browsers_warning(
     ana.kill()
     with standing_in(port, own_address(tmp_path, "ana.localhost", port).certificate):
         strip = page.locator("[data-peer]")
-        expect(strip).to_contain_text("go past the browser's warning")
-        expect(strip).not_to_contain_text(GONE)
+        expect(strip).to_have_text(GONE)
+        page.get_by_role("navigation").get_by_role("link", name="Chats").click()
+        expect(strip).to_contain_text(f"{GONE} If it is on, check in a new tab")
         audit_page(page)
-        strip.get_by_role("link", name="Reload").click()
-        expect(page.locator("#details-button")).to_be_visible()
+        with page.context.expect_page() as opened:
+            strip.get_by_role("link", name="Check").click()
+        expect(opened.value.locator("#details-button")).to_be_visible()
+        sees(page, "This browser cannot keep pages at this address.")
 
 
 def sees(page: Page, *texts: str) -> None:

@@ -68,7 +68,8 @@ def ask_and_move(messenger: Page, usual: Page) -> str:
 def add_browser(first: Page, new: Page) -> None:
     first.get_by_role("link", name="Add a phone or browser").click()
     check(first, "Only for a device in your own hands")
-    new.locator("[href='/sign-in']").first.click()
+    new.locator(".join-other").click()
+    new.locator("[href='/sign-in']").click()
     new.locator("#code").fill(first.locator("#code").input_value())
     new.keyboard.press("Enter")
     check(new, "Bea")

@@ -39,18 +39,23 @@ def test_the_watch_answers_only_for_own_messages_to_others(visit: Any, writer: A
         told: Any = await delivery.watch_copies(asking(site, of=f"1,2,3,9,0,-1,x,{'9' * 30}"))
         assert told == {
             "0": None,
-            "1": {"text": "Copied to 1 other computer", "mayChange": True},
+            "1": {
+                "state": "on-its-way",
+                "text": "Sent",
+                "title": "Copied to 1 other computer",
+                "mayChange": True,
+            },
             "2": None,
             "3": {
                 "state": "on-its-way",
-                "text": "Delivered to 1 of 2",
+                "text": "Sent",
                 "title": "Delivered to <b>Bert. Cleo may already have it.",
                 "mayChange": True,
             },
             "9": None,
         }
         page = (await site.get(path_of([bert.id, cleo.id]))).text
-        assert "Delivered to 1 of 2" in page
+        assert "<span data-text>Sent</span></summary><p data-title>Delivered to " in page
         assert "Lichen knows no way to reach" in page
         assert "<b>Bert" not in page
 
@@ -77,11 +82,19 @@ def test_for_a_hosted_reader_it_is_at_their_host(
             site.service.shell.copies.save(feed, len(sent))
         told: Any = await delivery.watch_copies(asking(site, of="1,2,3,4,5"))
         assert [(each["text"], each["state"]) for each in told.values()] == [
-            ("At their host", "delivered"),
+            ("Sent", "delivered"),
             ("Delivered", "delivered"),
-            ("Delivered to 1 of 2, at the host for 1", "delivered"),
-            ("At the host for 1 of 2", "on-its-way"),
-            ("On its way", "on-its-way"),
+            ("Sent", "delivered"),
+            ("Sent", "on-its-way"),
+            ("Sent", "on-its-way"),
+        ]
+        said = ("Delivered to", "It is at the host of", "may already have it")
+        assert [[part in each["title"] for part in said] for each in told.values()] == [
+            [False, True, False],
+            [True, False, False],
+            [True, True, False],
+            [False, True, True],
+            [False, False, True],
         ]
         assert peer.delivery(sent[0].key).state == "delivered"
         page = (await site.get(path_of([bert]))).text
@@ -132,7 +145,7 @@ def test_opening_a_chat_reaches_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
     with peers(3) as (anna, bert, cleo), cleo.offline():
         anna.call("private.write", {"people": [cleo.id], "text": "The ferry is late."})
         deadline = time.monotonic() + WAIT_S_MAX
-        while "On its way" not in anna.get(path_of([cleo.id])).text:
+        while ">Sent<" not in anna.get(path_of([cleo.id])).text:
             assert time.monotonic() < deadline, "no receipt"
         caused = events_caused_by_pages(monkeypatch)
         assert "may already have it" in anna.get(path_of([cleo.id])).text

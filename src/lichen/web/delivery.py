@@ -65,15 +65,16 @@ class DeliveryTexts:
         return text.format(n=words.number(count))
 
     def state(self, stored: Stored | None) -> JsonValue:
-        """Return ``text`` for an own message, with ``state`` and ``title`` if it is private.
+        """Return the ``state`` of an own message, its word ``text``, and its sentence ``title``.
 
-        ``mark`` names another state whose icon it gets. Returns None for a note to oneself, and for
-        no message.
+        The word is "Delivered" only if every reader has the message on their own computer, so
+        never for a public message. ``mark`` names another state whose icon the message gets.
+        Returns None for a note to oneself, and for no message.
         """
         if stored is None:
             return None
         if not isinstance(decode_value(stored.signed.data).get("content"), str):
-            return {"text": self.copies(stored.sequence), "mayChange": True}
+            return self._public_state(stored.sequence)
         delivery = self._peer.delivery(stored.key)
         delivery = delivery and self._by_person(delivery, stored.key)
         if delivery is None:
@@ -90,6 +91,16 @@ class DeliveryTexts:
             "mayChange": bool(delivery.pending),
         }
         return {**told, "mark": "on-its-way"} if hosted else told
+
+    def _public_state(self, sequence: int) -> JsonValue:
+        words = self._words
+        if self._peer.copies(sequence):
+            state, text = "on-its-way", words.gettext("Sent")
+        elif self._broadcast.sends_public or self._peer.host:
+            state, text = "waiting", words.gettext("Not confirmed")
+        else:
+            state, text = "waiting", words.gettext("Waiting")
+        return {"state": state, "text": text, "title": self.copies(sequence), "mayChange": True}
 
     def _by_person(self, delivery: Delivery, key: MsgId) -> Delivery | None:
         """Leave out the old keys of a circle's members; return None if no other reader remains."""
@@ -119,29 +130,17 @@ class DeliveryTexts:
     def _describe_hosted(self, delivery: Delivery, hosted: Sequence[FeedId]) -> tuple[str, str]:
         """Describe a message that hosts have confirmed. Nobody records when a phone fetches it."""
         words = self._words
-        pending = delivery.pending
-        direct = [each for each in delivery.reached if each not in hosted]
-        numbers = {
-            "some": words.number(len(direct)),
-            "hosted": words.number(len(hosted)),
-            "all": words.number(len(delivery.reached) + len(pending)),
-        }
-        if direct:
-            text = words.gettext("Delivered to {some} of {all}, at the host for {hosted}")
-        elif pending:
-            text = words.gettext("At the host for {hosted} of {all}")
-        else:
-            text = words.gettext("At their host")
+        direct = [reader for reader in delivery.reached if reader not in hosted]
         sentences = (
             (words.gettext("Delivered to {people}."), direct),
             (
                 words.gettext("It is at the host of {people}, but may not be on their phone."),
                 hosted,
             ),
-            (words.gettext("{people} may already have it."), pending),
+            (words.gettext("{people} may already have it."), delivery.pending),
         )
         title = " ".join(each.format(people=self._list(who)) for each, who in sentences if who)
-        return text.format(**numbers), title
+        return words.gettext("Sent"), title
 
     def _describe(self, delivery: Delivery, sequence: int) -> tuple[str, str]:
         words = self._words
@@ -162,15 +161,12 @@ class DeliveryTexts:
             )
         if not reached:
             title = words.gettext("Another computer has it. {people} may already have it.")
-            return words.gettext("On its way"), title.format(people=self._list(pending))
+            return words.gettext("Sent"), title.format(people=self._list(pending))
         title = words.gettext("Delivered to {people}.").format(people=self._list(reached))
         if not pending:
             return words.gettext("Delivered"), title
-        text = words.gettext("Delivered to {some} of {all}").format(
-            some=words.number(len(reached)), all=words.number(len(reached) + len(pending))
-        )
         rest = words.gettext("{people} may already have it.").format(people=self._list(pending))
-        return text, f"{title} {rest}"
+        return words.gettext("Sent"), f"{title} {rest}"
 
     def route_warning(self, readers: Collection[FeedId], is_group: bool = False) -> JsonValue:
         """Return ``text`` on the readers who may not get a message, or None if there are none.

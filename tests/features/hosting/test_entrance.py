@@ -23,8 +23,7 @@ def folders(street: Street) -> list[Any]:
 async def test_a_form_makes_the_key_and_admission_starts_the_peer(street: Street) -> None:
     bea = await street.phone()
     page = await bea.reads(street.link)
-    assert page.index("chat, find dates") < page.index("Use Safari") < page.index("keeps your key")
-    assert "Ana's computer keeps your key" in page
+    assert page.index("Chat, find dates") < page.index("Ana could read your private messages")
     assert "Give your name" in await bea.sends(street.link, name=" ")
     assert not folders(street)
 

@@ -23,7 +23,7 @@ async def test_damaged_links_lead_to_their_pages(street: Street) -> None:
     other = await street.phone()
     assert parse_invite(street.link).text == street.link
     for link in f"{street.link}/", street.link.replace("/join/", "//Join//"), street.link.upper():
-        assert "Ana's computer keeps your key" in await bea.reads(link), link
+        assert "could read your private messages" in await bea.reads(link), link
     await bea.sends(f"{street.link}).%E2%80%8F&utm_source=mail", name="Bea")
     await street.admit(bea)
 
@@ -62,7 +62,7 @@ async def test_each_reading_of_a_wrong_secret_is_an_attempt(
     monkeypatch.setattr(limits, "ATTEMPTS_MAX", 5)
     phone = await street.phone()
     for typed in "A820-1134-1156", "ab2oli34i156":
-        assert "Ana's computer keeps your key" in await phone.reads(f"/join/{typed}")
+        assert "could read your private messages" in await phone.reads(f"/join/{typed}")
     guesses = ("/join/zz1zzz1zzzzz/", "/Join/zzzz", f"/join/{SECRET}")
     assert [(await phone.http.get(each)).status_code for each in guesses] == [404, 404, 429]
 

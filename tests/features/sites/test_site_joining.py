@@ -1,6 +1,7 @@
 """A computer joins by the poster of a host, and meets the other members at their sites."""
 
 import os
+import re
 from pathlib import Path
 from typing import Any
 
@@ -52,10 +53,12 @@ async def test_the_pages_take_a_typed_poster(laptops: Laptops) -> None:
     dan = await laptops.start("Dan")
     form = {"address": ana.link.removeprefix("https://").upper(), "back": "/circles"}
     async with dan.browser() as browser:
-        assert "Mill Lane" in text_of(await browser.post("/network/connect", data=form))
+        asking = text_of(await browser.post("/network/connect", data=form))
+        assert "Mill Lane" in asking
         typed = {"confirmed": "yes", "name": "Dan", "was_here": "1"}
         waiting = await browser.post("/network/connect", data=form | typed)
         assert "Delivered. Waiting to be let in." in text_of(waiting)
+        assert not re.findall(r"(?i)\b(?:steward|minutes|standby|key)\b", asking + text_of(waiting))
         edit = {"circle": segment_of(ana.circle), "act": "edit"}
         assert 'value="1" checked' in (await browser.post("/network/connect", data=edit)).text
     await ana.service.peer_for("").circles.folded()

@@ -148,6 +148,12 @@ def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:
     return {FeedId(str(feed)): FeedId(str(by)) for feed, by in rows if feed != by}
 
 
+def has_posted(peer: Peer, group: Group) -> bool:
+    """Return whether the owner has written in a group's chat. Joining and answering do not count."""
+    ask = "SELECT 1 FROM groups_said WHERE group_id = ? AND feed = ? AND type = 'post' LIMIT 1"
+    return bool(peer.private.views.read(ask, (group.mark, feed_mark(peer.id))))
+
+
 def active_members(peer: Peer, group: Group) -> set[FeedId]:
     """Return the members who are known to have joined; the others may have declined."""
     rows = peer.private.views.read(

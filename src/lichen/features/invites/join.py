@@ -238,7 +238,7 @@ async def asking_name(service: Service, typed: str, *, is_public: bool) -> str:
     name = clean_line(typed, ASKED_NAME_CHARACTERS_MAX)
     name = name or await own_name(service, is_public=is_public)
     if not name:
-        words = N_("Give your name, so that the steward knows who asks.")
+        words = N_("Give your name, so that the circle knows who asks.")
         raise ApiError("usage", words, N_("On the command line, add: --name NAME"))
     return name
 

@@ -10,6 +10,7 @@
 // The functions reject if the storage is full or forbidden.
 
 import { KEPT_PREFIX } from "./offline_copy.js";
+import { askToPersist } from "./outbox_database.js";
 
 export const INDEX = "/-/kept";
 
@@ -24,6 +25,7 @@ export const openKept = (owner) => caches.open(KEPT_PREFIX + owner);
 export const stopKeeping = async (owner) => caches.delete(KEPT_PREFIX + owner);
 
 export async function startKeeping(owner) {
+  askToPersist();
   await stopKeeping(owner); // WebKit stores nothing more in a cache that it has emptied
   await writeIndex(await openKept(owner), { circles: [], pages: {} });
 }

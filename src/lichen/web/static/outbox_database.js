@@ -11,6 +11,20 @@ const OPEN_MS_MAX = 10_000; // Safari sometimes never answers
 const IV_BYTES = 12;
 
 let connection = null;
+let hasAskedToPersist = false;
+
+// Asks the browser not to evict this site's storage, which also holds the kept pages, when space runs low.
+// Firefox shows the question to the user, so call this only when storing something that they would miss.
+// Never rejects, and nothing should wait for it: the user may not answer.
+export async function askToPersist() {
+  if (hasAskedToPersist) return;
+  hasAskedToPersist = true;
+  try {
+    if (!(await navigator.storage.persisted())) await navigator.storage.persist();
+  } catch {
+    // Old browsers and insecure addresses lack these functions. The storage works without them.
+  }
+}
 
 export function resultOf(request) {
   return new Promise((resolve, reject) => {

@@ -24,7 +24,7 @@
 //   isFinal         it was refused, and its button is disabled or its chat is closed
 
 import { deleteCopy, readCopies, writeCopy } from "./outbox_copies.js";
-import { decrypt, encrypt, importKey, read, resultOf, transact } from "./outbox_database.js";
+import { askToPersist, decrypt, encrypt, importKey, read, resultOf, transact } from "./outbox_database.js";
 import { beginNote, endNote } from "./unsent_notes.js";
 
 const AWAITED_FILES_MAX = 3;
@@ -319,6 +319,7 @@ export function add(content, uploads = []) {
   inMemory.set(item.id, item);
   noteKeys.set(item.id, beginNote({ wasPosted: false }));
   filesInMemory.set(item.id, new Map(uploads.map(({ id, ready }) => [id, ready])));
+  askToPersist();
   const written = store(item, uploads).catch(() => keepInMemory(item));
   storing = Promise.all([storing, written]).then(announce);
   show();

@@ -46,6 +46,7 @@ export let isAway = false;
 let state = "here";
 let held = null; // {form, button, unmark, needsTap} of a form that waits for the peer
 let isUnanswered = false; // whether the page warns about the last form
+let isLinkBlocked = false; // whether the user has tried to open another page in this state
 let isJustBack = false;
 let isPassing = false;
 let answerCount = 0;
@@ -123,6 +124,7 @@ function tell(next) {
   if (next === state) return;
   const wasAway = isAway;
   state = next;
+  isLinkBlocked = false;
   isAway = !["here", "slow"].includes(state);
   isJustBack = state === "here" && wasAway;
   if (isJustBack) setTimeout(endJustBack, BACK_MS);
@@ -140,7 +142,7 @@ function noticeId() {
   if (held?.needsTap) return "form-paused";
   if (held && state !== "here") return "form-waiting";
   if (isUnanswered) return "form-unanswered";
-  return state === "gone" && isDevice && isSelfSigned && !hasFallback() ? "peer-reload" : null;
+  return state === "gone" && isLinkBlocked && isSelfSigned ? "link-blocked" : null;
 }
 
 function stateText() {
@@ -155,6 +157,7 @@ function show() {
   if (!strip) return;
   const id = noticeId();
   const content = id ? document.getElementById(id).content.cloneNode(true) : new Text(stateText());
+  if (id === "link-blocked") content.querySelector("[data-state]").append(strip.dataset.gone);
   if (content.textContent !== strip.textContent) strip.replaceChildren(content); // or it is read out again
   strip.classList.toggle("back", !id && state === "here");
   makeRoom();
@@ -250,7 +253,9 @@ function checkLink(event) {
   const link = event.target.closest("a[href]:not([href^='#'], [target])");
   const isPlain = !(event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey);
   if (!isDevice || !isPlain || link?.origin !== location.origin) return;
-  if (isAway && !hasFallback() && state !== "stopped" && !("reload" in link.dataset)) {
+  if (isAway && !hasFallback() && state !== "stopped") {
+    isLinkBlocked = true;
+    show();
     probe();
     event.preventDefault(); // it would lead to the browser's error page
     return;

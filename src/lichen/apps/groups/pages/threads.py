@@ -113,7 +113,11 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
         "is_writing": bool(form.draft.text or form.fault) or "write" in visit.query,
         **released,
     }
-    return replace(shown, template="groups/group.html", data=data)
+    is_before_first_post = chat.circle is not None and not await asyncio.to_thread(
+        queries.has_posted, peer, group
+    )
+    notes = {"is_before_first_post": is_before_first_post}
+    return replace(shown, template="groups/group.html", data=data, template_only=notes)
 
 
 def _joins(

@@ -6,6 +6,7 @@ Opening one changes nothing, since messengers open links for their previews.
 import time
 from contextlib import suppress
 from http import HTTPStatus
+from urllib.parse import urlencode
 
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.records import Link, MemberRecord
@@ -32,7 +33,11 @@ def _dead_link(visit: SiteVisit) -> Shown:
 
 
 class Joining:
-    """The page to which a poster leads."""
+    """The page to which a poster leads.
+
+    In its query, ``new`` says that the visitor is not the person who is signed in on the browser,
+    ``edit`` corrects a request, and ``before`` offers to sign in or to ask for one's old place.
+    """
 
     def __init__(self) -> None:
         self._asked: dict[str, Member] = {}
@@ -69,7 +74,8 @@ class Joining:
             is_new="new" in visit.query,
             note=ask and note_without_place(ask.place, ask.request.note),
             place=ask and ask.place,
-            was_here=bool(ask and ask.request.was_here),
+            was_here="before" in visit.query or bool(ask and ask.request.was_here),
+            returning_query=urlencode({**visit.query, "before": ""}),
             has_moved=any(each.record.former_host for each in visit.host.roster.members.values()),
             is_edit=ask is not None and not ask.is_refused,
         )

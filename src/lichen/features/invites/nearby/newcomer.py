@@ -28,7 +28,7 @@ from lichen.node.runtime.service import Service
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-_UNREACHABLE = N_("Try again. If it keeps failing, check the steward's firewall, or use a hotspot.")
+_UNREACHABLE = N_("Try again. If it keeps failing, check the inviter's firewall, or use a hotspot.")
 
 
 async def ask(service: Service, heard: HeardInvitation, name: str, note: str) -> ApplicationRow:

@@ -101,7 +101,7 @@ def _find_heard(service: Service, text: str) -> HeardInvitation:
     if text in heard_by_id:
         return heard_by_id[text]
     if not (steward and matches):
-        hint = N_("Ask the steward to open the invitation again.")
+        hint = N_("Ask whoever invited you to do so again.")
         raise ApiError("not-found", N_("No such invitation is open on this Wi-Fi."), hint)
     if len(matches) > 1:
         hint = N_("Choose one by the steward's id: lichen invitation list")

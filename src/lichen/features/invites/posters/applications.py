@@ -474,7 +474,7 @@ def refusal_error(refusal: Refusal, *, is_nearby: bool) -> ApiError:
     if refusal == "declined":
         hint = ""
     elif is_nearby:
-        hint = N_("Ask the steward to open the invitation again.")
+        hint = N_("Ask whoever invited you to do so again.")
     else:
         hint = N_("Ask a member for a new poster.")
     words = state_text(refusal, is_nearby=is_nearby)

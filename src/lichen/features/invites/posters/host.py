@@ -79,7 +79,7 @@ def sign_request(
     """Return a request with name and note as short lines. Raises ApiError without a name."""
     name, note = clean_line(name, ASKED_NAME_CHARACTERS_MAX), clean_line(note, NOTE_CHARACTERS_MAX)
     if not name:
-        raise ApiError("usage", N_("Give your name, so that the steward knows who asks."))
+        raise ApiError("usage", N_("Give your name, so that the circle knows who asks."))
     signature = identity.sign(request_claim(poster, identity.id, name, note))
     return SignedRequest(poster, identity.id, name, note, encode_signature(signature), was_here)
 
