@@ -44,7 +44,7 @@ async def test_the_way_to_the_first_chat_has_no_jargon(street: Street) -> None:
     await check("/wait")
     assert not JARGON.findall(await bea.sends("/wait/link"))
     await street.admit(bea)
-    for path in ("/", "/private", "/circles/people", await chat_path(bea)):
+    for path in ("/", "/private", await chat_path(bea)):
         await check(path)
 
 

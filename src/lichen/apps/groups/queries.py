@@ -149,7 +149,7 @@ def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:
 
 
 def has_posted(peer: Peer, group: Group) -> bool:
-    """Return whether the owner has written in a group's chat. Joining and answering do not count."""
+    """Return whether the owner has written in a group's chat. Joining and voting do not count."""
     ask = "SELECT 1 FROM groups_said WHERE group_id = ? AND feed = ? AND type = 'post' LIMIT 1"
     return bool(peer.private.views.read(ask, (group.mark, feed_mark(peer.id))))
 
