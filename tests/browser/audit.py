@@ -1,4 +1,4 @@
-"""Audit the open page: axe finds no violation, and nothing is wider than the window.
+"""Audit the open page: axe finds no violation, nothing is too wide, and no fold has a raw marker.
 
 A page is loaded once and checked by all rules, first wide and light, then narrow and dark. In the
 full test run, the contrasts of the other two combinations are checked too, and each text is
@@ -47,6 +47,13 @@ TOO_WIDE = """() => document.documentElement.scrollWidth <= innerWidth ? [] :
     .filter((element) => element.getBoundingClientRect().right > innerWidth + 1)
     .map((element) => element.outerHTML.slice(0, 200)).slice(0, 5)
     .concat([`${document.documentElement.scrollWidth} > ${innerWidth}`])"""
+NATIVE_MARKERS = """() => [...document.querySelectorAll("summary")]
+  .filter((summary) => {
+    const { display, listStyleType } = getComputedStyle(summary);
+    return display.includes("list-item") && listStyleType !== "none";
+  })
+  .map((summary) => summary.outerHTML.slice(0, 200))"""
+"""The summaries before which the browser draws its own triangle."""
 
 _passed_paints: set[str] = set()
 
@@ -65,6 +72,7 @@ def audit_page(page: Page) -> None:
     """Audit the open page in every theme and width."""
     if not page.evaluate("Boolean(window.axe?.run)"):
         load_axe(page)
+    assert (markers := page.evaluate(NATIVE_MARKERS)) == [], (page.url, markers)
     for size, main_light in ((WIDE, "light"), (NARROW, "dark")):
         page.set_viewport_size(size)
         assert (too_wide := page.evaluate(TOO_WIDE)) == [], (page.url, size, too_wide)

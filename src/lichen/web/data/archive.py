@@ -57,6 +57,11 @@ article { border-top: 1px solid gray; padding-block: 0.5rem; }
 h2 { font-size: 0.9rem; }
 img { max-width: 100%; }
 pre, table { display: block; overflow: auto; }
+summary { cursor: pointer; list-style: none; }
+summary::-webkit-details-marker { display: none; }
+summary::after { content: ""; display: inline-block; padding: 0.2rem; margin-inline: 0.55rem;
+  border: solid; border-width: 0 1.5px 1.5px 0; transform: translateY(-35%) rotate(45deg); }
+[open] > summary::after { transform: rotate(225deg); }
 """
 
 _BLOB = re.compile(r"&[A-Za-z0-9+/]{43}=\.sha256(?!\?unbox)")
