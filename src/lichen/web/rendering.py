@@ -56,6 +56,7 @@ from lichen.web.text.markdown import PATHS, RenderCache, folded_at, render, rend
 from lichen.web.text.templates import Environment, translators
 from lichen.web.text.templates import ngettext as ngettext  # noqa: PLC0414 (released here)
 from lichen.words import LANGUAGES, Words
+from lichen.words.isolates import has_right_to_left
 from lichen.words.languages import PSEUDO
 
 _find_templates = re.compile(r'"([\w/]+\.html)"').findall
@@ -331,8 +332,17 @@ def face_path(context: Context, feed: FeedId, *, is_large: bool = False) -> str:
 
 @jinja2.pass_context
 def name(context: Context, feed: FeedId) -> str:
-    """Return a feed's display name, with what tells it from a fellow member's if that is needed."""
-    return distinct_name(feed, _known(context, feed), context["frame"].words)
+    """Return a feed's display name, with what tells it from a fellow member's if that is needed.
+
+    A name that runs against the page's direction is isolated, so that it keeps its place in a list
+    or beside a number.
+    """
+    words: Words = context["frame"].words
+    text = distinct_name(feed, _known(context, feed), words)
+    # A list of only isolated names has no direction of its own, and would run from left to right.
+    if words.direction == "rtl" and has_right_to_left(text):
+        return text
+    return words.isolate(text)
 
 
 @jinja2.pass_context

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from lichen.words.catalogue import Catalogue, read_catalogue
 from lichen.words.dates import moment_at
+from lichen.words.isolates import IsolatingTemplate, isolate_right_to_left
 from lichen.words.languages import (
     DEFAULT,
     LANGUAGES,
@@ -96,16 +97,22 @@ class Words:
         return made
 
     def for_pages(self) -> "Words":
-        """Return a variant for HTML, which adds bidi isolates in right-to-left languages."""
-        if self.direction == "rtl" and self._for_pages is None:
+        """Return a variant for HTML, in which a value cannot reorder the sentence that it fills.
+
+        In a right-to-left language, every placeholder is isolated. In the others, a value is
+        isolated if it has right-to-left letters, so that other texts get no invisible characters.
+        """
+        if not self._is_isolating and self._for_pages is None:
             made = copy(self)
             made._is_isolating = True
             self._for_pages = made  # one instance, since it is a cache key
         return self._for_pages or self
 
     def isolate(self, text: str) -> str:
-        """Protect a text, such as an id, from reordering on a right-to-left page."""
-        return isolate(text) if self._is_isolating else text
+        """On a page, keep a text such as a name or an id from mixing with the text around it."""
+        if not self._is_isolating:
+            return text
+        return isolate(text) if self.direction == "rtl" else isolate_right_to_left(text)
 
     def add(self, directory: Path) -> None:
         """Add the translations for this language from a folder of ``.po`` files, if any."""
@@ -150,9 +157,15 @@ class Words:
                 if form == 0 and n != 1 and self._catalogue.form_of(1) == 0:
                     # French has the singular for 0, too, but "One peer" cannot stand for it.
                     form = -1 if _count_values(one) < _count_values(many) else 0
-                return isolate_parts(forms[form]) if self._is_isolating else forms[form]
+                if self._is_isolating and self.direction == "rtl":
+                    return isolate_parts(forms[form])
+                return self._left_to_right(forms[form])
         english = one if n == 1 else many
-        return pseudolocalize(english) if self.language == PSEUDO else english
+        return self._left_to_right(pseudolocalize(english) if self.language == PSEUDO else english)
+
+    def _left_to_right(self, template: str) -> str:
+        """Return a left-to-right text, which on a page isolates the values of its ``{fields}``."""
+        return IsolatingTemplate(template) if self._is_isolating and "{" in template else template
 
     def ago(self, then_s: float, now_s: float) -> str:
         """Return a short relative time such as "5 min" or "yesterday", else the date."""

@@ -3,7 +3,7 @@
 from collections.abc import Callable, MutableMapping
 from functools import lru_cache, partial
 from types import BuiltinFunctionType, FunctionType, MethodType
-from typing import Any
+from typing import Any, Self
 
 import jinja2
 import markupsafe
@@ -12,6 +12,7 @@ from jinja2.nodes import Template
 from jinja2.runtime import Context, Macro
 from markupsafe import Markup
 
+from lichen.words.isolates import IsolatingTemplate, isolate_right_to_left, isolate_values
 from lichen.words.words import TEXTS_KEPT_MAX, Words
 
 
@@ -20,7 +21,7 @@ def translators(words: Words) -> dict[str, Callable[..., Markup]]:
 
     def gettext(text: str, /, **values: object) -> Markup:
         translated = words.gettext(text)
-        return Markup(translated) % values if values else _filled(translated)  # noqa: S704 (our own catalogue)
+        return _with_values(words, translated, values) if values else _filled(translated)
 
     return {"_": gettext, "ngettext": partial(ngettext, words)}
 
@@ -31,12 +32,29 @@ def ngettext(words: Words, one: str, many: str, n: int, /, **values: object) -> 
     num = words.number(n)
     if not values:
         return _filled(translated, num=num)
-    return Markup(translated) % {"num": num, **values}  # noqa: S704 (our own catalogue)
+    return _with_values(words, translated, {"num": num, **values})
 
 
-@lru_cache(TEXTS_KEPT_MAX)
+class _IsolatingMarkup(Markup):
+    """A translated text whose ``{fields}`` a template fills with ``format``."""
+
+    __slots__ = ()
+
+    def format(self, *values: object, **named: object) -> Self:
+        """Fill in the fields, with right-to-left values isolated."""
+        return super().format(*map(isolate_right_to_left, values), **isolate_values(named))
+
+
+def _with_values(words: Words, translated: str, values: dict[str, object]) -> Markup:
+    # In a right-to-left language, the translation has its placeholders isolated already.
+    isolated = values if words.direction == "rtl" else isolate_values(values)
+    return Markup(translated) % isolated  # noqa: S704 (our own catalogue)
+
+
+@lru_cache(TEXTS_KEPT_MAX, typed=True)
 def _filled(translated: str, **values: str) -> Markup:
-    return Markup(translated) % values  # noqa: S704 (our own catalogue)
+    kind = _IsolatingMarkup if isinstance(translated, IsolatingTemplate) else Markup
+    return kind(translated) % values
 
 
 def escape(value: object) -> Markup:
