@@ -80,8 +80,11 @@ class Profile(msgspec.Struct, frozen=True):
     """The feed's followers whom the viewer follows."""
     blocked_by: Some
     last_heard_ms: float | None
+    """When this peer received the feed's latest message, which may be years after its writing."""
     message_count: int
     is_forked: bool
+    last_written_ms: float | None = None
+    """When the latest message was written, as far as its author's claim is plausible."""
 
 
 def open_profile(
@@ -120,6 +123,7 @@ def open_profile(
         last_heard_ms=None if last is None else last.received_ms,
         message_count=store.log.received(feed),
         is_forked=store.log.is_forked(feed),
+        last_written_ms=None if last is None else read_entry(last).shown_ms,
     )
 
 
