@@ -12,6 +12,7 @@ from contextlib import suppress
 import apsw
 
 from lichen.feed.message import FeedId
+from lichen.node.neighbours.reasons import count_hosted
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, CIRCLES, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
@@ -321,6 +322,14 @@ def _network(service: Service) -> Iterator[Finding]:
             "{n} computer is connected. Reachable at {addresses}",
             "{n} computers are connected. Reachable at {addresses}",
             count,
+            addresses=addresses,
+        )
+        yield Finding("network", "ok", words)
+    elif hosted_count := count_hosted(service):
+        words = N_many(
+            "Hosting {n} neighbour. No other computer is connected. Reachable at {addresses}",
+            "Hosting {n} neighbours. No other computer is connected. Reachable at {addresses}",
+            hosted_count,
             addresses=addresses,
         )
         yield Finding("network", "ok", words)

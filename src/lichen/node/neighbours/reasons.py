@@ -103,6 +103,11 @@ def describe_slots(choices: Choices) -> str:
     )
 
 
+def count_hosted(service: "Service") -> int:
+    """Return how many neighbours' accounts run on this computer. None of them is a connection."""
+    return len(service.shell.core.hosting.running - {service.keyring.id})
+
+
 def advice_for(service: "Service", choices: Choices) -> str:
     """Return the advice for a peer as it is now."""
     core = service.shell.core
@@ -114,6 +119,8 @@ def advice_for(service: "Service", choices: Choices) -> str:
     )
     if about_circles is not None:
         return about_circles
+    if not choices.links and count_hosted(service):
+        return N_("Your neighbours' accounts are on this computer. No other computer is connected.")
     is_heard = any(each.wants_own or not each.has_begun for each in core.exchanges())
     return advice(choices, has_nearby=bool(core.snapshot().staged), is_heard=is_heard)
 

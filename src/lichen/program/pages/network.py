@@ -120,6 +120,7 @@ async def show_network(visit: OwnVisit) -> Answer:
             # The reasons for connections reveal private follows and blocks.
             "why": lambda peer: _why(chosen.get(peer), visit.words),
             "advice": advice,
+            "hosted_count": reasons.count_hosted(service),
             "has_circle": bool(service.circle_feeds.computers()),
             "reach": reached,
             "radio": radio.summary(visit),
@@ -245,6 +246,7 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
         [(a.peer, a.address, a.failures, a.last_error) for a in status.addresses],
         [(s.peer, s.address) for s in status.staged],
         visit.service.lan.choice,
+        reasons.count_hosted(visit.service),
         sorted(visit.service.circle_feeds.computers()),
         list(map(str, visit.service.lan.problems)),
         visit.service.peer_for("").introductions_version(),
