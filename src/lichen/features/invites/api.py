@@ -323,6 +323,9 @@ class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     """It was made with an open invitation, and not with a poster."""
     is_removed: bool = False
     """In a list: it is ``declined``, and a helper says that a steward has removed the owner."""
+    unreached: str = ""
+    """In a list: why every dial to the circle's people fails, such as ``no-answer``, while its
+    messages are awaited. Otherwise empty."""
 
 
 class MakePoster(OwnRequest[PosterRow]):

@@ -14,6 +14,7 @@ from lichen.features.invites.nearby import service as nearby
 from lichen.features.invites.own_requests import own_requests
 from lichen.features.invites.posters import service as posters
 from lichen.features.invites.posters.applications import Applications
+from lichen.features.invites.unreached import why_unreached
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import FriendLink
 from lichen.feed.message import FeedId
@@ -203,7 +204,11 @@ async def list_applications(
     waiting = (each for each in applications(service.context) if not each.has_joined)
     is_removed = Applications.of(service).is_removed
     return [
-        replace(join.application_row(asked), is_removed=is_removed(asked.circle))
+        replace(
+            join.application_row(asked),
+            is_removed=is_removed(asked.circle),
+            unreached=why_unreached(service, asked.circle),
+        )
         for asked in waiting
     ]
 

@@ -10,6 +10,7 @@ from lichen.feed.invites import LinkedCircle, PeerAddress
 from lichen.feed.message import FeedId
 from lichen.feed.posters import SignedRequest
 from lichen.feed.short_links import ShortLink, SiteLink
+from lichen.node.net.failures import explain_failure, next_step
 from lichen.node.runtime.context import Context
 from lichen.words import N_
 
@@ -43,6 +44,16 @@ def state_text(state: str, *, is_nearby: bool) -> str:
     """Return the sentence for the state of a request by poster, or by open invitation."""
     texts = STATES | _NEARBY_STATES if is_nearby else STATES
     return texts.get(state, STATES["circle"])
+
+
+def unreached_texts(reason: str) -> tuple[str, str]:
+    """Return the sentence and the advice for a newcomer whose every dial fails for ``reason``."""
+    text = N_("Nobody in this circle could be reached: {reason}.", reason=explain_failure(reason))
+    ask_member = N_("Keep Lichen running, and ask a member whether their computer is on.")
+    # The general advice for these is to get a new address, but a computer that is off is likelier.
+    if reason in ("no-answer", "connection-refused"):
+        return text, ask_member
+    return text, next_step(reason, "") or ask_member
 
 
 class PendingCircle(LinkedCircle, frozen=True, kw_only=True):

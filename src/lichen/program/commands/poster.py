@@ -219,11 +219,15 @@ def _print_people(session: Session, answered: api.AnsweredRequests) -> None:
 @command("waiting", examples=("lichen poster waiting",))
 async def waiting_command(session: Session) -> None:
     """List the circles that you have asked to join by poster. With --json, one per line."""
-    from lichen.node.invites.pending_circles import state_text  # noqa: PLC0415 (not for --help)
+    from lichen.node.invites import pending_circles  # noqa: PLC0415 (not for --help)
 
     def cells(row: api.ApplicationRow, _names: Names) -> tuple[str, ...]:
+        if row.unreached:
+            texts = pending_circles.unreached_texts(row.unreached)
+            return row.code, row.title, " ".join(map(WORDS.translate, texts))
         state = "removed" if row.is_removed else row.state
-        return row.code, row.title, WORDS.translate(state_text(state, is_nearby=row.is_nearby))
+        text = pending_circles.state_text(state, is_nearby=row.is_nearby)
+        return row.code, row.title, WORDS.translate(text)
 
     await print_rows(
         session,

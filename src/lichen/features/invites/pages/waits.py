@@ -13,12 +13,13 @@ from lichen.features.invites.pages.network import circle_path, circle_title
 from lichen.features.invites.posters.admissions import Admissions
 from lichen.features.invites.posters.applications import Applications
 from lichen.features.invites.rendezvous import NAME_CHARACTERS_MAX
+from lichen.features.invites.unreached import why_unreached
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import LinkedCircle
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
 from lichen.node.interface.paths import segment_of
-from lichen.node.invites.pending_circles import PendingCircle, with_removal
+from lichen.node.invites.pending_circles import PendingCircle, unreached_texts, with_removal
 from lichen.sdk.forms import message_in
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -125,6 +126,8 @@ def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
     code = pending.code if pending.awaits == "steward" else ""
     if fault := part.faults.get(pending.id):
         return Wait(pending, fault.message, fault.hint, code)
+    if reason := why_unreached(visit.service, pending):
+        return Wait(pending, *unreached_texts(reason))
     if pending.is_nearby:
         advice = N_("Tell the steward this number:") if code else N_("Keep Lichen running.")
         return Wait(pending, pending.status, advice, code)
