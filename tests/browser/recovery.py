@@ -81,14 +81,15 @@ def reach(window: Window, invite: str) -> None:
         page.locator("#invite").get_by_role("button", name="Connect").click()
     if not invite.startswith("net:"):
         page.get_by_role("button", name="Accept and follow").click()
-    expect(page.get_by_role("heading", name="Your messages come back")).to_be_visible()
+    expect(page.get_by_text("What has come back")).to_be_visible()
 
 
 def allow_publishing(window: Window) -> None:
     """See the last post, from the only peer that was asked, and type the override."""
     page = window.page
+    expect(page.get_by_text("has as many of your messages as this computer")).to_be_visible()
+    page.get_by_text("If nobody else can be asked").click()
     expect(page.get_by_text(LAST_POST)).to_be_visible()
-    expect(page.get_by_text("If this is the last thing that you published")).to_be_visible()
     page.locator("#words").fill("this key publishes only here and I have its newest message")
     page.get_by_role("button", name="Allow publishing").click()
 

@@ -16,13 +16,16 @@ def test_the_page_learns_of_the_phone(make_web_peer: MakeWebPeer, open_window: O
     window = open_window(ana, viewport=NARROW)
     page = window.page
     window.go("/settings/hosting/anywhere")
+    expect(page.get_by_text("could pose as this computer").first).to_be_visible()
+    page.get_by_text("Set this up").click()
     expect(page.get_by_text("tailscale funnel --bg")).to_be_visible()
     audit_page(page)
 
     # The form for any proxy, because the port in that for Tailscale is fixed.
     with reserve_port() as port:
         form = page.locator("#proxy")
-        form.get_by_text("Set this up").click()
+        page.get_by_text("Other ways").click()
+        form.get_by_text("A proxy or tunnel").click()
         form.get_by_label("Domain").fill(NAME)
         form.get_by_label("Port on this computer").fill(str(port))
         form.get_by_role("button").click()

@@ -66,8 +66,8 @@ def test_the_pages_restore_members_and_warn_their_host(
         await site.reopen()
         page = (await site.get("/recovery/progress")).text
         assert "Members restored: 1." in page
-        steps = ["somebody may have joined since", "Allow publishing", "anybody was removed</h2>"]
-        steps += ["Sign phones in again", "<summary>If somebody", "Connect to people who know"]
+        steps = ["somebody may have joined since", "Allow publishing", "anybody was removed</a>"]
+        steps += ["Sign phones in again", "<summary>If somebody", "Ask a friend for a friend link"]
         assert sorted(steps, key=page.index) == steps
         assert "until two other computers" not in page
         assert restored(site.service.home.directory) == BOTH

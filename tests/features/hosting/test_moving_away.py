@@ -260,7 +260,7 @@ async def test_on_the_wifi_the_host_confirms_the_deleting(wifi: Street) -> None:
     assert "waits for your host" not in await bea.reads("/")
     assert "Your host has to confirm" in await move_away(bea, posts="on")
     assert "Your move waits for your host to confirm." in await bea.reads("/")
-    assert "Before you go" in await bea.sends(PATH, act="stop")
+    assert "This cannot be undone" in await bea.sends(PATH, act="stop")
     await move_away(bea, posts="on")
     await wifi.ask(api.ConfirmDeleting("Bea", agrees=False))
     await move_away(bea, posts="on")

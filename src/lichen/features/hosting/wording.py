@@ -158,19 +158,13 @@ def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
     if asked.is_affirmed:
         return [
             words.gettext(
-                "First let every neighbour's computer connect, even that of the removed person. "
-                "If one has the removal, it comes back by itself, and repeating it would split "
-                "the steward's messages into two versions for good."
+                "First let every neighbour's computer connect, even the removed person's. If one "
+                "has the removal, repeating it would split the steward's messages for good."
             ),
             words.gettext(
-                "Otherwise the circle's steward removes them again: you, or a member of yours on "
-                "their phone. If the steward is elsewhere, connect to them and wait."
+                "If they are still listed then, the steward removes them again, for good if it was "
+                "for good before. Everybody waits until you say that they are off this list."
             ),
-            words.gettext(
-                "If they were removed for good, choose that again. After a plain removal they can "
-                "still read what is written."
-            ),
-            words.gettext("Everybody waits until you say that those people are off this list."),
         ]
     reach = words.gettext("It is not known up to which moment the restore reaches.")
     if asked.reaches_at is not None:
