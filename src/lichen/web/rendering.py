@@ -339,10 +339,9 @@ def name(context: Context, feed: FeedId) -> str:
     """
     words: Words = context["frame"].words
     text = distinct_name(feed, _known(context, feed), words)
-    # A list of only isolated names has no direction of its own, and would run from left to right.
-    if words.direction == "rtl" and has_right_to_left(text):
-        return text
-    return words.isolate(text)
+    # The others stay bare: a list of only isolated names would always run from left to right.
+    is_right_to_left = not text.isascii() and has_right_to_left(text)
+    return text if is_right_to_left == (words.direction == "rtl") else words.isolate(text)
 
 
 @jinja2.pass_context

@@ -46,6 +46,9 @@ class IsolatingTemplate(str):
 
     def format(self, *values: object, **named: object) -> str:
         """Fill in the fields, like ``str.format``."""
+        filled = super().format(*values, **named)
+        if filled.isascii():
+            return filled
         return super().format(*map(isolate_right_to_left, values), **isolate_values(named))
 
     def format_map(self, named: Any) -> str:

@@ -149,23 +149,20 @@ class Words:
     tell = translate  # the released name
 
     def _form(self, context: str, one: str, many: str, n: int) -> str:
-        if self._catalogue is not None:
-            forms = self._catalogue.texts.get((context, one))
-            if forms is not None:
-                # A text that is only asked for in the singular has one form.
-                form = self._catalogue.form_of(n) if len(forms) > 1 else 0
-                if form == 0 and n != 1 and self._catalogue.form_of(1) == 0:
-                    # French has the singular for 0, too, but "One peer" cannot stand for it.
-                    form = -1 if _count_values(one) < _count_values(many) else 0
-                if self._is_isolating and self.direction == "rtl":
-                    return isolate_parts(forms[form])
-                return self._left_to_right(forms[form])
-        english = one if n == 1 else many
-        return self._left_to_right(pseudolocalize(english) if self.language == PSEUDO else english)
-
-    def _left_to_right(self, template: str) -> str:
-        """Return a left-to-right text, which on a page isolates the values of its ``{fields}``."""
-        return IsolatingTemplate(template) if self._is_isolating and "{" in template else template
+        forms = None if self._catalogue is None else self._catalogue.texts.get((context, one))
+        if self._catalogue is None or forms is None:
+            english = one if n == 1 else many
+            text = pseudolocalize(english) if self.language == PSEUDO else english
+        else:
+            # A text that is only asked for in the singular has one form.
+            form = self._catalogue.form_of(n) if len(forms) > 1 else 0
+            if form == 0 and n != 1 and self._catalogue.form_of(1) == 0:
+                # French has the singular for 0, too, but "One peer" cannot stand for it.
+                form = -1 if _count_values(one) < _count_values(many) else 0
+            text = forms[form]
+            if self._is_isolating and self.direction == "rtl":
+                return isolate_parts(text)
+        return IsolatingTemplate(text) if self._is_isolating and "{" in text else text
 
     def ago(self, then_s: float, now_s: float) -> str:
         """Return a short relative time such as "5 min" or "yesterday", else the date."""

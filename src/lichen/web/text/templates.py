@@ -46,9 +46,12 @@ class _IsolatingMarkup(Markup):
 
 
 def _with_values(words: Words, translated: str, values: dict[str, object]) -> Markup:
+    template = Markup(translated)  # noqa: S704 (our own catalogue)
+    filled = template % values
     # In a right-to-left language, the translation has its placeholders isolated already.
-    isolated = values if words.direction == "rtl" else isolate_values(values)
-    return Markup(translated) % isolated  # noqa: S704 (our own catalogue)
+    if filled.isascii() or words.direction == "rtl":
+        return filled
+    return template % isolate_values(values)
 
 
 @lru_cache(TEXTS_KEPT_MAX, typed=True)
