@@ -15,6 +15,17 @@ from lichen.feed.statements import Statement
 
 STALE_MS = 30 * DAY_MS
 """After this time, nothing is news, and a poll outside circles is no longer closed."""
+FINISHED_MS = 7 * DAY_MS
+"""How long a finished poll stays on the page of its circle."""
+
+
+def has_just_finished(tally: Tally, now_ms: float) -> bool:
+    """Return whether a poll that is no longer open has ended within ``FINISHED_MS``."""
+    ending = tally.close.statement if tally.close else tally.withdrawal
+    ends = [board.time_of(ending) if ending else tally.poll.deadline_ms or 0]
+    if tally.poll.origin and tally.outcome:  # the result of a copy comes days after its close
+        ends.append(board.time_of(tally.outcome.statement))
+    return now_ms - max(ends) < FINISHED_MS
 
 
 def old_from_ms(tally: Tally, own: FeedId) -> float:

@@ -11,7 +11,7 @@ from typing import assert_never
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import api, dates, rota, shifts
+from lichen.apps.circles import api, currencies, dates, rota, shifts
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     LINE_CHARACTERS_MAX,
@@ -77,6 +77,8 @@ def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
     zone = zone_for(request)
     unit = parse_line(request.unit, UNIT_CHARACTERS_MAX) if kind.traits.has_steps else ""
     typed = [line for each in request.options if (line := parse_line(each))]
+    if kind.traits.has_steps and not unit:
+        unit = currencies.currency_in(" ".join(typed))
     if request.weeks != 1 and not kind.traits.has_slots:
         raise ApiError("usage", _NOT_WEEKLY)
     poll = Poll(
@@ -228,6 +230,9 @@ def parse_amount(text: str, unit: str) -> int:
         if is_exact and 0 < number < NUMBER_MAX and not re.match(r"0\D\d{3}", found[0]):
             return number
     shown = clean_line(text, 30)
+    currency = currencies.currency_in(text)
+    if unit and currency and currencies.currency_in(_without_unit(text, unit).upper()):
+        raise ApiError("usage", N_("“{text}” is not an amount in {unit}.", text=shown, unit=unit))
     if unit:
         hint = N_("Write a positive number with at most two decimals, such as 12.50.")
         raise ApiError("usage", N_("“{text}” is not an amount.", text=shown), hint)
@@ -317,7 +322,7 @@ def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -
             spans = [_parse_new_date(each, zone, now_ms) for each in typed]
             return _checked(_with_sorted(poll, spans, zone))
         case Kind.PLEDGE:
-            steps = sorted({parse_amount(e, unit) for line in typed for e in _steps(line, unit)})
+            steps = sorted({_parse_step(e, unit) for line in typed for e in _steps(line, unit)})
             poll = replace(poll, options=tuple(map(str, steps)), numbers=tuple(steps))
             return _checked(poll, most=STEPS_MAX)
         case Kind.SIGN_UP:
@@ -327,6 +332,17 @@ def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -
             return _checked(replace(poll, options=labels, numbers=needs))
         case _:
             assert_never(poll.kind)
+
+
+def _parse_step(text: str, unit: str) -> int:
+    """Parse a step of a new pledge, whose asker can still give it a unit."""
+    try:
+        return parse_amount(text, unit)
+    except ApiError as error:
+        if unit:
+            raise
+        hint = N_("To count something else, such as hours, also give a unit.")
+        raise ApiError("usage", error.message, hint) from None
 
 
 def parse_slot(text: str) -> tuple[str, int]:
@@ -401,7 +417,7 @@ def _is_to_come(span: Span, zone: Zone, now_ms: float) -> bool:
 
 
 def _without_unit(text: str, unit: str) -> str:
-    """Remove a unit, or the sign of its currency, from the start and the end of a number."""
+    """Remove a unit, or another spelling of its currency, from before and after a number."""
     plain, name = (unicodedata.normalize("NFKC", each).casefold() for each in (text, unit))
     names = [re.escape(name)] if name else [_PEOPLE]
     if name and any(unicodedata.category(sign) == "Sc" for sign in plain):
@@ -410,13 +426,15 @@ def _without_unit(text: str, unit: str) -> str:
         symbol = get_currency_symbol(name[:3].upper(), "en").casefold()
         if not symbol.isalnum():
             names += [re.escape(symbol), re.escape(symbol[-1])]
-    affix = "|".join(names)
+    names += map(re.escape, currencies.spellings_of(name))
+    affix = "|".join(sorted(names, key=len, reverse=True))  # "euros" before "eur"
     plain = re.sub(rf"^(?:{affix})|(?:{affix})$", "", plain.strip())
     return plain.translate({0x66B: ",", 0x66C: " ", 0x2019: "'"}).strip()
 
 
 def _steps(line: str, unit: str) -> list[str]:
     """Split a list of steps. A comma or space that may be part of a number is not guessed at."""
+    line = re.sub(r"(?<=\d)[.,]-", "", line)  # as in "120,- €"
     parts = [_without_unit(each, unit) for each in re.split(r"[;/\u061b]|, ", line)]
     if len(parts) == 1 and not re.search(r"[, ]0\d", parts[0]):
         words = " ".join(split_commas(parts[0])).split()

@@ -60,7 +60,7 @@ class Traits(msgspec.Struct, frozen=True, kw_only=True):
 
     # Changes and copies
     keeps_original: bool
-    """The original wording is what is decided, even after a correction."""
+    """The original wording is what is decided, unless every answer has seen the correction."""
     can_be_replaced: bool
     """A new version can carry its answers over, as when the steward takes it over."""
     can_change_options: bool

@@ -31,6 +31,8 @@ from lichen.words import N_
 
 HEAD_START_MS = 3 * DAY_MS
 """How much earlier a copy ends than the poll above it."""
+JUST_ANSWERED_MS = 15 * 60_000
+"""How long a poll's row keeps its place on Home after an answer, to take further taps."""
 LISTS = ("all", "waiting", "promises", "open", "closed", "board")
 CURRENT_LISTS = ("waiting", "promises", "open")
 """The lists that never have an old poll."""
@@ -261,6 +263,18 @@ def own_answer(tally: Tally, own: FeedId, guest: str = "") -> SignedAnswer | Non
     """Return the owner's latest answer, which may be a withdrawal."""
     mine = (each for each in reversed(tally.messages.answers) if each.author == own)
     return next((each for each in mine if each.guest.casefold() == guest.casefold()), None)
+
+
+def is_just_answered(peer: Peer, tally: Tally, now_ms: float) -> bool:
+    """Return whether an undecided poll waited for the owner's answer until a moment ago."""
+    poll = tally.poll
+    if poll.kind.traits.is_on_board or not (poll.circle or poll.statement.readers):
+        return False  # these wait for nobody
+    if tally.withdrawal or tally.verdict:
+        return False
+    answer = own_answer(tally, peer.id)
+    is_recent = answer is not None and now_ms - board.time_of(answer.statement) < JUST_ANSWERED_MS
+    return is_recent and not asked_again(peer, tally)
 
 
 def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> Refusal | None:

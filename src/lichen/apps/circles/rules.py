@@ -159,9 +159,28 @@ class Tally(Hidden, frozen=True, kw_only=True):
     @property
     def text(self) -> Text:
         """Return the wording that counts, under which the poll is shown."""
-        if self.correction is None or self.poll.kind.traits.keeps_original:
+        if self.correction is None:
+            return self.poll.text
+        if self.poll.kind.traits.keeps_original and not self._have_all_seen(self.correction):
             return self.poll.text
         return self.correction
+
+    def _have_all_seen(self, correction: Text) -> bool:
+        """Return whether every answer is known to have been given to a corrected wording."""
+        # Answers in other circles, or ones that have not arrived, may be to the original.
+        if self.poll.origin or self.poll.counts_people or not self.state.has_all_answers:
+            return False
+
+        def has_seen(answer: SignedAnswer) -> bool:
+            seen = self.texts.get(answer.saw) if answer.saw else None
+            return seen is not None and seen.reads_like(correction)
+
+        answers = (*self.count.answers, *self.latest.answers)
+        # The asker can still correct a poll that the steward has closed. That must not reword it.
+        if self.state != OPEN and not any(map(has_seen, self.count.answers)):
+            return False
+        corrector = correction.statement.author
+        return all(answer.author == corrector or has_seen(answer) for answer in answers)
 
     @property
     def correction_key(self) -> MsgId | None:

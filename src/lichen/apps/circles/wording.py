@@ -159,6 +159,10 @@ class Wording:
         """Return the name of a kind of poll."""
         return self._say(texts_of(kind).name)
 
+    def icon(self, kind: Kind) -> str:
+        """Return the name of the icon for a kind of poll."""
+        return texts_of(kind).icon
+
     def kinds(self) -> list[tuple[Kind, KindTexts]]:
         """Return all kinds with their texts, in the order in which they are offered."""
         ordered = sorted(Kind, key=lambda kind: texts_of(kind).position)
@@ -478,9 +482,9 @@ class Wording:
         """Return the sentence of a note."""
         return self._say(_notes(self.people(note.people), note.count)[note.code])
 
-    def hosts(self, poll: api.PollSummary) -> str:
-        """Return how many answers came through each host; empty if none did."""
-        shares = (
+    def hosts(self, poll: api.PollSummary, shares: Sequence[api.HostShare] | None = None) -> str:
+        """Return how many answers came through some hosts, by default all; empty if none did."""
+        sentences = (
             N_many(
                 "Through {name}'s computer: {some} of {n} answer",
                 "Through {name}'s computer: {some} of {n} answers",
@@ -488,9 +492,9 @@ class Wording:
                 name=self.people([each.host]),
                 some=each.count,
             )
-            for each in poll.hosts
+            for each in (poll.hosts if shares is None else shares)
         )
-        return " · ".join(map(self._say, shares))
+        return " · ".join(map(self._say, sentences))
 
     def move(self, move: api.Move) -> str:
         """Return how many members have moved to a new circle."""
@@ -543,7 +547,9 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
         ),
         "corrected": N_("You answered before the correction. Your answer stays as it is."),
         "not-carried": N_("Answers to an earlier version of this question are not counted here."),
-        "also-closed": N_("{people} closed another version of this question.", people=who),
+        "also-closed": N_(
+            "Another version of this question, asked by {people}, is closed.", people=who
+        ),
         "outsider": N_("{people} asked this without being a member of the circle.", people=who),
         "waiting": N_("Waiting for {people} to close it.", people=who),
         "answers-missing": N_(

@@ -279,7 +279,7 @@ function dropRepeatedRows(element, page) {
   const shown = new Set([...element.querySelectorAll("[data-steady]")].map(({ dataset }) => dataset.id));
   for (const row of page.querySelectorAll("[data-row-of]")) {
     if (!shown.has(row.dataset.rowOf)) continue;
-    const section = row.closest(".sheet-card");
+    const section = row.closest("section");
     row.remove();
     if (section && !section.querySelector("li")) section.remove();
   }

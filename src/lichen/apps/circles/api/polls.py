@@ -109,6 +109,11 @@ class PollSummary(Result, frozen=True):
     has_result_so_far: bool = False
     """It is an overdue proposal, choice or date poll, and ``so_far`` lacks only the close."""
 
+    @property
+    def is_waiting(self) -> bool:
+        """Return whether the poll needs something of the owner, besides keeping a promise."""
+        return self.duty not in (None, "act")
+
 
 class AnswerRow(Result, frozen=True):
     """An answer. Options are indexes from 0."""
@@ -176,7 +181,7 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     passes_to: list[CircleSummary]
     """The circles to which the owner can pass it down."""
     correction: TextRow | None = None
-    """The latest wording. A proposal, choice or pledge keeps its original title and body."""
+    """The latest wording. A proposal, choice or pledge takes it only if all answers saw it."""
     earlier_texts: list[TextRow] = []
     """The wordings that were answered before a correction."""
     replaces: MsgId | None = None

@@ -52,8 +52,12 @@ class Agenda(msgspec.Struct, frozen=True):
     """Somebody else may have given those answers."""
 
     def __bool__(self) -> bool:
-        has_task = self.request_count or self.needs_new_poster or self.awaits_host
-        return bool(self.dates or self.pin or self.blocked_pin or has_task or self.to_keep)
+        return bool(self.dates or self.pin or self.blocked_pin or self.has_tasks)
+
+    @property
+    def has_tasks(self) -> bool:
+        """Whether some rows belong under "Waiting for you"."""
+        return bool(self.request_count or self.needs_new_poster or self.awaits_host or self.to_keep)
 
     @property
     def dates(self) -> list[AgendaItem]:

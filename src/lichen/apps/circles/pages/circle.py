@@ -6,6 +6,7 @@ import msgspec
 from msgspec.structs import astuple, replace
 
 from lichen.apps.circles import api, board, lists, minutes, queries
+from lichen.apps.circles.expiry import has_just_finished
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import access, results, stewardship
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
@@ -18,7 +19,7 @@ from lichen.apps.circles.polls.cards import Card, card_of, with_unheard
 from lichen.apps.circles.read_marks import mark_read
 from lichen.apps.circles.view import folded
 from lichen.apps.circles.wording import Wording
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import BLOCKS, ApiError, Circle, JsonValue, Peer, content_of
 from lichen.sdk.web import (
     Answer,
@@ -50,6 +51,19 @@ class Polls(msgspec.Struct, frozen=True):
     closed: list[api.PollSummary]
     left: list[api.PollSummary]
     staying: list[api.PollSummary]
+    just_finished: list[api.PollSummary]
+    """The closed polls that the page shows. Only its JSON form has ``closed``."""
+    just_answered: list[MsgId]
+    """The open polls that keep their place among the waiting ones, to take further taps."""
+
+    def cards(self, *, are_waiting: bool) -> list[Card]:
+        """Return the open cards under "Waiting for you", or the others."""
+
+        def is_waiting(card: Card) -> bool:
+            takes_taps = card.poll.id in self.just_answered and bool(card.row_buttons())
+            return card.poll.is_waiting or takes_taps
+
+        return [card for card in self.open_cards if is_waiting(card) == are_waiting]
 
 
 async def show(visit: Visit) -> Answer:
@@ -117,6 +131,7 @@ async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
     }
     people = [*_named(details), *circle.members[:FACES_MAX], *faces_in(parts)]
     people += people_in([*polls.open, *polls.tasks, *polls.closed, *polls.left, *polls.staying])
+    people += people_in(polls.just_finished)
     if visit.is_twin:
         listed = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
         data |= {"lists": listed, "is_invited": "invited" in visit.query}
@@ -210,7 +225,12 @@ def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Pol
     closed = queries.select(peer, street, "closed", now_ms)
     tasks = [e for e in tasks if board.task_of(e, now_ms).status in (board.NEEDED, board.TAKEN)]
     cards, task_cards = (CARDS_MAX, TASK_CARDS_MAX) if is_member else (0, 0)
+    just_finished = [each for each in closed if has_just_finished(each, now_ms)]
     return Polls(
+        just_finished=summaries(peer, just_finished[:CLOSED_ROWS_MAX], now_ms),
+        just_answered=[
+            each.poll.key for each in asked[:cards] if queries.is_just_answered(peer, each, now_ms)
+        ],
         open_cards=[card_of(peer, each, now_ms) for each in asked[:cards]],
         open=summaries(peer, asked[cards:][:ROWS_MAX], now_ms),
         task_cards=[card_of(peer, each, now_ms) for each in tasks[:task_cards]],

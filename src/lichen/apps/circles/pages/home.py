@@ -31,9 +31,7 @@ from lichen.sdk import Circle, JsonValue, Peer, Statement, network_of
 from lichen.sdk.web import Shown, Visit, digest_of, segment_of
 
 WAITING_MAX = 5
-"""The unanswered cards of one circle. The others are counted."""
-ANSWERED_MS_MAX = 15 * 60_000
-"""How long an answered card stays in its place."""
+"""The waiting polls of one circle that get a row. The others are counted."""
 COUNT_MAX = 99
 QUIET_MAX = 3
 """The circles that Home links to while none has a section."""
@@ -53,7 +51,7 @@ class Section(msgspec.Struct, frozen=True):
     agenda: Agenda | None
     cards: Sequence[Card]
     more: int
-    """The waiting polls that have no card."""
+    """The waiting polls that have no row."""
 
 
 async def show_part(visit: Visit) -> Shown | None:
@@ -195,7 +193,7 @@ def _listed(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Listed]]:
     for tally in queries.without_requests(peer, now_ms):
         is_waiting = queries.duty_of(peer, tally, now_ms) not in (None, queries.ACT)
         is_shown = tally.circle is not None or tally.poll.asker not in hidden
-        if is_shown and (is_waiting or _is_just_answered(peer, tally, now_ms)):
+        if is_shown and (is_waiting or queries.is_just_answered(peer, tally, now_ms)):
             found.setdefault(shown_in(peer, tally), []).append(Listed(tally, is_waiting))
     return {circle: sorted(polls, key=partial(_rank, now_ms)) for circle, polls in found.items()}
 
@@ -207,17 +205,6 @@ def _rank(now_ms: float, listed: Listed) -> tuple[bool, float, float]:
     return is_over, poll.deadline_ms or math.inf, board.time_of(poll.statement)
 
 
-def _is_just_answered(peer: Peer, tally: Tally, now_ms: float) -> bool:
-    poll = tally.poll
-    if poll.kind.traits.is_on_board or not (poll.circle or poll.statement.readers):
-        return False  # these wait for nobody
-    if tally.withdrawal or (tally.verdict and not poll.kind.traits.can_join_late):
-        return False  # only a pledge is closed by an answer
-    answer = queries.own_answer(tally, peer.id)
-    is_recent = answer is not None and now_ms - board.time_of(answer.statement) < ANSWERED_MS_MAX
-    return is_recent and not queries.asked_again(peer, tally)
-
-
 def _section(
     visit: Visit, circle: Circle | None, agenda: Agenda | None, polls: Sequence[Listed]
 ) -> Section:
@@ -225,9 +212,10 @@ def _section(
     waiting = [each.tally.poll.key for each in polls if each.is_waiting]
     cut = {*waiting[WAITING_MAX:]}
     shown = (each.tally for each in polls if each.tally.poll.key not in cut)
+    cards = (card_of(peer, tally, visit.now * 1000) for tally in shown)
     return Section(
         circle=circle_summary(peer, circle) if circle else None,
         agenda=agenda,
-        cards=[card_of(peer, tally, visit.now * 1000) for tally in shown],
+        cards=[card for card in cards if card.poll.is_waiting or card.row_buttons()],
         more=len(cut),
     )

@@ -4,6 +4,8 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from typing import TypedDict, assert_never
 
+from msgspec.structs import replace
+
 from lichen.apps.circles import api, gatherings, queries, rules
 from lichen.apps.circles.content import Poll, SignedAnswer
 from lichen.apps.circles.corrections import is_worth_extending
@@ -15,6 +17,7 @@ from lichen.apps.circles.pages.links import links_to
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, changes, closes, moves, results, slots
 from lichen.apps.circles.polls.cards import card_of, hiding_cause, with_unheard
+from lichen.apps.circles.polls.host_answers import deciding_shares
 from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import DATES_CHANGED, caution
@@ -118,7 +121,9 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     people = _mentioned(details, rows)
     if cause:
         people += cause.named
-    return await shown(visit, "poll", data, people, 400 if error else 200)
+    page = await shown(visit, "poll", data, people, 400 if error else 200)
+    deciding_hosts = await asyncio.to_thread(deciding_shares, peer, tally, details)
+    return replace(page, template_only={"deciding_hosts": deciding_hosts})
 
 
 async def act(visit: Visit) -> Answer:

@@ -33,6 +33,10 @@ ROWS_MAX = 6
 """A card with more options is cut."""
 CUT_ROWS = 4
 """The options that a cut card shows, besides one of the owner's."""
+ROW_BUTTONS_MAX = 3
+"""The options that can be tapped in a poll's row on Home."""
+ROW_LABEL_CHARACTERS_MAX = 24
+"""The longest option of a choice that such a row offers."""
 
 
 class Row(Hidden, frozen=True, kw_only=True):
@@ -103,7 +107,9 @@ class Card(Hidden, frozen=True, kw_only=True):
     @property
     def shape(self) -> str:
         """Return a text that changes with the wording and the options."""
-        return digest_of([self.poll.id, self.saw, len(self.rows), self.is_hidden])
+        shape = [self.poll.id, self.saw, len(self.rows), self.is_hidden]
+        # A late answer to the original wording changes the title without a new correction.
+        return digest_of([*shape, self.correction] if self.correction else shape)
 
     @property
     def has_new_dates(self) -> bool:
@@ -111,23 +117,30 @@ class Card(Hidden, frozen=True, kw_only=True):
         has_dates = self.own is not None and bool(self.own.choices or self.own.maybe)
         return has_dates and self.note is not None and self.note.code == "new-dates"
 
-    @property
-    def own_rows(self) -> Sequence[Row]:
-        """Return the options of the owner's answer, without the shifts that have ended."""
-        rows = (row for row in self.rows if row.index not in self.over)
-        return [row for row in rows if row.is_mine or row.is_maybe]
+    def row_buttons(self, kept: Collection[int] = ()) -> Sequence[Row]:
+        """Return the options to tap in the poll's row on Home, or those on the screen already.
 
-    @property
-    def can_fold(self) -> bool:
-        """Return whether the owner has answered, and nothing else is asked of them."""
-        if self.own is None or self.note is not None or self.poll.duty == "answer":
-            return False
-        return bool(self.own_rows) or self.poll.kind.traits.has_dates
-
-    @property
-    def is_locked(self) -> bool:
-        """Return whether no option can be chosen or given up any more."""
-        return all(row.is_locked for row in self.rows)
+        A row shows only a title. So it has none if an answer needs more reading or typing, or if it
+        would say no to options that are out of sight.
+        """
+        if kept:
+            return self.shown(kept)
+        traits = self.poll.kind.traits
+        if self.is_hidden or self.refusal or self.note:
+            return []
+        if self.poll.duty not in (None, queries.ANSWER):
+            return []
+        if traits.has_slots:
+            return [row for row in self.rows if not row.is_locked][:ROW_BUTTONS_MAX]
+        if traits.has_dates:
+            is_brief = True
+        else:
+            longest = max(len(option.label) for option in self.poll.options)
+            has_more_to_read = bool(self.body or self.correction)
+            is_brief = (
+                traits.is_vote and longest <= ROW_LABEL_CHARACTERS_MAX and not has_more_to_read
+            )
+        return self.rows if is_brief and len(self.rows) <= ROW_BUTTONS_MAX else []
 
     def shown(self, kept: Collection[int] = ()) -> Sequence[Row]:
         """Return the rows that fit, or those that are on the screen already."""

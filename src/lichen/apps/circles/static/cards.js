@@ -68,7 +68,6 @@ function copy(shown, renewed) {
 }
 
 function replace(card, renewed) {
-  renewed.querySelector(".poll-fold")?.setAttribute("open", ""); // the owner has asked to see it
   card.replaceWith(renewed);
   document.dispatchEvent(new Event("inserted"));
 }
@@ -146,7 +145,9 @@ function tap(card, button) {
   const own = items.filter((item) => isOf(card, item));
   const last = own.filter((item) => !isStopped(item)).at(-1);
   if (JSON.stringify(last?.fields) === JSON.stringify(fields)) return;
-  const choice = textOf(button.querySelector(".poll-label > bdi") ?? button.querySelector(".poll-label"));
+  const option = textOf(button.querySelector(".poll-label > bdi") ?? button.querySelector(".poll-label"));
+  const unit = textOf(card.querySelector(".poll-amount bdi"));
+  const choice = unit ? `${fields.amount} ${unit} · ${option}` : option;
   const label = "drop" in fields ? texts.withdraws.replace("{choice}", () => choice) : choice;
   const title = card.querySelector(".poll-rows").getAttribute("aria-label");
   const isAlone = !button.matches(".several");
@@ -190,6 +191,18 @@ document.addEventListener("submit", (event) => {
     tappedAt.set(button, timeStamp);
   }
   event.preventDefault();
+});
+
+// With several steps, Enter in the amount keeps the step that the owner has chosen, or leads to the choice.
+document.addEventListener("keydown", (event) => {
+  const { target, key, isComposing } = event;
+  if (key !== "Enter" || isComposing || !target.matches?.(".poll-amount > input")) return;
+  const steps = rowsOf(target.form);
+  if (steps.length < 2) return;
+  event.preventDefault(); // or the same key would press the step that gets the focus
+  const chosen = steps.find((step) => step.matches("[aria-pressed=true]"));
+  if (chosen) chosen.click();
+  else steps[0].focus();
 });
 
 document.addEventListener("outbox-answer", ({ detail }) => {

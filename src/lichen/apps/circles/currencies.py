@@ -1,0 +1,54 @@
+"""Recognises the currency that somebody types before or after the amount of a pledge.
+
+The unit of a pledge is free text, and nothing is ever converted. So it only matters whether a text
+is money at all, and whether two spellings can mean the same money.
+"""
+
+import re
+import unicodedata
+
+_SPELLINGS = (
+    ("EUR", "€ euro euros يورو"),
+    ("GBP EGP", "£ pound pounds quid pfund livre livres libra libras جنيه جنيها جنيهات ج.م"),
+    ("USD CAD AUD NZD", "$ us$ dollar dollars dólar dólares dolar dolares دولار دولارا دولارات"),
+    ("MXN ARS CLP COP", "$ peso pesos"),
+    ("BRL", "r$ $ real reais"),
+    ("CHF XOF XAF", "fr fr. franc francs franken franco francos cfa fcfa فرنك"),
+    ("SAR QAR", "riyal riyals ريال ريالا ريالات ر.س"),
+    ("AED MAD", "dh dirham dirhams درهم درهما دراهم د.إ د.م"),
+    ("DZD TND JOD KWD IQD", "dinar dinars دينار دينارا دنانير"),
+    ("LBP SYP", "ليرة ليرات"),
+)
+"""Some codes, and the signs and names that can stand for any of them, in lower case."""
+_SIGN_LETTERS_MAX = 3
+"""The letters of a sign such as R$ or US$."""
+
+
+def currency_in(text: str) -> str:
+    """Return the first currency that a text has beside its numbers, as typed; empty if none."""
+    words = re.findall(r"[^\d\s,;/\u060c\u061b\u066b\u066c'-]+", text)
+    return next((word for word in words if _is_currency(word)), "")
+
+
+def spellings_of(unit: str) -> set[str]:
+    """Return the other ways to type a unit, in lower case. A code excludes other codes."""
+    spellings: set[str] = set()
+    for codes, names in _SPELLINGS:
+        if unit.upper() in codes.split():
+            spellings.update(names.split())
+        elif unit.casefold() in names.split():
+            spellings.update(names.split(), codes.lower().split())
+    return spellings
+
+
+def _is_currency(word: str) -> bool:
+    if any(unicodedata.category(character) == "Sc" for character in word):
+        return len(word) <= _SIGN_LETTERS_MAX + 1
+    if spellings_of(word):
+        return True
+    # In lower case, many codes are ordinary words, such as "all" and "cup".
+    if not re.fullmatch("[A-Z]{3}", word):
+        return False
+    from babel.numbers import is_currency  # noqa: PLC0415 (slow to import)
+
+    return is_currency(word)

@@ -1,0 +1,42 @@
+"""Whether a result rests on the answers that a host's computer has signed.
+
+A host has the keys of the people whom it hosts, so it could have answered in their place. That is
+worth a reader's attention only if the result would not stand without trusting the host.
+"""
+
+from collections.abc import Collection
+
+from lichen.apps.circles import api, rules
+from lichen.apps.circles.polls.absences import could_change
+from lichen.apps.circles.rules import Tally
+from lichen.feed.message import FeedId
+from lichen.sdk import Peer
+
+
+def decide_result(tally: Tally, people: Collection[FeedId]) -> bool:
+    """Return whether the verdict could differ if some people had answered otherwise, or not at all.
+
+    A sign-up or a task has no verdict. A wider circle adds up the totals of a copy, so any answer
+    to a copy may decide. Pure.
+    """
+    if not people:
+        return False
+    if tally.poll.origin is not None:
+        return True
+    if tally.count.verdict is None:
+        return False
+    others = [answer for answer in tally.count.answers if answer.author not in people]
+    without_them = rules.count_of(tally.poll, tally.electorate, others)
+    return without_them.verdict != tally.count.verdict or could_change(tally, people)
+
+
+def deciding_shares(peer: Peer, tally: Tally, poll: api.PollSummary) -> list[api.HostShare]:
+    """Return the hosts whose answers decide the result, if one is shown. Thread-safe."""
+    has_result = poll.verdict is not None or poll.is_reached or poll.has_result_so_far
+    if not (has_result and poll.hosts):
+        return []
+    signed_by = {share.host: {share.host} for share in poll.hosts}
+    for answer in tally.count.answers:
+        for host in peer.circles.count_by_host([answer.statement]):
+            signed_by.setdefault(host, set()).add(answer.author)
+    return [share for share in poll.hosts if decide_result(tally, signed_by[share.host])]
