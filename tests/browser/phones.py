@@ -122,9 +122,7 @@ class Phone:
         field.fill(text)
 
     def answer(self, title: str, *rows: int) -> None:
-        """Tap rows of a question's card, and wait until each answer is signed."""
-        if (folded := self.card(title).locator(".poll-fold:not([open]) > summary")).count():
-            self.tap(folded)
+        """Tap options of a question's card or row, and wait until each answer is signed."""
         for index in rows:
             row = self.card(title).locator(".poll-row").nth(index)
             (self.tap if self._window.has_scripts else self.follow)(row)

@@ -71,7 +71,7 @@ def test_a_quiet_home_fills_by_itself(open_window: OpenWindow, make_web_peer: Ma
     peer.call("polls.close", {"id": tea, "anyway": True})
     peer.call("polls.ask", {**asked, "title": "Lunch"})
     expect(page.locator("#questions")).to_contain_text("Lunch")
-    expect(page.get_by_role("link", name="Tea", exact=True)).to_have_count(1)
+    expect(page.locator(".poll-title", has_text="Tea")).to_have_count(1)
     closed = page.get_by_role("heading", name="Closed questions")
     expect(closed).to_have_count(0)
     page.reload()

@@ -58,7 +58,7 @@ def decide(ana: Phone, ben: Phone) -> None:
     ana.tap(ana.main.get_by_role("heading", level=1))
     deliver(ana.peer, ben.peer)
     ben.home()
-    ben.answer("A bench", 0)
+    ben.follow("A bench", "I agree")  # it has a description, so its row has no buttons
     expect(answer_of(ana, "Ben")).to_contain_text("I agree")
     expect(ana.main.locator(".poll-count").first).to_have_text("1")
     expect(ana.main.get_by_label(REASON)).to_have_value("My kne")
@@ -83,7 +83,7 @@ def pledge(ana: Phone, ben: Phone, cy: Phone) -> None:
     ben.home()
     ben.answer("Clear the stream", 0)
     ana.sees("1 more person is needed to make 3.")
-    cy.sees("2 of 3")
+    cy.sees("1 more person is needed to make 3.")
     expect(circles_tab(cy).locator(".count")).to_have_text("1")
     cy.answer("Clear the stream", 0)
     for each in ana, cy:

@@ -67,7 +67,8 @@ def test_a_phone_joins_and_comes_along(browser: Browser, tmp_path: Path, stack: 
     admit(ana, bea)
     vote(bea, 0)
     ana.reload()
-    expect(ana.locator(".poll-card", has_text=QUESTION)).to_contain_text("1 of 2")
+    press(ana, QUESTION)
+    expect(ana.locator(".poll-card")).to_contain_text("1 of 2")
 
     public = f"https://{DOMAIN}:{PORT}"
     options = ("--domain", public, "--agree-to-terms", "--authority", pebble.directory)
@@ -77,7 +78,6 @@ def test_a_phone_joins_and_comes_along(browser: Browser, tmp_path: Path, stack: 
     press(bea, "Go to the new address", "Continue as")
     assert bea.url.startswith(f"{public}/circles/")
     assert "Pebble" in bea.goto(public).security_details()["issuer"]
-    bea.locator(".poll-fold > summary").click(timeout=SLOW_MS)
     vote(bea, 1)
 
     cy = new_phone(phones)

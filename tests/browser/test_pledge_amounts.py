@@ -21,6 +21,7 @@ def test_a_slip_is_corrected_before_it_is_sent(
     page = window.page
     page.set_viewport_size(NARROW)
     window.go("/")
+    page.get_by_role("link", name="A new roof").first.click()
     page.get_by_label("How much you give").fill("250")
     page.locator(".poll-row").click()
     expect(page.get_by_role("heading", level=1)).to_contain_text(QUESTION)

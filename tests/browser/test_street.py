@@ -314,18 +314,20 @@ class Street:
         cy = self.cy
         self.switch_on(cy)
         cy.home()
-        expect(cy.main.locator(".poll-title")).to_have_text([ROTA])
+        expect(cy.main.locator(".poll-waiting .poll-title")).to_have_text([ROTA])
         cy.sees(PARTY)
-        cy.answer(ROTA, -2)
+        cy.answer(ROTA, -1)
         cy.audit()
-        cy.follow(LADDER)
+        expect(cy.main).not_to_contain_text("Closed questions")  # a week has passed
+        cy.follow("All questions", "Closed questions", LADDER)
+        cy.tap("Details")
         cy.sees("Passed", "has checked the count")
 
     def mal_is_removed(self) -> None:
         ana = self.ana
         ana.home()
         expect(ana.main.locator("#circle-next")).not_to_contain_text(PARTY)
-        ana.follow("Members and minutes", "Change: Mal", "Remove for good")
+        ana.follow("Members", "Change: Mal", "Remove for good")
         ana.audit()
         ana.follow("Remove for good")
         self.online.remove(self.mal)

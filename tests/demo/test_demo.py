@@ -57,12 +57,15 @@ def test_it_is_labelled_and_lively_stays_on_loopback_and_leaves_nothing(tmp_path
 
 
 def spend_the_first_minute(browser: httpx.Client) -> None:
-    """Answer the first two cards on Home, and read how the neighbours react."""
+    """Answer the first two questions on Home, and read how the neighbours react."""
     end_s = time.monotonic() + 60
     home = browser.get("/").text
     for text in script.STREET, script.NOTICE, "Morning dew", "Your shift":
         assert text in home
-    dates, pledge, *_ = re.findall(r'<form class="poll-card".*?</form>', home, re.DOTALL)
+    card = re.compile(r'<form class="poll-card".*?</form>', re.DOTALL)
+    dates = card.findall(home)[0]
+    pledge_row = next(row for row in home.split("<li") if script.PLEDGE.title in row)
+    (pledge,) = card.findall(browser.get(re.findall(r'href="([^"]+)"', pledge_row)[0]).text)
     assert "Picnic in the rain" in dates
     assert "4 of 5" in pledge
     tap_first_row(browser, dates)

@@ -99,7 +99,7 @@ def test_no_extension_is_offered_once_all_dates_have_passed(
     circle = found_circle(ana, ben)
     key = ask(ana, circle, "date", "in 5 days", "in 6 days", until="1d")
     monkeypatch.setattr(absences, "missing", lambda *_: [api.Note("host-away", [ben.id])])
-    pages = "/", poll_path(key), f"{poll_path(key)}/close"
+    pages = poll_path(key), f"{poll_path(key)}/close"
     for days, is_offered in (3, True), (5, False):
         skip_days(days)
         for path in pages:

@@ -82,6 +82,7 @@ def test_a_card_says_why_a_tap_does_not_count(trio: Trio) -> None:
     ana, ben, cy = trio
     key = ask(ana, found_circle(ana, ben), "proposal", title="Bench")
     assert "Only members" in card(cy, key)
+    answer(ben, key, "abstain")
     (saw,) = ana.call(api.ChangePoll(key, title="Two benches")).messages
     assert re.match(r"Bench Correction Two benches.*I agree 0.*Not sent", tap(ben, key, choice="0"))
     assert "I agree 1" in tap(ben, key, choice="0", saw=saw)

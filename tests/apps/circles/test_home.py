@@ -11,7 +11,7 @@ from lichen.sdk.testing import RunningPeer, peers
 
 
 def cards_of(peer: RunningPeer) -> list[str]:
-    return re.findall(r'class="poll-title".*?<bdi>(.*?)<', peer.get("/").text)
+    return re.findall(r'<bdi class="poll-title">(.*?)<', peer.get("/").text)
 
 
 def test_home_starts_with_what_is_next_and_its_twin_does_not(trio: list[RunningPeer]) -> None:

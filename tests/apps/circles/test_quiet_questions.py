@@ -39,10 +39,14 @@ def test_a_row_takes_taps_only_if_it_shows_all_that_an_answer_needs() -> None:
         ask(ana, circle, "date", *days[:2], title="Two dates")
         ask(ana, circle, "date", *days, title="Five dates")
         ask(ana, circle, "choice", "Red", "Whatever the painter has left over", title="Long")
-        ask(ana, circle, "pledge", "3", title="Pledge")
+        ask(ana, circle, "pledge", "3", title="People")
+        ask(ana, circle, "pledge", "£3", title="Money")
         assert buttons_on(ana, circle_path(circle)) == {
-            **dict.fromkeys(["Described", "Veto", "Five dates", "Long", "Pledge"], 0),
-            **{"Rota": 3, "Plain": 3, "Two dates": 2},
+            **dict.fromkeys(["Described", "Veto", "Five dates", "Long", "Money"], 0),
+            "Rota": 3,
+            "Plain": 3,
+            "Two dates": 2,
+            "People": 1,
         }
 
 
@@ -74,7 +78,9 @@ def test_a_close_is_told_under_details_and_nobody_is_said_to_have_closed() -> No
         ana.call(api.ClosePoll(key, anyway=True))
         outside, _, proof = ana.get(poll_path(key)).text.partition('id="question-proof"')
         assert not re.search("Closed by|checked the count", outside)
-        assert re.search("Counted on.*checked the count", proof.partition("</details>")[0], re.S)
+        assert re.search(
+            "Counted on.*checked the count", proof.partition("</details>")[0], re.DOTALL
+        )
 
 
 @pytest.mark.parametrize(
@@ -120,8 +126,11 @@ def test_a_correction_leads_while_every_answer_has_seen_it(trio: list[RunningPee
         assert "A bench" in page
         assert not re.search("bnech|original wording", page)
 
+    assert poll(ben, key).title == "A bnech"  # scripts get what they always got
+
     answer(cy, key, 1, saw="")
-    until(lambda: poll(ben, key).title == "A bnech")
+    until(lambda: poll(ben, key).seen_correction is None)
+    assert "A bnech" in text_of(ben.get("/questions"))
     assert "The original wording is what is decided." in text_of(ben.get(poll_path(key)))
 
 

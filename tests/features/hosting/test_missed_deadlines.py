@@ -76,7 +76,8 @@ async def test_the_closer_learns_who_is_missing_and_extends(days: Days, street: 
         for place in "/", circle_path(street.circle), path:
             page = await browser.get(place)
             assert "are missing from: Bea." in text_of(page)
-            assert all(f'"{path}/{each}"' in page.text for each in ("change#until", "close"))
+            ways_on = ("/change#until", "/close") if place == path else ("",)
+            assert all(f'"{path}{each}"' in page.text for each in ways_on)
         warning = text_of(await browser.get(f"{path}/close"))
         assert all(each in warning for each in (f"{AWAY}. Bea", "Extend the", "Close anyway"))
         assert "missing from" not in await bea.reads("/")
@@ -198,3 +199,25 @@ async def test_changes_of_members_while_a_question_waits_are_explained(
         return "may have changed them" in await victim.reads("/")
 
     await street.until(is_warned)
+
+
+async def test_the_share_of_a_host_leaves_details_once_it_decides(street: Street) -> None:
+    bea = await street.join("Bea")
+    key = await ask(street)
+    path = poll_path(key)
+    while "Fell the oak" not in await bea.reads(path):  # noqa: ASYNC110
+        await asyncio.sleep(0.05)
+    await bea.sends(path, tap="", choice="0")
+    while (await street.ask(api.GetPoll(key))).answer_count < 2:  # noqa: ASYNC110
+        await asyncio.sleep(0.05)
+
+    async def is_in_sight() -> bool:
+        async with street.browser() as browser:
+            page = text_of(await browser.get(path))
+        before, share, _ = page.partition("computer: 2 of 2 answers")
+        assert share
+        return "Details" not in before
+
+    assert not await is_in_sight()
+    await street.ask(api.ClosePoll(key, anyway=True))
+    assert await is_in_sight()

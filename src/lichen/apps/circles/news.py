@@ -155,7 +155,7 @@ def _poll_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Iterator[_R
                 continue
             if not _is_hidden(tally, news, network):
                 # A result concerns the owner whoever has asked, so a block hides only the title.
-                title = "" if tally.poll.asker in network.blocks else tally.text.title
+                title = "" if tally.poll.asker in network.blocks else tally.shown_text.title
                 yield _Row(news, title, poll_path(tally.poll.key), person=person)
 
 

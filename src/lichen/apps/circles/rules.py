@@ -158,12 +158,17 @@ class Tally(Hidden, frozen=True, kw_only=True):
 
     @property
     def text(self) -> Text:
-        """Return the wording that counts, under which the poll is shown."""
-        if self.correction is None:
-            return self.poll.text
-        if self.poll.kind.traits.keeps_original and not self._have_all_seen(self.correction):
+        """Return the wording for the fields ``title`` and ``body``, which no answer changes."""
+        if self.correction is None or self.poll.kind.traits.keeps_original:
             return self.poll.text
         return self.correction
+
+    @property
+    def shown_text(self) -> Text:
+        """Return the wording under which people see the poll."""
+        if self.correction is not None and self._have_all_seen(self.correction):
+            return self.correction
+        return self.text
 
     def _have_all_seen(self, correction: Text) -> bool:
         """Return whether every answer is known to have been given to a corrected wording."""

@@ -182,7 +182,7 @@ class Wording:
 
     def title(self, poll: api.PollSummary) -> str:
         """Return the title of a poll."""
-        return poll.title or self.kind(poll.kind)
+        return (poll.seen_correction or poll).title or self.kind(poll.kind)
 
     def rule(self, applied: Sequence[str], quorum: int, *, has_seats: bool = False) -> str:
         """Describe the rules and the quorum that a proposal must meet."""

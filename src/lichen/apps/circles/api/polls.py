@@ -108,6 +108,8 @@ class PollSummary(Result, frozen=True):
     """
     has_result_so_far: bool = False
     """It is an overdue proposal, choice or date poll, and ``so_far`` lacks only the close."""
+    seen_correction: TextRow | None = None
+    """A correction that every answer has seen. Show it in place of the title and the body."""
 
     @property
     def is_waiting(self) -> bool:
@@ -181,7 +183,7 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     passes_to: list[CircleSummary]
     """The circles to which the owner can pass it down."""
     correction: TextRow | None = None
-    """The latest wording. A proposal, choice or pledge takes it only if all answers saw it."""
+    """The latest wording. A proposal, choice or pledge keeps its original title and body."""
     earlier_texts: list[TextRow] = []
     """The wordings that were answered before a correction."""
     replaces: MsgId | None = None
@@ -207,8 +209,9 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
         return any(feed in e.people for e in self.notes if e.code in ("blocked", "blocks-you"))
 
     def shows(self, text: TextRow) -> bool:
-        """Return whether the title and the body are those of a wording."""
-        return (self.title, self.body) == (text.title, text.body)
+        """Return whether the poll is shown under a wording."""
+        shown = self.seen_correction or self
+        return (shown.title, shown.body) == (text.title, text.body)
 
 
 class ListPolls(StreamRequest[PollSummary]):

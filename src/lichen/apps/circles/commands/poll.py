@@ -137,7 +137,7 @@ async def show_command(session: Session, key: str) -> None:
         poll = await _get(client, key)
         say = await wording_for(client, poll)
         names = Names(client, poll.id)
-        body = await quoted_markdown(poll.body, names)
+        body = await quoted_markdown((poll.seen_correction or poll).body, names)
         wordings = [line async for line in text_lines(out, poll, names)]
         outcome_body = await quoted_markdown(poll.outcome.body if poll.outcome else "", names)
         await warn_if_incomplete(out, client)

@@ -9,7 +9,7 @@ from lichen.apps.circles.pages.frame import shown
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.polls import taps
 from lichen.apps.circles.polls.actions import CompletingError
-from lichen.apps.circles.polls.cards import card_of, read_card
+from lichen.apps.circles.polls.cards import card_of, read_card, with_unheard
 from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.view import folded
 from lichen.sdk import ApiError, JsonValue
@@ -24,8 +24,9 @@ _match_local_path = re.compile(r"/(?!/)[!-\[\]-~]*").fullmatch
 async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show a card without a page around it. The query ``rows`` lists the options to keep."""
     tally = await queries.open_tally(visit.peer, message_at(visit, "poll"))
+    card = await asyncio.to_thread(card_of, visit.peer, tally, visit.now * 1000)
     data = {
-        "card": await asyncio.to_thread(card_of, visit.peer, tally, visit.now * 1000),
+        "card": await with_unheard(visit.peer, card, visit.now * 1000),
         "place": visit.query.get("place", ""),
         "kept": {*map(int, re.findall(r"[0-9]{1,5}", visit.query.get("rows", "")))},
         "fault": error,

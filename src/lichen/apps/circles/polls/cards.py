@@ -109,7 +109,18 @@ class Card(Hidden, frozen=True, kw_only=True):
         """Return a text that changes with the wording and the options."""
         shape = [self.poll.id, self.saw, len(self.rows), self.is_hidden]
         # A late answer to the original wording changes the title without a new correction.
-        return digest_of([*shape, self.correction] if self.correction else shape)
+        return digest_of([*shape, "corrected"] if self.poll.seen_correction else shape)
+
+    @property
+    def shown_body(self) -> str:
+        """Return the first words of the description that is shown with the title."""
+        correction = self.poll.seen_correction
+        return chat_words(correction.body) if correction else self.body
+
+    @property
+    def shown_correction(self) -> str:
+        """Return what a correction says, unless it has taken the place of the original."""
+        return "" if self.poll.seen_correction else self.correction
 
     @property
     def has_new_dates(self) -> bool:
@@ -132,15 +143,13 @@ class Card(Hidden, frozen=True, kw_only=True):
             return []
         if traits.has_slots:
             return [row for row in self.rows if not row.is_locked][:ROW_BUTTONS_MAX]
+        if traits.is_on_board or self.poll.unit or len(self.rows) > ROW_BUTTONS_MAX:
+            return []
         if traits.has_dates:
-            is_brief = True
-        else:
-            longest = max(len(option.label) for option in self.poll.options)
-            has_more_to_read = bool(self.body or self.correction)
-            is_brief = (
-                traits.is_vote and longest <= ROW_LABEL_CHARACTERS_MAX and not has_more_to_read
-            )
-        return self.rows if is_brief and len(self.rows) <= ROW_BUTTONS_MAX else []
+            return self.rows
+        longest = max(len(option.label) for option in self.poll.options)
+        has_more_to_read = self.shown_body or self.shown_correction
+        return [] if has_more_to_read or longest > ROW_LABEL_CHARACTERS_MAX else self.rows
 
     def shown(self, kept: Collection[int] = ()) -> Sequence[Row]:
         """Return the rows that fit, or those that are on the screen already."""
@@ -185,7 +194,7 @@ def read_card(peer: Peer, key: MsgId) -> Card | None:
 def read_title(peer: Peer, key: MsgId) -> str:
     """Return the title on the card of a corrected poll, and nothing for any other."""
     tally = None if peer.circles.is_catching_up() else queries.tally_of(peer, key)
-    return tally.text.title if tally and tally.correction else ""
+    return tally.shown_text.title if tally and tally.correction else ""
 
 
 async def with_unheard(peer: Peer, card: Card, now_ms: float) -> Card:

@@ -20,6 +20,13 @@ def correction_row(tally: Tally) -> api.TextRow | None:
     return None if text is None or text.reads_like(tally.poll.text) else text_row(text)
 
 
+def seen_correction_row(tally: Tally) -> api.TextRow | None:
+    """Return the correction that is shown in place of the original wording, if there is one."""
+    if tally.correction is None or tally.shown_text.reads_like(tally.text):
+        return None
+    return text_row(tally.correction)
+
+
 def earlier_rows(tally: Tally) -> list[api.TextRow]:
     """Return the wordings to which answers were given before a correction."""
     answers = (*tally.count.answers, *tally.latest.answers)

@@ -28,7 +28,11 @@ from lichen.apps.circles.membership.results import (
     seat_name,
 )
 from lichen.apps.circles.polls import changes, provisional, seats
-from lichen.apps.circles.polls.change_results import correction_row, earlier_rows
+from lichen.apps.circles.polls.change_results import (
+    correction_row,
+    earlier_rows,
+    seen_correction_row,
+)
 from lichen.apps.circles.polls.notes import compare_report, essence_of, notes_of
 from lichen.apps.circles.rules import OPEN, REPORTED, Tally
 from lichen.feed.message import FeedId, MsgId
@@ -98,6 +102,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         is_cancelled=gatherings.is_cancelled(peer, tally),
         is_reached=provisional.is_reached(peer, tally),
         has_result_so_far=provisional.has_result_so_far(peer, tally, now_ms),
+        seen_correction=seen_correction_row(tally),
     )
 
 
