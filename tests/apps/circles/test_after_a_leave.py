@@ -132,7 +132,9 @@ def test_a_question_names_whom_it_waits_for_but_no_leaver(
     cy.call(api.Leave(circle))
     assert poll(ana, key).unheard == [ben.id]
     assert "on their way from: Ben" in ana.run("poll", "show", key).stdout
-    assert "<u>Show</u></summary>" in ben.get(circle_path(circle)).text
+    page = text_of(ben.get(circle_path(circle)))
+    assert "The deadline was" in page
+    assert "I agree" not in page
 
 
 def test_leaving_by_command_warns_of_what_is_unsettled(

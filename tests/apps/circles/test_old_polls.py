@@ -210,8 +210,8 @@ def test_memory_and_reads_do_not_grow_with_history(
             for path in "/", "/activity", "/circles":
                 text_of(ana.get(path))
             assert read == {key}
-            assert f"Number {size}" in text_of(ana.get(f"/circles/{segment_of(circle)}"))
-            assert read == {key, *old[-2:]}
+            assert "Number" not in text_of(ana.get(f"/circles/{segment_of(circle)}"))
+            assert read == {key, *old[-2:]}  # the page's JSON form still lists the last ones
 
             assert [each.id for each in ana.call(api.ListPolls("closed"))] == old[::-1]
             assert in_memory(ana) == (3, 3)
