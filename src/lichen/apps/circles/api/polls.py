@@ -108,6 +108,13 @@ class PollSummary(Result, frozen=True):
     """
     has_result_so_far: bool = False
     """It is an overdue proposal, choice or date poll, and ``so_far`` lacks only the close."""
+    seen_correction: TextRow | None = None
+    """A correction that every answer has seen. Show it in place of the title and the body."""
+
+    @property
+    def is_waiting(self) -> bool:
+        """Return whether the poll needs something of the owner, besides keeping a promise."""
+        return self.duty not in (None, "act")
 
 
 class AnswerRow(Result, frozen=True):
@@ -202,8 +209,9 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
         return any(feed in e.people for e in self.notes if e.code in ("blocked", "blocks-you"))
 
     def shows(self, text: TextRow) -> bool:
-        """Return whether the title and the body are those of a wording."""
-        return (self.title, self.body) == (text.title, text.body)
+        """Return whether the poll is shown under a wording."""
+        shown = self.seen_correction or self
+        return (shown.title, shown.body) == (text.title, text.body)
 
 
 class ListPolls(StreamRequest[PollSummary]):

@@ -33,6 +33,10 @@ ROWS_MAX = 6
 """A card with more options is cut."""
 CUT_ROWS = 4
 """The options that a cut card shows, besides one of the owner's."""
+ROW_BUTTONS_MAX = 3
+"""The options that can be tapped in a poll's row on Home."""
+ROW_LABEL_CHARACTERS_MAX = 24
+"""The longest option of a choice that such a row offers."""
 
 
 class Row(Hidden, frozen=True, kw_only=True):
@@ -103,7 +107,20 @@ class Card(Hidden, frozen=True, kw_only=True):
     @property
     def shape(self) -> str:
         """Return a text that changes with the wording and the options."""
-        return digest_of([self.poll.id, self.saw, len(self.rows), self.is_hidden])
+        shape = [self.poll.id, self.saw, len(self.rows), self.is_hidden]
+        # A late answer to the original wording changes the title without a new correction.
+        return digest_of([*shape, "corrected"] if self.poll.seen_correction else shape)
+
+    @property
+    def shown_body(self) -> str:
+        """Return the first words of the description that is shown with the title."""
+        correction = self.poll.seen_correction
+        return chat_words(correction.body) if correction else self.body
+
+    @property
+    def shown_correction(self) -> str:
+        """Return what a correction says, unless it has taken the place of the original."""
+        return "" if self.poll.seen_correction else self.correction
 
     @property
     def has_new_dates(self) -> bool:
@@ -111,23 +128,28 @@ class Card(Hidden, frozen=True, kw_only=True):
         has_dates = self.own is not None and bool(self.own.choices or self.own.maybe)
         return has_dates and self.note is not None and self.note.code == "new-dates"
 
-    @property
-    def own_rows(self) -> Sequence[Row]:
-        """Return the options of the owner's answer, without the shifts that have ended."""
-        rows = (row for row in self.rows if row.index not in self.over)
-        return [row for row in rows if row.is_mine or row.is_maybe]
+    def row_buttons(self, kept: Collection[int] = ()) -> Sequence[Row]:
+        """Return the options to tap in the poll's row on Home, or those on the screen already.
 
-    @property
-    def can_fold(self) -> bool:
-        """Return whether the owner has answered, and nothing else is asked of them."""
-        if self.own is None or self.note is not None or self.poll.duty == "answer":
-            return False
-        return bool(self.own_rows) or self.poll.kind.traits.has_dates
-
-    @property
-    def is_locked(self) -> bool:
-        """Return whether no option can be chosen or given up any more."""
-        return all(row.is_locked for row in self.rows)
+        A row shows only a title. So it has none if an answer needs more reading or typing, or if it
+        would say no to options that are out of sight.
+        """
+        if kept:
+            return self.shown(kept)
+        traits = self.poll.kind.traits
+        if self.is_hidden or self.refusal or self.note:
+            return []
+        if self.poll.duty not in (None, queries.ANSWER):
+            return []
+        if traits.has_slots:
+            return [row for row in self.rows if not row.is_locked][:ROW_BUTTONS_MAX]
+        if traits.is_on_board or self.poll.unit or len(self.rows) > ROW_BUTTONS_MAX:
+            return []
+        if traits.has_dates:
+            return self.rows
+        longest = max(len(option.label) for option in self.poll.options)
+        has_more_to_read = self.shown_body or self.shown_correction
+        return [] if has_more_to_read or longest > ROW_LABEL_CHARACTERS_MAX else self.rows
 
     def shown(self, kept: Collection[int] = ()) -> Sequence[Row]:
         """Return the rows that fit, or those that are on the screen already."""
@@ -172,7 +194,7 @@ def read_card(peer: Peer, key: MsgId) -> Card | None:
 def read_title(peer: Peer, key: MsgId) -> str:
     """Return the title on the card of a corrected poll, and nothing for any other."""
     tally = None if peer.circles.is_catching_up() else queries.tally_of(peer, key)
-    return tally.text.title if tally and tally.correction else ""
+    return tally.shown_text.title if tally and tally.correction else ""
 
 
 async def with_unheard(peer: Peer, card: Card, now_ms: float) -> Card:
