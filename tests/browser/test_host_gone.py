@@ -132,8 +132,10 @@ def found_the_street(ana: WebPeer, dan: WebPeer) -> str:
 def ask_to_join(phone: Page, link: str, name: str, *, was_here: bool = False) -> str:
     """Return the number of the request."""
     phone.goto(link)
+    if was_here:
+        phone.get_by_role("link", name="I was here before").click()
+        expect(phone.get_by_label("Ask for my old place")).to_be_checked()
     phone.get_by_label("Your name").fill(name)
-    phone.get_by_label("I was here before").set_checked(was_here)
     phone.get_by_role("button", name="Ask to join").click()
     return phone.locator(".number").inner_text()
 

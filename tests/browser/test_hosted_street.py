@@ -113,11 +113,11 @@ class Story:
     def bea_asks_and_is_admitted(self, poster: str) -> None:
         phone = self.phone
         assert "Pebble" in phone.goto(poster).security_details()["issuer"]
-        sees(phone, STREET, "keeps your key", "write in your name")
+        sees(phone, STREET, "could read your private messages and write as you")
         audit(phone)
         assert members(self.street) == []
         phone.locator("[name=name]").fill("Bea")
-        tap(phone, "Note for the steward")
+        tap(phone, "Add a house number or a note")
         phone.locator("[name=note]").fill("Number 12")
         tap(phone, "Ask to join")
         number = phone.locator(".number").inner_text()
@@ -276,7 +276,7 @@ class Story:
 def use_the_main_pages(street: HostedStreet, phone: WebKit, poster: str) -> None:
     ask_for_a_date(street)
     phone.go(poster)
-    phone.sees("keeps your key")
+    phone.sees("could read your private messages")
     phone.fill("#name", "Bea")
     phone.follow("main button.do")
     phone.sees("You may be asked for this number")

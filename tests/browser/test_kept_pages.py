@@ -77,7 +77,7 @@ class Lane:
         self.page.get_by_role("navigation").get_by_role("link", name=name).first.click()
 
     def keep(self) -> None:
-        self.go("/settings/me")
+        self.go("/settings/this-device")
         self.page.get_by_role("button", name="Keep pages on this device").click()
         expect(self.page.get_by_text("Pages are kept on this device.", exact=True)).to_be_visible()
         assert SECRET in self.kept_text()
@@ -117,7 +117,7 @@ def lane(browser: Browser, make_web_peer: MakeWebPeer, tmp_path: Path) -> Iterat
 
 def test_a_member_reads_and_writes_while_the_host_is_off(lane: Lane) -> None:
     page = lane.page
-    lane.go("/settings/me")
+    lane.go("/settings/this-device")
     lane.sees("No pages are kept on this device.")
     assert not page.evaluate(RENEW)
     assert lane.kept_text() == ""
@@ -194,7 +194,7 @@ def expires_and_is_turned_off(lane: Lane) -> None:
     lane.sees("Gate")
     wait_until(lambda: SECRET in lane.kept_text())
     lane.ana.kill()
-    lane.go("/settings/me")
+    lane.go("/settings/this-device")
     page.get_by_role("button", name="Stop and delete them").click()
     lane.sees("No pages are kept on this device.")
     assert lane.kept_text() == ""
@@ -207,7 +207,7 @@ def test_kept_pages_go_with_their_reader(lane: Lane) -> None:
     # A shared tablet: Cy joins on it, and has agreed to nothing.
     lane.keep()
     join(page, f"{lane.poster}?new", ana, lane.circle, "Cy")
-    lane.go("/settings/me")
+    lane.go("/settings/this-device")
     lane.sees("No pages are kept on this device.")
     assert lane.kept_text() == ""
 

@@ -97,6 +97,8 @@ def join(newcomer: Laptop, steward: Laptop) -> None:
     audit_page(newcomer.page)
     newcomer.press("Ask to join")
     digits = newcomer.main.locator(".number").inner_text()
+    expect(newcomer.page.locator(".bar-state")).to_be_hidden()
+    expect(newcomer.main).not_to_contain_text("steward", ignore_case=True)
     steward.main.get_by_role("checkbox", name=digits).check()
     steward.press("Admit")
     expect(newcomer.main.locator("#circle")).to_contain_text("Mill Lane", timeout=MEETING_MS)

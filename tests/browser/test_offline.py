@@ -145,6 +145,8 @@ def test_on_the_wifi_a_page_stays_while_a_new_tab_shows_the_browsers_warning(
     page.get_by_label("Your name").wait_for()
     local_sites.join(page, poster, ana, circle, "Bea")
     page.get_by_role("navigation").get_by_role("link", name="Me", exact=True).click()
+    page.get_by_role("link", name="Settings").click()
+    page.get_by_role("link", name="This device").click()
     sees(page, "This browser cannot keep pages at this address.")
 
     # With another certificate, requests fail as they do once Chrome has forgotten the exception.

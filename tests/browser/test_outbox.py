@@ -390,7 +390,7 @@ def test_signing_out_asks_and_an_old_message_needs_a_tap(
     send(page, "See you soon")
     expect(page.get_by_role("log")).to_contain_text("may have arrived")
     expect(page.get_by_role("button", name="Stop trying")).to_be_visible()
-    window.go("/settings")
+    window.go("/settings/devices")
     page.get_by_role("button", name="Sign out this browser").click()
     expect(page.get_by_role("dialog")).to_contain_text("See you soon")
     audit_page(page)

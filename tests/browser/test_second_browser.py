@@ -66,6 +66,7 @@ def ask_and_move(messenger: Page, usual: Page) -> str:
 
 
 def add_browser(first: Page, new: Page) -> None:
+    first.get_by_role("link", name="Settings").click()
     first.get_by_role("link", name="Add a phone or browser").click()
     check(first, "Only for a device in your own hands")
     new.locator(".join-other").click()

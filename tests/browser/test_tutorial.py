@@ -96,7 +96,7 @@ def start_a_circle(laptop: Reader) -> None:
 
 
 def write_down_the_words(laptop: Reader) -> None:
-    laptop.follow("Me", "Recovery words, backups and moving")
+    laptop.follow("Me", "Settings", "Recovery and backups")
     laptop.follow("Write down my words", "Show my words")
     paper = dict(
         re.findall(r"(\d+)\. ([a-z]+)", whole_text(laptop.main.locator(".recovery-words")))

@@ -20,7 +20,8 @@ def test_notifications_come_first_and_the_words_return() -> None:
 
     async def scene() -> None:
         assert await tips.next_tip(on(1)) is tips.NOTIFY
-        assert await tips.next_tip(on(1, "https://mill.local")) is tips.HOSTED_WORDS
+        assert await tips.next_tip(on(1, "https://mill.local")) is None
+        assert await tips.next_tip(on(2, "https://192.168.1.5:8443")) is None
         assert await tips.next_tip(on(2)) is tips.HOSTED_WORDS
         await tips.dismiss_tip(on(2, tip="hosted-words"))
         assert await tips.next_tip(on(2)) is None

@@ -217,7 +217,7 @@ async def test_a_member_is_known_only_in_private(
     question = {"kind": "choice", "title": "Paint", "options": ["Red", "Blue"], "circle": "Lane"}
     poll = (await ana.call("polls.ask", question))["id"]
     async with person("bea", hosted=terms) as bea:
-        assert "in case your phone is lost" in await bea.reads("/")
+        assert "Write down your recovery words" not in await bea.reads("/"), "at an IP address"
         await street.begin(bea, "Bae")
     profile = f"/people/{segment_of(bea.id)}"
     links = HostLinks(ana.service)

@@ -32,7 +32,7 @@ STATES = {
     "moved": N_("This circle has moved since the poster was made."),
 }
 _NEARBY_STATES = {
-    "door": N_("Not delivered yet: the steward's computer does not take requests right now."),
+    "door": N_("Not delivered yet: the inviter's computer does not take requests right now."),
     "expired": N_("No answer has reached you."),
     "revoked": N_("This invitation has ended."),
     "full": N_("This invitation takes no more requests."),

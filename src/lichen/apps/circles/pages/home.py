@@ -10,17 +10,12 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
-from lichen.appkit.forks import apart_in_circles, fork_warnings
-from lichen.appkit.member_names import member_faces
-from lichen.appkit.moving_away import read_plan
 from lichen.apps.circles import api, board, queries
 from lichen.apps.circles.departures import last_departures, removal_from
 from lichen.apps.circles.expiry import STALE_MS
-from lichen.apps.circles.membership.blocks import request_notes
 from lichen.apps.circles.membership.results import circle_summary
 from lichen.apps.circles.membership.stewardship import own_circles_and_continuations
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
-from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.polls.cards import Card, card_of, with_unheard
 from lichen.apps.circles.polls.moves import shown_in
 from lichen.apps.circles.rules import Tally
@@ -76,26 +71,17 @@ async def show_part(visit: Visit) -> Shown | None:
     removed = await asyncio.to_thread(_removed_from, peer, visit.now * 1000)
     if not (sections or joined or pending or removed):
         return None
-    taken = await asyncio.to_thread(_taken_over, peer, joined, visit.now * 1000)
     items = await chat_items(visit) if shown or removed else []
     chats = {key: chat for chat in items for key in chat.circles}
     by_activity = sorted(shown, key=lambda each: -chats[each.id].at_ms if each.id in chats else 0)
     quiet = [] if sections else await asyncio.to_thread(_quiet, peer, by_activity)
-    linked = [each.id for each in pending], [each.id for each in (*quiet, *removed, *taken)]
+    linked = [each.id for each in pending], [each.id for each in (*quiet, *removed)]
     places = [*(each.id for each in shown), None]
     keys = [each.tally.first_key for key in places for each in listed.get(key, ())]
     agendas = [each.agenda.news for each in sections if each.agenda is not None]
     missing = [[*card.missing, *card.unheard] for each in sections for card in each.cards]
-    named = [each.inviter for each in pending] + [each.steward for each in taken]
-    plan = read_plan(peer)
-    awaits_host = plan is not None and plan.stage == "awaits host"
-    forks = await asyncio.to_thread(_fork_warnings, visit, joined)
-    held_up = await asyncio.to_thread(_held_up, visit, shown)
-    state = bool(joined), awaits_host, forks, [(each.id, text) for each, text in held_up]
+    named = [each.inviter for each in pending]
     data = {
-        "move_awaits_host": awaits_host,
-        "forks": forks,
-        "held_up": held_up,
         "sections": sections,
         "pending": pending,
         "inviting": [
@@ -105,11 +91,10 @@ async def show_part(visit: Visit) -> Shown | None:
         ],
         "quiet": quiet,
         "removed": removed,
-        "taken": taken,
         "is_quiet": not sections,
         "chats": chats,
         "faces": await peer.faces(named, is_private=True),
-        "version": digest_of([state, keys, agendas, missing, *map(sorted, linked)]),
+        "version": digest_of([bool(joined), keys, agendas, missing, *map(sorted, linked)]),
     }
     return Shown("circles/home.html", data)
 
@@ -127,26 +112,6 @@ def _count(unread: int) -> str:
     return f"{COUNT_MAX}+" if unread > COUNT_MAX else str(unread or "")
 
 
-def _fork_warnings(visit: Visit, circles: Sequence[Circle]) -> list[str]:
-    peer = visit.peer
-    apart = apart_in_circles(peer, {feed for each in circles for feed in each.members})
-    if not any(apart):
-        return []
-    say = wording_of(visit, member_faces(peer, [*apart.forked, *apart.unreached]))
-    return fork_warnings(peer, apart, visit.words, say.people)
-
-
-def _held_up(visit: Visit, circles: Sequence[Circle]) -> list[tuple[api.CircleSummary, str]]:
-    """Return the circles where a public block stops the owner's request, each with the reason."""
-    peer = visit.peer
-    found = []
-    for circle in circles:
-        if notes := request_notes(peer, circle):
-            say = wording_of(visit, member_faces(peer, [circle.steward]))
-            found.append((circle_summary(peer, circle), " ".join(map(say.note, notes))))
-    return found
-
-
 def _removed_from(peer: Peer, now_ms: float) -> list[api.CircleSummary]:
     """Return the circles that lately removed or replaced the owner, who has not asked again."""
     return [
@@ -154,16 +119,6 @@ def _removed_from(peer: Peer, now_ms: float) -> list[api.CircleSummary]:
         for each in own_circles_and_continuations(peer)
         if (entry := _removal(peer, each))
         if now_ms < entry.received_ms + STALE_MS
-    ]
-
-
-def _taken_over(peer: Peer, circles: Sequence[Circle], now_ms: float) -> list[api.CircleSummary]:
-    """Return the circles with which a deputy has lately taken the owner's place as steward."""
-    return [
-        circle_summary(peer, each)
-        for each in circles
-        if each.steward != peer.id and now_ms < each.minutes[0].statement.received_ms + STALE_MS
-        if any(old.steward == peer.id for old in peer.circles.community(each).before(each)[:1])
     ]
 
 

@@ -8,7 +8,10 @@ from lichen.sdk.web import Answer, Shown, Visit, digest_of, faces_in, home_parts
 async def show_private_home(visit: Visit) -> Answer:
     """Show an app's ``home_page``, with the sections of all apps in it."""
     parts = await home_parts(visit)
-    page = await home_page(visit) or Shown("social/private_home.html")
+    page = await home_page(visit)
+    if page is None:
+        invitations = await visit.peer.nearby_invitations()
+        page = Shown("social/private_home.html", template_only={"invitations": invitations})
     faces = await visit.peer.faces(faces_in(parts))
     if isinstance(named := page.data.get("faces"), dict):
         faces |= named

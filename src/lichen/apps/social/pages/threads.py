@@ -75,7 +75,10 @@ async def show_home(visit: Visit) -> Answer:
             "parts_version": _version_of(parts),
             "is_quiet": all(part.data.get("is_quiet") for part in parts),
         }
-    return Shown("social/home.html", data, is_private=bool(parts))
+    # Only a Home with neither circles nor people offers the ways into a circle.
+    invitations = [] if parts or network.follows else await visit.peer.nearby_invitations()
+    offered = {"invitations": invitations}
+    return Shown("social/home.html", data, is_private=bool(parts), template_only=offered)
 
 
 def _version_of(parts: Iterable[Shown]) -> str:

@@ -162,15 +162,21 @@ async def _has_private_circle(visit: Visit) -> bool:
 
 def _hosted_tip(visit: Visit, *, has_checked_words: bool) -> Tip | None:
     """Let the words wait a day, since the host can sign in a member who loses the phone."""
+    # At a Wi-Fi address, words sign nobody in and browsers refuse notifications.
+    if _is_self_signed(visit):
+        return None
     is_early = _has_push(visit) and _is_first_day(visit)
     if not (is_early or has_checked_words) and _may_show(visit, HOSTED_WORDS):
         return HOSTED_WORDS
     return NOTIFY if _can_subscribe(visit) and _may_show(visit, NOTIFY) else None
 
 
+def _is_self_signed(visit: Visit) -> bool:
+    return bool(_SELF_SIGNED.search(urlsplit(visit.origin).hostname or ""))
+
+
 def _has_push(visit: Visit) -> bool:
-    is_refused = _SELF_SIGNED.search(urlsplit(visit.origin).hostname or "")
-    return not is_refused and visit.peer.push.is_available()
+    return not _is_self_signed(visit) and visit.peer.push.is_available()
 
 
 def _can_subscribe(visit: Visit) -> bool:

@@ -25,7 +25,7 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 ASK_AGAIN = N_("Ask a member for a new link.")
-_OPEN_AGAIN = N_("Ask the steward to open the invitation again.")
+_OPEN_AGAIN = N_("Ask whoever invited you to do so again.")
 
 
 class Wait(msgspec.Struct, frozen=True):
@@ -129,7 +129,7 @@ def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
     if reason := why_unreached(visit.service, pending):
         return Wait(pending, *unreached_texts(reason))
     if pending.is_nearby:
-        advice = N_("Tell the steward this number:") if code else N_("Keep Lichen running.")
+        advice = N_("Tell whoever invited you this number:") if code else N_("Keep Lichen running.")
         return Wait(pending, pending.status, advice, code)
     if visit.peer.host:
         advice = N_("You may be asked for this number:") if code else ""
