@@ -91,7 +91,7 @@ def test_warnings_share_a_line_that_can_be_put_off_until_news(
         assert "Nothing to look after" in text_of(await site.get("/checklist"))
         declared.extend(notice_of(name, Urgency.WARNING) for name in ("one", "two", "three"))
         home = await site.get("/")
-        assert "Title of one and 2 more" in text_of(home)
+        assert "Title of one · and 2 more" in text_of(home)
         assert "Text of" not in home.text
         assert "Title of" not in (await site.get("/people")).text
 
@@ -100,7 +100,7 @@ def test_warnings_share_a_line_that_can_be_put_off_until_news(
         assert all(f"Title of {name} Text of {name}" in checklist for name in ("one", "three"))
         assert "Remind me" not in checklist
         declared.append(notice_of("news", Urgency.WARNING))
-        assert "Title of news and 3 more" in text_of(await site.get("/"))
+        assert "Title of news · and 3 more" in text_of(await site.get("/"))
 
         assert "Title of" not in await press_later(site)
         monkeypatch.setattr(put_off, "PUT_OFF_S", 0)
@@ -120,7 +120,7 @@ def test_grave_notices_cannot_be_put_off_or_dismissed(visit: Any, declared: list
 
         await site.post("/checklist", {"keys": " ".join(map(rules.key_of, declared))})
         home = await site.get("/")
-        assert "Title of stop Text of stop Fix Title of loss and 1 more" in text_of(home)
+        assert "Title of stop Text of stop Fix Title of loss · and 1 more" in text_of(home)
         assert home.text.count('class="notice warn') == 1
         assert home.headers["cache-control"] == "no-store"
 

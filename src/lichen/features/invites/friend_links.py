@@ -427,5 +427,5 @@ def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
     if not is_home(visit, path):
         return
     if title := request_notice(visit.service.context, FriendLinks.of(visit.service), visit.words):
-        button = Button(N_("Open"), "/network/requests", is_everyday=True)
+        button = Button(N_("Show"), "/network/requests", is_everyday=True)
         yield Notice("asking", Urgency.CANNOT_WAIT, title, button=button, icon="ticket")

@@ -23,7 +23,7 @@ def _notices(visit: Visit) -> Iterator[Notice]:
     plan = read_plan(visit.peer)
     if plan is not None and plan.stage == "awaits host":
         title = N_("Your move waits for your host to confirm.")
-        button = Button(N_("Open"), "/circles/moving-away", is_everyday=True)
+        button = Button(N_("Show"), "/circles/moving-away", is_everyday=True)
         yield Notice("own-move", Urgency.CANNOT_WAIT, title, button=button, icon="clock")
     circles = visit.peer.circles.current()
     yield from _about_forks(visit, circles)
@@ -67,4 +67,4 @@ def _about_lost_office(visit: Visit, circle: Circle) -> Iterator[Notice]:
 
 
 def _open(circle: Circle) -> Button:
-    return Button(N_("Open"), f"/circles/{segment_of(circle.id)}", is_everyday=True)
+    return Button(N_("Show"), f"/circles/{segment_of(circle.id)}", is_everyday=True)

@@ -100,7 +100,9 @@ async def tip_notices(visit: Visit) -> list[Notice]:
         "tip",
         Urgency.WARNING if tip.name in _WARNINGS else Urgency.ADVICE,
         tip.text,
-        button=Button(N_("Open"), tip.path, is_everyday=True),
+        button=Button(
+            N_("Show") if tip.name == LINK.name else N_("Set up"), tip.path, is_everyday=True
+        ),
         icon=tip.icon,
         dismissal=Button(label, "/welcome/tip", (("tip", tip.name),), is_everyday=True),
         version=tip.name,

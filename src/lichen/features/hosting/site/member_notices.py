@@ -76,5 +76,5 @@ def _about_host(host: Host, member: Member, visit: OwnVisit) -> Iterator[Notice]
         if visit.device_id in member.record.carried:
             title = N_("Back to the address that works from anywhere")
             path = f"{onward}/"
-        button = Button(N_("Open"), path, is_everyday=True)
+        button = Button(N_("Show"), path, is_everyday=True)
         yield Notice("new-address", Urgency.CANNOT_WAIT, title, button=button, icon="network")
