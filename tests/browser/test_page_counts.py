@@ -50,6 +50,7 @@ RARE_CEILINGS = {
     "moving away": Counts(words=191, controls=4, notices=0),
     "welcome": Counts(words=25, controls=5, notices=0),
 }
+CHECKLIST_CEILING = Counts(words=60, controls=9, notices=0)
 
 
 @pytest.fixture(scope="module")
@@ -105,4 +106,9 @@ def test_the_most_used_pages_stay_short(browser: Browser, street: LivedInStreet)
 
 
 def test_the_pages_of_rare_moments_stay_short(browser: Browser, street: LivedInStreet) -> None:
-    check_pages(browser, street.rare_views(), RARE_CEILINGS)
+    views = street.rare_views()
+    ceilings = {**RARE_CEILINGS}
+    if not RELEASE_COMMIT:  # 0.5.0 has no checklist
+        views["checklist"] = street.maren.view("/checklist")
+        ceilings["checklist"] = CHECKLIST_CEILING
+    check_pages(browser, views, ceilings)

@@ -5,7 +5,8 @@ import subprocess
 import sys
 
 import forking
-from hosts import Street, text_of
+from home_notices import told_on_home
+from hosts import Street
 
 from lichen.api.doctor import examine
 from lichen.api.requests.health import GetHealth
@@ -36,6 +37,6 @@ async def reported(street: Street, words: str, remedy: str = "") -> set[str]:
         if any(words in each.words and remedy in each.remedy for each in found)
     }
     async with street.browser() as browser:
-        if words in text_of(await browser.get("/")):
+        if words in await told_on_home(browser):
             places.add("home")
     return places

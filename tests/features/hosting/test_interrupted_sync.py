@@ -14,7 +14,7 @@ from lichen.node.runtime.progress import BEHIND_MIN
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
-NOTICE = "counts may be too low"
+NOTICE = "Some messages of your circles have not arrived yet"
 UNHEARD = "@" + "A" * 43 + "=.ed25519"
 
 

@@ -4,6 +4,7 @@ import asyncio
 from unittest.mock import Mock
 
 import pytest
+from home_notices import told_on_home
 from host_reports import EVERYWHERE, reported, run_lichen
 from hosts import Street, text_of
 from ports import reserve_port
@@ -53,7 +54,7 @@ async def test_trust_in_the_browser(wifi: Street) -> None:
         assert "Stop trusting it" in await send(act="trust", route=ROUTE, sure="on")
         assert "Mill Lane" in await (await wifi.phone()).reads(wifi.link)
         assert await state_after_restart(wifi) == "open"
-        assert "cannot recognise" not in text_of(await browser.get("/"))
+        assert "cannot recognise" not in await told_on_home(browser)
         await send(act="distrust")
         assert not wifi.host.addresses.wifi.is_open
 
