@@ -40,8 +40,8 @@ def test_the_gravest_interrupts_and_the_next_is_named(drawn: list[tuple[Urgency,
     if urgencies and urgencies[0] in (*GRAVE, Urgency.CANNOT_WAIT):
         assert arranged.line
         assert arranged.line.first.urgency == urgencies[0]
-    elif arranged.line:
-        assert rules.key_of(arranged.line.first) not in put_off_keys
+    elif all(is_off for urgency, is_off in drawn if urgency >= Urgency.WARNING):
+        assert arranged.line is None
 
 
 def test_a_name_is_shown_once_with_its_gravest_urgency() -> None:
@@ -100,7 +100,13 @@ def test_warnings_share_a_line_that_can_be_put_off_until_news(
         assert all(f"Title of {name} Text of {name}" in checklist for name in ("one", "three"))
         assert "Remind me" not in checklist
         declared.append(notice_of("news", Urgency.WARNING))
-        assert "Title of news · and 3 more" in text_of(await site.get("/"))
+        assert "Title of one · and 3 more" in text_of(await site.get("/"))
+
+        assert "Title of" not in await press_later(site)
+        ended = declared.pop()
+        await site.get("/")
+        declared.append(ended)
+        assert "Title of one" in text_of(await site.get("/")), "it is back, so it is news"
 
         assert "Title of" not in await press_later(site)
         monkeypatch.setattr(put_off, "PUT_OFF_S", 0)

@@ -111,6 +111,7 @@ async def test_from_the_wifi_only_in_time(
         with pytest.raises(httpx.TransportError):
             await bea.reads("/")
         assert LEADS_NOWHERE in text_of(await browser.get("/"))
+        assert LEADS_NOWHERE in str(await wifi.call("lichen.health"))
         assert "Bea" in text_of(await browser.get(paths.PHONES))
         await browser.post(paths.PHONES, data={"act": "done"})
         assert "neighbours' phones" not in await told_on_home(browser)

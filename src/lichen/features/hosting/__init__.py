@@ -15,6 +15,7 @@ WAS_HOST = "hosting"
 """The setting by which a restore knows that members are missing."""
 _missing_notices = later("lichen.features.hosting.missing_site:page_notices")
 _host_notices = later("lichen.features.hosting.notices:page_notices")
+_is_superseded = later("lichen.features.hosting.notices:is_superseded")
 _standby_notices = later("lichen.features.hosting.standby.notices:notices_at")
 
 
@@ -24,7 +25,7 @@ def _page_notices(visit: "OwnVisit", path: str) -> list["Notice"]:
     own_notices = _host_notices if service.home.is_host else _missing_notices
     notices: list[Notice] = [*own_notices(visit, path)]
     needs = service.circle_feeds.needs
-    if needs.hosts or needs.streets:
+    if (needs.hosts or needs.streets) and not (service.home.is_host and _is_superseded(service)):
         notices += _standby_notices(visit, path)
     return notices
 

@@ -6,17 +6,24 @@ They name no member, since browsers cache Home.
 from collections.abc import Iterator
 
 from lichen.features.hosting import paths
-from lichen.features.hosting.addresses import host_of
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.moving_away import asks_to_delete
 from lichen.features.hosting.newcomers import poster_warnings, seats_warning
-from lichen.features.hosting.problems import DISK_FULL, backup_problem, untried_warning
+from lichen.features.hosting.problems import (
+    DISK_FULL,
+    PHONES_CUT_OFF,
+    backup_problem,
+    hosts_left_behind,
+    untried_warning,
+)
 from lichen.features.hosting.words_requests import open_request
 from lichen.features.recovery.backup_failure import BACKUPS_PATH, NOT_BACKED_UP, BackupFailure
 from lichen.node.interface.home_page import is_home
 from lichen.node.interface.notices import Button, Notice, Urgency
 from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.service import Service
+from lichen.node.signing.status import awaits_confirmation
 from lichen.words import N_
 
 _TO_HOSTING = Button(N_("Hosting"), paths.HOSTING)
@@ -27,9 +34,12 @@ _UNREACHABLE = N_("Your neighbours' phones cannot reach this computer")
 def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
     """Yield a hold on every page, what keeps newcomers out beside a poster, and all on Home."""
     host = Host.of(visit.service)
-    if waiting := host.hold.problem:
+    waiting = host.hold.problem
+    if waiting and not _has_earlier_step(visit, path):
         button = Button(N_("See the question"), paths.QUESTION)
         yield Notice("hold", Urgency.STOPS_SENDING, waiting.message, button=button)
+    if is_superseded(visit.service):
+        return
     is_on_home = is_home(visit, path)
     if is_on_home or path.endswith(("/poster", "/poster/print")):
         yield from _about_addresses(host)
@@ -43,6 +53,18 @@ def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
         yield from _about_disk(host)
         yield from _about_members(host)
         yield from _about_posters(host)
+
+
+def is_superseded(service: Service) -> bool:
+    """Return whether the host may run on another computer, so that no other advice is sound."""
+    return service.home.is_retired or Host.of(service).hold.question == "elsewhere"
+
+
+def _has_earlier_step(visit: OwnVisit, path: str) -> bool:
+    """Return whether a page after a restore asks for something that comes before the question."""
+    if path not in ("/publishing", "/recovery/progress") or is_superseded(visit.service):
+        return False
+    return visit.service.shell.is_guarded or awaits_confirmation(visit.service.context)
 
 
 def _about_addresses(host: Host) -> Iterator[Notice]:
@@ -75,18 +97,11 @@ def _about_addresses(host: Host) -> Iterator[Notice]:
 
 
 def _about_phones_left_behind(host: Host) -> Iterator[Notice]:
-    """Yield a notice if phones know only an address that can no longer bring them to the main one.
-
-    The Wi-Fi address stops doing that after a while, but goes on serving those phones.
-    """
-    known_hosts = {each.record.former_host for each in host.roster.all() if each.needs_address}
-    left_at = known_hosts - {""} - set(map(host_of, host.awaited_origins()))
-    open_hosts = {host_of(site.origin) for site in host.addresses.others() if site.is_open}
+    lost_hosts, local_hosts = hosts_left_behind(host)
     button = Button(N_("Sign phones in again"), paths.PHONES)
-    if left_at - open_hosts:
-        title = N_("Some neighbours' phones know only an address that no longer leads here.")
-        yield Notice("phones", Urgency.STOPS_SENDING, title, button=button, icon="phone")
-    elif left_at:
+    if lost_hosts:
+        yield Notice("phones", Urgency.STOPS_SENDING, PHONES_CUT_OFF, button=button, icon="phone")
+    elif local_hosts:
         title = N_("Some neighbours' phones work only on this Wi-Fi")
         text = N_("Sign them in at your new address, and they work from anywhere.")
         yield Notice("phones", Urgency.WARNING, title, text, button, icon="phone")
@@ -94,11 +109,12 @@ def _about_phones_left_behind(host: Host) -> Iterator[Notice]:
 
 def _about_backups(host: Host) -> Iterator[Notice]:
     """Yield a failure at once, and a missing backup once there is a member to lose."""
-    button = Button(N_("Back up"), BACKUPS_PATH)
     if failure := BackupFailure.of(host.service).current():
+        button = Button(N_("What to do"), BACKUPS_PATH)
         yield Notice("backups", Urgency.LOSES_DATA, NOT_BACKED_UP, failure.message, button, "save")
     elif host.roster.members and (problem := backup_problem(host.service)):
         title = N_("Back up this computer")
+        button = Button(N_("Back up"), BACKUPS_PATH)
         yield Notice("backups", Urgency.WARNING, title, problem.error.message, button, "save")
 
 

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from lichen.api.health import backlog_of
 from lichen.api.requests.health import Problem
 from lichen.features.hosting import funnel
+from lichen.features.hosting.addresses import host_of
 from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
@@ -21,6 +22,7 @@ from lichen.system import shell
 from lichen.words import N_, Phrase, phrase_of
 
 DISK_FULL = N_("The disk is nearly full, so members can send only text.")
+PHONES_CUT_OFF = N_("Some neighbours' phones know only an address that no longer leads here.")
 _RESTORE = N_("To take it from a backup: lichen host restore FOLDER")
 
 
@@ -151,6 +153,10 @@ def _address_problems(host: Host) -> Iterator[Problem]:
         yield Problem.of("untried", warning, is_failure=False)
     if warning := host.addresses.wifi.warning():
         yield Problem.of("wifi", warning, is_failure=False)
+    closed_hosts, _open_hosts = hosts_left_behind(host)
+    if site.is_open and closed_hosts:
+        hint = N_("Run: {command}", command="lichen host sign-in NAME")
+        yield Problem.of("address", ApiError("unreachable", PHONES_CUT_OFF, hint), is_failure=False)
     for each in host.addresses.others():
         if error := each.status().error:
             words = Phrase("{origin}: {why}", {"origin": each.origin, "why": error.message})
@@ -158,6 +164,18 @@ def _address_problems(host: Host) -> Iterator[Problem]:
             can_trust = each is host.addresses.wifi and host.addresses.wifi.route_to_trust
             remedy = error.hint if can_trust else hint
             yield Problem.of("address", ApiError(error.slug, words, remedy), is_failure=False)
+
+
+def hosts_left_behind(host: Host) -> tuple[set[str], set[str]]:
+    """Return the host names at which phones can no longer be brought to the main address.
+
+    The first set has those that are closed. The second has those that still serve the phones, as
+    the Wi-Fi address does after the time for moving on has passed.
+    """
+    known = {member.record.former_host for member in host.roster.all() if member.needs_address}
+    left_behind = known - {""} - set(map(host_of, host.awaited_origins()))
+    still_open = {host_of(site.origin) for site in host.addresses.others() if site.is_open}
+    return left_behind - still_open, left_behind & still_open
 
 
 def untried_warning(host: Host) -> ApiError | None:

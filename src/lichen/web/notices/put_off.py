@@ -1,8 +1,10 @@
 """Remembers which notices the owner has put off, and when."""
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
+from contextlib import suppress
 
+from lichen.store.errors import StoreError
 from lichen.store.local import Local
 from lichen.words.words import DAY_S
 
@@ -28,3 +30,14 @@ async def add(local: Local, keys: Iterable[str], now: float) -> None:
     """Put notices off from now on. Raises StoreError."""
     saved = current_keys(local, now) | dict.fromkeys(keys, now)
     await asyncio.wrap_future(local.set_setting(SETTING, {**saved}))
+
+
+def forget_ended(local: Local, present_keys: Collection[str], now: float) -> None:
+    """Forget the notices that have ended, so that each counts as new if it returns."""
+    put_off = current_keys(local, now)
+    lasting: dict[str, JsonValue] = {key: put_off[key] for key in put_off if key in present_keys}
+    if len(lasting) < len(put_off):
+        with suppress(StoreError):  # Home must be shown also while the disk is full
+            local.set_setting(
+                SETTING, {key: put_off[key] for key in put_off if key in present_keys}
+            )

@@ -46,7 +46,9 @@ def by_urgency(notices: Iterable[Notice]) -> list[Notice]:
     by_name: dict[str, Notice] = {}
     for notice in sorted(notices, key=lambda notice: notice.urgency):
         by_name.setdefault(notice.name, notice)
-    return [*by_name.values()]
+    # Only the browser knows whether such advice applies, so it cannot be counted with others.
+    certain = [notice for notice in by_name.values() if not notice.browser_states]
+    return certain or [*by_name.values()]
 
 
 def interrupts(notice: Notice) -> bool:
@@ -68,16 +70,14 @@ def arrange_home(notices: Iterable[Notice], put_off_keys: Collection[str]) -> Ar
     """Return Home's banner and line."""
     rest = by_urgency(notices)
     banner = rest.pop(0) if rest and interrupts(rest[0]) else None
-    # Only the browser knows whether such advice applies, so it cannot be counted.
-    rest = [notice for notice in rest if not notice.browser_states] or rest
-    if banner:
-        rest = [notice for notice in rest if notice.urgency is not Urgency.ADVICE]
     due = [
         notice for notice in rest if not (can_put_off(notice) and key_of(notice) in put_off_keys)
     ]
+    if banner:  # advice alone is not worth a second line
+        due = [notice for notice in due if notice.urgency is not Urgency.ADVICE]
     if not due:
         return Arrangement(banner, is_home=True)
-    first = due[0]
+    first = rest[0]
     is_link = first.button is not None and not first.button.fields
     is_direct = len(rest) == 1 and is_link and not (first.text or first.details)
     return Arrangement(banner, Line(first, len(rest) - 1, is_direct), is_home=True)

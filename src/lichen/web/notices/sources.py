@@ -13,14 +13,17 @@ from lichen.web.notices.peer import home_notices, urgent_notices
 
 async def notices_at(visit: OwnVisit, path: str) -> list[Notice]:
     """Return the notices of the page at a path, which has no query. Home has all of them."""
+    is_on_home = is_home(visit, path)
+    # Among equally urgent notices, the peer's own come first: the others often wait for them.
     notices = [*urgent_notices(visit)]
+    if is_on_home:
+        notices += await home_notices(visit)
     if visit.site_notices is not None:
         notices += await visit.site_notices(visit, path)
     for feature in visit.service.features:
         if feature.notices is not None:
             notices += feature.notices(visit, path)
-    if is_home(visit, path):
-        notices += await home_notices(visit)
+    if is_on_home:
         with suppress(StoreError):  # the page says that the views are being rebuilt
             for of_app in await collect(visit, lambda app: app.notices):
                 notices += of_app
@@ -35,4 +38,8 @@ async def arrange(visit: OwnVisit, path: str) -> rules.Arrangement:
     notices = await notices_at(visit, path)
     if not is_home(visit, path):
         return rules.arrange_page(notices, path)
-    return rules.arrange_home(notices, put_off.current_keys(visit.service.store.local, visit.now))
+    local = visit.service.store.local
+    is_paired_device = visit.device and not visit.peer.host
+    if not is_paired_device:  # it gets only some of the notices
+        put_off.forget_ended(local, set(map(rules.key_of, notices)), visit.now)
+    return rules.arrange_home(notices, put_off.current_keys(local, visit.now))

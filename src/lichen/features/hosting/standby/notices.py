@@ -143,6 +143,11 @@ def _one_computer(circle: Circle) -> Notice:
     text = N_(
         "Your street depends on one computer. Choose somebody with their own, who can take over."
     )
+    if len(circle.computers()) == 1:
+        text = N_(
+            "Your street depends on one computer. Ask a neighbour to run Lichen on theirs, and "
+            "name them, so that they can take over."
+        )
     if circle.deputy is not None:
         text = N_(
             "Your deputy's Lichen runs on the same computer as yours, so nobody can take over if "
