@@ -27,7 +27,7 @@ def last_backup(time_s: float, now_s: float, moment: Callable[[float], str]) -> 
 
 UNKNOWN_NEWCOMER = N_(
     "Did you admit somebody who is missing from your circle here? Then first choose “Visible” in "
-    "Settings, and wait for their computer on the same Wi-Fi."
+    "Settings, Privacy, and wait for their computer on the same Wi-Fi."
 )
 
 

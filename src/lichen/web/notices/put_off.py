@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 
+from lichen.feed.canonical import JsonValue
 from lichen.store.errors import StoreError
 from lichen.store.local import Local
 from lichen.words.words import DAY_S
@@ -38,6 +39,4 @@ def forget_ended(local: Local, present_keys: Collection[str], now: float) -> Non
     lasting: dict[str, JsonValue] = {key: put_off[key] for key in put_off if key in present_keys}
     if len(lasting) < len(put_off):
         with suppress(StoreError):  # Home must be shown also while the disk is full
-            local.set_setting(
-                SETTING, {key: put_off[key] for key in put_off if key in present_keys}
-            )
+            local.set_setting(SETTING, lasting)

@@ -16,6 +16,6 @@ async def note_if_public_network_is_off(session: Session) -> None:
             session.out.info(
                 _(
                     "Your browser shows no public posts, because the public network is off there. "
-                    "To turn it on, choose “Me” and then “Public network” in the web app."
+                    "To turn it on, choose “Public network” in the web app's Settings."
                 )
             )
