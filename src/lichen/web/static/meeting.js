@@ -27,8 +27,9 @@ for (const button of document.querySelectorAll("[data-print]")) {
 }
 
 // A page that only waits is loaded again when its watch has another text. It may then lead on.
-for (const notice of document.querySelectorAll("[data-waiting]")) {
-  document.querySelector("[data-check]")?.remove();
+// The outbox has attributes of the same names, in the head.
+for (const notice of document.querySelectorAll("main [data-waiting]")) {
+  document.querySelector("main [data-check]")?.remove();
   notice.addEventListener("answer", ({ detail }) => {
     if ((detail?.text ?? "") !== notice.dataset.waiting) unlessLeaving(() => location.reload());
   });
