@@ -63,7 +63,7 @@ def test_the_street_outlives_its_host(
     sees(laptop, old_site, new_site)
     audit(laptop)
     laptop.goto(f"{dan.origin}/circles/{segment_of(old)}")
-    laptop.get_by_role("link", name="take the street over").click()
+    laptop.get_by_role("link", name="Take over").click()
     sees(laptop, "lose their private chats", new_site)
     audit(laptop)
     laptop.get_by_role("button", name="Take the street over").click()
@@ -90,6 +90,7 @@ def test_the_street_outlives_its_host(
     deliver(ana, dan)
     for phone in phones.values():
         wait_until(lambda phone=phone: phone.goto(old_site) and phone.locator("#replaced").count())
+        phone.locator("#replaced").get_by_role("link", name="What to do").click()
         sees(phone, "with a new identity", new_site)
     audit(phone)
     phone.get_by_role("link", name=new_site).click()

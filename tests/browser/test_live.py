@@ -189,9 +189,8 @@ def test_somebody_nearby_is_connected_only_when_asked(
     expect(window.page.get_by_text("People on this Wi-Fi can see you.")).to_be_visible()
     audit_page(window.page)
     window.page.get_by_role("link", name="Change").click()
-    window.page.locator("#lan").get_by_role("radio", name="Off").check()
-    window.page.get_by_role("button", name="Save", exact=True).click()
-    expect(window.page.get_by_text("Saved.")).to_be_visible()
+    window.page.locator("#lan").get_by_role("button", name="Off").click()
+    expect(window.page.locator("#lan").get_by_role("button", pressed=True)).to_have_text("Off")
     window.go("/network")
     expect(window.page.get_by_text("Local discovery is off.")).to_be_visible()
 

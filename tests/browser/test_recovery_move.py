@@ -51,7 +51,8 @@ def test_after_a_fork_friends_accept_the_new_identity(
 
     window = open_window(mia)
     page = window.page
-    page.locator("#pause").get_by_role("link", name="Move to a new identity").click()
+    page.locator("#pause").get_by_role("link", name="What to do").click()
+    page.get_by_role("link", name="Move to a new identity").click()
     expect(page.locator("#public")).to_contain_text("Ana")
     audit_page(page)
     page.get_by_role("button", name="Move now").click()

@@ -229,7 +229,7 @@ class Window:
     def close(self) -> None:
         """Close the window, and assert that nothing forbidden has happened."""
         self._stack.close()
-        assert self.faults == []
+        assert self.faults == [], self.faults
 
     def _watch(self, page: Page) -> None:
         page.on("pageerror", lambda error: self.faults.append(f"script: {error}"))
