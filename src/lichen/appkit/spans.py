@@ -6,7 +6,7 @@ from contextlib import suppress
 
 import msgspec
 
-from lichen.node.times.moments import WeekdayOrMonthError, weekday_or_month
+from lichen.node.times.moments import WeekdayOrMonthError, refuse_unless_english, weekday_or_month
 from lichen.sdk import ApiError, Zone, parse_day, parse_time, parse_zone
 from lichen.words import N_, moment_at
 
@@ -188,6 +188,9 @@ def _find_range(text: str, today: dt.date) -> re.Match[str] | None:
 
 def _parse_range(found: re.Match[str], zone: Zone, now: dt.datetime) -> Span:
     zone = parse_zone(found["zone"]) if found["zone"] else zone
+    # The day alone does not show the language of "Mar. 13 de 18h à 20h".
+    if word := weekday_or_month(found["day"]):
+        refuse_unless_english(found.string, word)
     day = parse_day(found["day"], now.date())
     last_day = parse_day(found["last_day"], day) if found["last_day"] else None
     first = _parse_clock(found["start"])

@@ -1,4 +1,4 @@
-"""A word that can be a weekday or a month is questioned on every day, wherever dates are typed."""
+"""A word that can be a weekday or a month is refused on every day, wherever dates are typed."""
 
 import datetime as dt
 from collections.abc import Callable
@@ -42,7 +42,7 @@ def test_both_readers_know_the_same_open_words() -> None:
 )
 @example(today=dt.date(2027, 1, 4), word="mar", form="{}. {}", number=13, time=" à 18h")
 @example(today=dt.date(2029, 3, 1), word="mar", form="{} {}", number=13, time="")  # a Tuesday too
-def test_an_open_word_is_questioned(
+def test_an_open_word_is_refused(
     today: dt.date, word: str, form: str, number: int, time: str
 ) -> None:
     day = form.format(word, number)
@@ -50,16 +50,14 @@ def test_an_open_word_is_questioned(
     now = noon(today)
     now_ms = now.timestamp() * 1000
     lists = Reader(ZONE, now_ms)
-    previews = (
-        reader.read_date(typed, ZONE, now_ms, "day")[1],
-        lists.read_dates([typed]).notices,
-        lists.read_slots([f"Bar {typed}"]).notices,
-    )
-    for notices in previews:
-        assert any("If it is a weekday" in notice for notice in notices)
     assert lists.doubts(Kind.SIGN_UP, [f"Bar {typed}"])
     assert lines.find_date(typed, ZONE, now_ms) is None
-    without_preview: tuple[Callable[[], object], ...] = (
+    readers: tuple[Callable[[], object], ...] = (
+        lambda: reader.read_date(typed, ZONE, now_ms, "day"),
+        lambda: reader.read_end(typed, int(now_ms), ZONE, now_ms, "day"),
+        lambda: lists.read_dates([typed]),
+        lambda: lists.read_slots([f"Bar {typed}"]),
+        lambda: lists.read_slots(["Cake", f"Mar del Plata {typed}"]),
         lambda: parse_day(day, today),
         lambda: find_past_day(day, today),
         lambda: parse_past(day, now),
@@ -68,7 +66,7 @@ def test_an_open_word_is_questioned(
         lambda: parse_new_poll(api.Ask("date", "Fair", options=[typed], zone=ZONE.name), now_ms),
         lambda: parse_new_poll(api.Ask("proposal", "Fair", until=day, zone=ZONE.name), now_ms),
     )
-    for read in without_preview:
+    for read in readers:
         with pytest.raises(ApiError, match="can be a weekday or a month"):
             read()
 
@@ -102,6 +100,14 @@ def test_scripts_can_still_write_march_in_english() -> None:
             "2027-03-13"
         )
         assert Reader(ZONE, now_ms).doubts(Kind.DATE, [typed])
-    for typed in "Mar. 13 à 18h", "Mar 13 a las 18:00":
+        previews = (
+            reader.read_date(typed, ZONE, now_ms, "day")[1],
+            Reader(ZONE, now_ms).read_slots([f"Bar {typed}"]).notices,
+        )
+        for notices in previews:
+            assert any("If it is a weekday" in notice for notice in notices)
+    for typed in "Mar. 13 à 18h", "Mar. 13 à 18:00", "Mar 13 a las 18:00", "Mar. 13 de 18h à 20h":
+        with pytest.raises(ApiError, match="can be a weekday or a month"):
+            reader.read_date(typed, ZONE, now_ms, "day")
         with pytest.raises(ApiError, match="can be a weekday or a month"):
             spans.parse_span(typed, ZONE, now_ms)

@@ -10,6 +10,7 @@ from lichen.appkit.freehand import clocks, days
 from lichen.appkit.freehand.clocks import DAY
 from lichen.appkit.spans import Span
 from lichen.feed.boxes.hidden import Hidden
+from lichen.node.times.moments import refuse_unless_english
 from lichen.sdk import ApiError, Zone, clean_line, parse_zone
 
 LINE_CHARACTERS_MAX = 200
@@ -75,6 +76,8 @@ class Parts(Hidden, frozen=True):
     """A number that follows the time at the end of the line."""
     period: str = ""
     """A word before the time, such as "Morning". It names a shift that has no other name."""
+    typed_date: str = ""
+    """The days and the time as they were typed, with capitals and accents."""
 
 
 def tidied(line: str) -> str:
@@ -170,7 +173,9 @@ def find_parts(line: str, today: dt.date | None = None) -> Parts | None:
         period = text[slice(*time.span("period"))] if time else ""
         names = _names(text, masked)
         if not any(_LEFT_OVER.search(folded(each)) or has_day(each) for each in names):
-            return Parts(form, found, time, ", ".join(names), zone, needed, period)
+            matches = [*found, *times]
+            typed_date = text[min(map(re.Match.start, matches)) : max(map(re.Match.end, matches))]
+            return Parts(form, found, time, ", ".join(names), zone, needed, period, typed_date)
     return None
 
 
@@ -225,6 +230,8 @@ def span_of(
     parts: Parts, zone: Zone, now_ms: float, order: days.Order = "", *, ignores_unit: bool = False
 ) -> Span:
     """Return the date of a line. Raises ApiError."""
+    for word in filter(None, map(days.weekday_or_month, parts.days)):
+        refuse_unless_english(parts.typed_date, word)
     now = spans.moment_in(now_ms, zone)
     day = days.day_of(parts.days[0], now.date(), order)
     if parts.time is None:

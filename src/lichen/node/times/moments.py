@@ -260,6 +260,12 @@ def with_english_march(text: str) -> str:
     return re.sub(r"\b(?:Mar|MAR)\b", "March", text)
 
 
+def refuse_unless_english(text: str, word: str) -> None:
+    """Raise ApiError for a date whose ``word`` can be a weekday, unless it is English for March."""
+    if with_english_march(text) == text:
+        raise WeekdayOrMonthError(text, word)
+
+
 def weekday_or_month(date: str) -> str:
     """Return the word of a date that can be its weekday or its month; empty if there is none.
 

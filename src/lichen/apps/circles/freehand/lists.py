@@ -22,6 +22,7 @@ from lichen.apps.circles.input import (
 )
 from lichen.apps.circles.kinds import Kind
 from lichen.feed.boxes.hidden import Hidden
+from lichen.node.times.moments import WeekdayOrMonthError
 from lichen.sdk import ApiError, Zone
 from lichen.words import N_
 
@@ -158,8 +159,8 @@ class Reader(Hidden, frozen=True):
             return coming_shift(text, self.zone, self.now_ms, is_weekly=self.is_weekly)
         try:
             span = self._span(text, parts, order)
-        except ApiError:
-            if parts.time:
+        except ApiError as error:
+            if parts.time or isinstance(error, WeekdayOrMonthError):
                 raise
             return None
         return shifts.Shift(parts.name or parts.period, span)
