@@ -33,7 +33,11 @@ ALIKE = (
     *("I\u015f\u0131k isik İŞİK", "Οδός ΟΔΟΣ οδοσ", "Пётр петр", "ﬁn fin", "Ĳssel ijssel"),
     *("O\u2019Brien o'brien O\u02bcBrien O\u00b4Brien", "l'école L\u2019École ecole", "año ano"),
     *("Garten\u00adfest gartenfest", "São sao", "서울 서울"),
+    *("O\u2019Brien obrien", "Wi-Fi wifi Wi\u2011Fi", "Anne-Marie annemarie"),
+    *("Müller-Lüdenscheidt muellerluedenscheidt", "Müller-Lüdenscheidt mullerludenscheidt"),
 )
+JOINED = {"obrien", "wifi", "annemarie", "muellerluedenscheidt", "mullerludenscheidt"}
+"""These find a word with an apostrophe or hyphen, but not as part of a phrase."""
 PAIRS = [(text, typed) for row in ALIKE for text in row.split() for typed in row.split()]
 
 
@@ -57,7 +61,8 @@ def test_variants_find_and_mark_each_other(form: str) -> None:
         word = unicodedata.normalize(form, written)  # type: ignore[arg-type]
         text = f"x {word} z"
         assert is_found(text, typed), (word, typed)
-        assert is_found(text, f'"{typed} z"'), (word, typed)
+        if typed not in JOINED:
+            assert is_found(text, f'"{typed} z"'), (word, typed)
         assert not is_found(text, f"x -{typed}"), (word, typed)
         assert word_filter(typed)(text), (word, typed)
         pieces = excerpt_of(text, query_of(typed).terms).pieces
@@ -71,16 +76,24 @@ def test_variants_find_and_mark_each_other(form: str) -> None:
     [
         *(("pot", "poet"), ("shop", "shoe"), ("Mueller", "Muller"), ("ما", "ماء")),
         *(("له", "الله"), ("وان", "ألوان"), ("حيوان", "الحي"), ("Müller kommt", '"kommt Mueller"')),
+        *(("10-12", "1012"), ("Wi-Fi bei Anne-Marie", '"wifi annemarie"'), ("wifi", '"wi-fi z"')),
     ],
 )
 def test_other_words_are_not_found(text: str, typed: str) -> None:
     assert not is_found(text, typed)
 
 
+def test_only_the_joined_words_of_a_text_are_repeated() -> None:
+    assert spellings("The Wi-Fi - on 10-12") == ("the wi-fi - on 10-12", "wifi")
+    excerpt = excerpt_of("The Wi-Fi is off", query_of("wifi").terms)
+    assert [piece for piece, is_marked in excerpt.pieces if is_marked] == ["Wi-Fi"]
+
+
 @given(st.text("".join(ALIKE)))
 def test_highlights_use_the_same_spellings(text: str) -> None:
     positioned = [*spellings_with_positions(text)]
-    assert tuple(spelling for spelling, _ in positioned) == spellings(text)
+    highlighted = {word for spelling, _ in positioned for word in spelling.split()}
+    assert highlighted == {word for spelling in spellings(text) for word in spelling.split()}
     assert all(len(spelling) == len(positions) for spelling, positions in positioned)
 
 
@@ -90,8 +103,10 @@ def test_the_browser_uses_the_same_spellings() -> None:
     letters = [f"a{chr(code)}" for block in blocks for code in block]
     texts = [*ALIKE, *" ".join(ALIKE).split(), *letters, "الله", "१२"]
     script = (files("lichen.web") / "static/search_keys.js").read_text(encoding="utf-8")
-    script += f"console.log(JSON.stringify({json.dumps(texts)}.map(typedSpellings)));"
+    script += "const both = (text) => [typedSpellings(text), spellings(text)];"
+    script += f"console.log(JSON.stringify({json.dumps(texts)}.map(both)));"
     command = ["node", "--input-type=module"]
     output = subprocess.run(command, input=script.encode(), capture_output=True, check=True).stdout
-    in_browser = dict(zip(texts, map(tuple, json.loads(output)), strict=True))
-    assert [text for text in texts if in_browser[text] != typed_spellings(text)] == []
+    in_browser = dict(zip(texts, json.loads(output), strict=True))
+    in_peer = {text: [[*typed_spellings(text)], [*spellings(text)]] for text in texts}
+    assert [text for text in texts if in_browser[text] != in_peer[text]] == []

@@ -5,8 +5,12 @@ words also have a *second spelling*: ``mueller`` beside the key ``muller``, or a
 without its article. Typed words match if any of their spellings is in any spelling of the text.
 Replacing every ``ue`` by ``u`` instead would let ``poet`` find ``pot``.
 
-Both spellings are made from the *marked* text: a key that still has the few marks on which the
-second spelling depends.
+A word with an apostrophe or a hyphen between letters is also spelled *joined*: ``wifi`` for
+``Wi-Fi``. Only that word is repeated, since a second copy of every text with "it's" would nearly
+double an index.
+
+The key and the second spelling are made from the *marked* text: a key that still has the few marks
+on which the second spelling depends.
 
 The search indexes store these spellings, so a change needs a new ``version`` of their views.
 ``web/static/search_keys.js`` does the same in the browser.
@@ -71,6 +75,7 @@ _RESPELLINGS = (
 )
 """For the second spelling: a character that makes a pattern worth trying, and what replaces it."""
 _ELISION = r"^(?:[cdjlmnst]|qu)'(?=[aeiouyh]\w)"
+_JOINER = r"['-](?<=[^\W\d_].)(?=[^\W\d_])"
 
 
 def search_key(text: str) -> str:
@@ -79,6 +84,20 @@ def search_key(text: str) -> str:
 
 
 def spellings(text: str) -> tuple[str, ...]:
+    """Return the key of a text, its second spelling if there is one, and its joined words."""
+    whole = _whole_spellings(text)
+    if not re.search(_JOINER, whole[0]):
+        return whole
+    words = [word for word in " ".join(whole).split() if "'" in word or "-" in word]
+    joined_words = [joined for word in words if (joined := _joined(word)) != word]
+    return (*whole, *dict.fromkeys(joined_words))
+
+
+def _joined(spelling: str) -> str:
+    return re.sub(_JOINER, "", spelling)
+
+
+def _whole_spellings(text: str) -> tuple[str, ...]:
     """Return the key of a text, followed by its second spelling if there is one."""
     if text.isascii():
         return (text.lower(),)
@@ -93,8 +112,9 @@ def spellings(text: str) -> tuple[str, ...]:
 
 def typed_spellings(typed: str) -> tuple[str, ...]:
     """Return the spellings to look for, the key first. ``l'école`` also looks for ``ecole``."""
-    whole = spellings(typed)
-    return tuple(dict.fromkeys([*whole, *(re.sub(_ELISION, "", spelling) for spelling in whole)]))
+    whole = _whole_spellings(typed)
+    elided = [re.sub(_ELISION, "", spelling) for spelling in whole]
+    return tuple(dict.fromkeys([*whole, *elided, *map(_joined, whole)]))
 
 
 def word_filter(typed: str) -> Callable[[str], bool]:
@@ -109,7 +129,17 @@ def word_filter(typed: str) -> Callable[[str], bool]:
 
 
 def spellings_with_positions(text: str) -> Iterator[tuple[str, Sequence[int]]]:
-    """Yield each spelling of a text, with the index in ``text`` of each of its characters."""
+    """Yield each spelling of a text, with the index in ``text`` of each of its characters.
+
+    Joined words come within the whole text, so that the position after each is known.
+    """
+    for spelling, positions in _whole_spellings_with_positions(text):
+        yield spelling, positions
+        if re.search(_JOINER, spelling):
+            yield _replaced(_JOINER, "", spelling, [*positions])
+
+
+def _whole_spellings_with_positions(text: str) -> Iterator[tuple[str, Sequence[int]]]:
     if text.isascii():
         yield text.lower(), range(len(text))
         return

@@ -45,6 +45,7 @@ const RESPELLINGS = [
   [/\u064a\u0621/g, "\u0621"],
 ];
 const ELISION = /^(?:[cdjlmnst]|qu)'(?=[aeiouyh]\w)/;
+const JOINER = /(\p{L})['-](?=\p{L})/gu;
 
 // Unicode lists the digits of each script in a row, from zero to nine.
 function digitValue(digit) {
@@ -56,15 +57,24 @@ function digitValue(digit) {
 const replaced = (text, rules) => rules.reduce((result, [pattern, usual]) => result.replace(pattern, usual), text);
 
 // Returns the key of a text, followed by its second spelling if there is one.
-export function spellings(text) {
+function wholeSpellings(text) {
   const letters = replaced(text.replace(/\u00b4/g, "'").normalize("NFKD"), IGNORED);
   // The way through capitals turns ß into ss.
   const marked = replaced(letters.toLowerCase().toUpperCase().toLowerCase(), VARIANTS);
   return [...new Set([marked, replaced(marked, RESPELLINGS)])].map((spelling) => spelling.replace(KEPT_MARKS, ""));
 }
 
+const joined = (spelling) => spelling.replace(JOINER, "$1");
+
+// Returns the key of a text, its second spelling if there is one, and its joined words: "wifi" for "Wi-Fi".
+export function spellings(text) {
+  const whole = wholeSpellings(text);
+  const words = whole.join(" ").split(/\s+/);
+  return [...whole, ...new Set(words.filter((word) => joined(word) !== word).map(joined))];
+}
+
 // Returns the spellings to look for. "l'école" also looks for "ecole".
 export function typedSpellings(typed) {
-  const whole = spellings(typed);
-  return [...new Set([...whole, ...whole.map((spelling) => spelling.replace(ELISION, ""))])];
+  const whole = wholeSpellings(typed);
+  return [...new Set([...whole, ...whole.map((spelling) => spelling.replace(ELISION, "")), ...whole.map(joined)])];
 }

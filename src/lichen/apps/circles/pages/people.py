@@ -1,6 +1,7 @@
 """The members of a circle, the profile of each, and the form for the owner's."""
 
 import asyncio
+import re
 from collections.abc import Iterable
 
 from lichen.appkit.forms import read_form, shown_form
@@ -16,6 +17,7 @@ from lichen.sdk.web import Answer, Moved, Shown, Visit, feed_at, segment_of
 from lichen.text.search_keys import spellings, typed_spellings
 
 QUERY_CHARACTERS_MAX = 60
+_NUMBER_WITH_SUFFIX = re.compile(r"(\d+) ([^\W\d]{1,3}|quater)\b")
 
 
 async def show_people(visit: Visit) -> Answer:
@@ -36,6 +38,10 @@ async def show_people(visit: Visit) -> Answer:
         each.feed: f"{names[each.feed]} {place_label(each.place, visit.words)} {each.text}"
         for each in people
     }
+    for person in people:
+        # "7bis" also finds "7 bis".
+        if number := _NUMBER_WITH_SUFFIX.search(person.place):
+            lines[person.feed] += f" {number[1]}{number[2]}"
     keys = {feed: " ".join(_in_capitals(spellings(line))) for feed, line in lines.items()}
     found = [
         feed

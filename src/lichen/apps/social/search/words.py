@@ -2,9 +2,10 @@
 
 FTS5's unicode61 tokenizer splits a text at everything but letters, marks and digits. Before that,
 ``text.search_keys`` folds case, accents and letter variants. A text with a second spelling is
-indexed in both, one after the other, so that phrases are found in either. In scripts without spaces
-each character becomes a word, so that part of a Japanese sentence is found as a phrase. Ids are not
-indexed, because an id leads directly to its page.
+indexed in both, one after the other, so that phrases are found in either. Its joined words, such as
+``wifi`` for ``Wi-Fi``, follow. In scripts without spaces each character becomes a word, so that
+part of a Japanese sentence is found as a phrase. Ids are not indexed, because an id leads directly
+to its page.
 
 A message also has facets. They are indexed as words that nobody can type: they start with a
 private-use character, which is removed from every text.
@@ -64,8 +65,7 @@ class LinkedFile(NamedTuple):
 
 def fold_text(text: str) -> str:
     """Return the spellings of a text, as the tokenizer gets them."""
-    # Most texts are ASCII, whose case the tokenizer folds.
-    return text if text.isascii() else _BETWEEN_SPELLINGS.join(map(_as_words, spellings(text)))
+    return _BETWEEN_SPELLINGS.join(map(_as_words, spellings(text)))
 
 
 def searched_texts(text: str) -> list[str]:
