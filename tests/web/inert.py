@@ -5,13 +5,14 @@ import re
 from urllib.parse import urlsplit
 
 TAGS = (
-    {"a", "blockquote", "br", "code", "em", "hr", "img", "p", "pre", "s", "strong"}
+    {"a", "bdo", "blockquote", "br", "code", "em", "hr", "img", "p", "pre", "s", "strong"}
     | {"h3", "h4", "h5", "h6", "li", "ol", "ul"}
     | {"table", "tbody", "td", "th", "thead", "tr"}
 )
 VOID = {"br", "hr", "img"}
 ATTRIBUTES = {
     "a": {"href", "class", "rel"},
+    "bdo": {"dir"},
     "img": {"src", "alt", "loading"},
     "ol": {"start"},
     "pre": {"tabindex"},

@@ -12,7 +12,7 @@ or not at all: 030 23125678/79 may be one number, two alternatives, or have an e
 
 import re
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
+from itertools import groupby, pairwise
 from typing import NamedTuple
 from urllib.parse import quote
 
@@ -50,6 +50,7 @@ _DATE = (
 )
 _CLOCK = r"(?:[01]\d|2[0-4])[0-5][05]"
 _NO_PART = re.compile(rf"(?:{_DAY}-)?{_DATE}(?:-{_DATE})?|{_DAY}-{_DAY}|.*[:,].*")
+_TIME_OR_FULL_DATE = re.compile(rf"{_DATE_WITH_YEAR}|.*:.*")
 _NO_NUMBER = re.compile(
     rf"{_CLOCK}(?:[-/ ]+{_CLOCK})+|\+?(?:0|[1-9]\d*)\.\d+|\+?[1-9]\d{{0,2}}(?:\.\d{{3}})+"
     r"|[1-9][\d .]*0 ?- ?[1-9][\d .]*0|(?:19|20)\d\d[-/ ]+(?:19|20)\d\d"
@@ -122,13 +123,38 @@ class ContactDetail(NamedTuple):
 
 def contact_details(text: str) -> Iterator[ContactDetail]:
     """Yield the phone numbers and e-mail addresses of a line, in order."""
-    plain = _OTHER_DIGIT.sub(lambda digit: str(int(digit[0])), text.translate(_VARIANTS))
+    plain = _in_ascii(text)
     done = 0
     for found in _EMAIL.finditer(text) if "@" in text else ():
         yield from _numbers(plain, done, found.start())
         yield ContactDetail(*found.span(), f"mailto:{quote(found[0], safe='@+')}")
         done = found.end()
     yield from _numbers(plain, done, len(text))
+
+
+def phone_like_spans(text: str) -> Iterator[tuple[int, int]]:
+    """Yield the start and end of all digits that may be a phone number, however uncertain.
+
+    Times, dates and ranges are left out: right-to-left text rightly has their start on the right.
+    """
+    plain = _in_ascii(text)
+    for run in _RUN.finditer(plain):
+        all_parts = _PARTS.finditer(plain, *run.span())
+        for _, group in groupby(all_parts, lambda part: not _TIME_OR_FULL_DATE.fullmatch(part[0])):
+            parts = [*group]
+            start, end = parts[0].start(), parts[-1].end()
+            typed = plain[start:end]
+            digit_count = sum(map(str.isdigit, typed))
+            if digit_count < DIGITS_MIN or all(_NO_PART.fullmatch(part[0]) for part in parts):
+                continue
+            # The pattern is slow on a long run.
+            if digit_count > DIGITS_MAX or not _NO_NUMBER.fullmatch(typed):
+                yield start, end
+
+
+def _in_ascii(text: str) -> str:
+    """Return a text of the same length whose digits, spaces, dashes and brackets are ASCII."""
+    return _OTHER_DIGIT.sub(lambda digit: str(int(digit[0])), text.translate(_VARIANTS))
 
 
 def _numbers(text: str, start: int, end: int) -> Iterator[ContactDetail]:

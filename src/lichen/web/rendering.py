@@ -52,7 +52,7 @@ from lichen.web.notices.rules import Arrangement
 from lichen.web.old_keys import OldReader
 from lichen.web.text.chat import for_reader, within_circle
 from lichen.web.text.circle_links import show_circles
-from lichen.web.text.contact_links import contact_links
+from lichen.web.text.contact_links import contact_links, ordered_numbers
 from lichen.web.text.markdown import PATHS, RenderCache, folded_at, render, render_long
 from lichen.web.text.templates import Environment, translators
 from lichen.web.text.templates import ngettext as ngettext  # noqa: PLC0414 (released here)
@@ -235,6 +235,7 @@ class Renderer:
             # For untrusted text inside a sentence or a title.
             "line": clean_line,
             "contact_links": contact_links,
+            "ordered_numbers": ordered_numbers,
             "dated": lambda text: with_readable_dates(text, words),
             "segment": segment_of,
             "short_id": lambda ref: words.isolate(short_id(ref)),

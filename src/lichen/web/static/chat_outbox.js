@@ -7,6 +7,9 @@ import { describe, isStopped } from "./outbox_list.js";
 import { texts, waitsFor, watch } from "./outbox_store.js";
 import { isAway } from "./reach.js";
 
+// Groups of digits that begin with + or a zero. The peer's rule, in text/contact_details.py, finds more.
+const PHONE_NUMBER = /(^|[^\p{Nd}:./-])([+0\u0660\u06f0](?:[ ()-]{0,2}\p{Nd}){6,})(?![\p{Nd}:])/gu;
+
 const pending = document.querySelector("[data-outbox]");
 const bubbles = new Map(); // by the item's id
 let items = [];
@@ -14,9 +17,16 @@ let items = [];
 const isMessage = (item) => !item.isForm && !["react", "delete"].includes(item.fields.act);
 const isUploading = (item) => !isStopped(item) && item.files.length > 0;
 
+// Right-to-left text would show the groups of a phone number backwards.
+function withOrderedNumbers(text) {
+  const pieces = text.split(PHONE_NUMBER); // each third one is a number
+  const leftToRight = (textContent) => Object.assign(document.createElement("bdo"), { dir: "ltr", textContent });
+  return pieces.map((piece, index) => (index % 3 === 2 ? leftToRight(piece) : piece));
+}
+
 function addBubble(item) {
   const bubble = document.importNode(document.getElementById("chat-waiting").content.firstElementChild, true);
-  bubble.querySelector(".voice").textContent = item.label;
+  bubble.querySelector(".voice").replaceChildren(...withOrderedNumbers(item.label));
   bubbles.set(item.id, bubble);
   return pending.appendChild(bubble);
 }

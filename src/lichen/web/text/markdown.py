@@ -22,7 +22,7 @@ from markdown_it.token import Token
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.node.interface.paths import segment_of
 from lichen.text.chat_parser import ChatParser
-from lichen.text.contact_details import contact_details
+from lichen.text.contact_details import contact_details, phone_like_spans
 from lichen.text.parser import Parser, make_text, tables_fit
 from lichen.text.pieces import readable_pieces
 from lichen.text.references import TEXT_CHARACTERS_MAX, Links, parse_target
@@ -38,7 +38,7 @@ LONG_TEXT_S_MAX = 0.6
 """Processor time for one long text. The longest article takes 0.4 s; a hostile one took 12 s."""
 
 TAGS = frozenset(
-    {"a", "blockquote", "br", "code", "em", "hr", "img", "p", "pre", "s", "strong"}
+    {"a", "bdo", "blockquote", "br", "code", "em", "hr", "img", "p", "pre", "s", "strong"}
     | {"h3", "h4", "h5", "h6", "li", "ol", "ul"}
     | {"table", "tbody", "td", "th", "thead", "tr"}
 )
@@ -62,8 +62,12 @@ _cleaner = nh3.Cleaner(
     attributes=ATTRIBUTES,
     allowed_classes={"a": {MENTION_CLASS}},
     tag_attribute_values={tag: {"dir": {"auto"}} for tag in SIDED},
-    # Blocks that may be wider than the page must be scrollable by keyboard.
-    set_tag_attribute_values={"pre": {"tabindex": "0"}, "table": {"tabindex": "0"}},
+    set_tag_attribute_values={
+        "bdo": {"dir": "ltr"},
+        # Blocks that may be wider than the page must be scrollable by keyboard.
+        "pre": {"tabindex": "0"},
+        "table": {"tabindex": "0"},
+    },
     url_schemes={"http", "https", "mailto", "tel"},
     link_rel="noopener noreferrer nofollow",
 )
@@ -208,6 +212,7 @@ def _image(token: Token, links: Links, pictures: Iterator[int], *, is_in_link: b
 
 def _link_contact_details(state: StateCore) -> None:
     """Link phone numbers and e-mail addresses, outside code and other links."""
+    unlinked = _with_ordered_numbers if _RIGHT_TO_LEFT.search(state.src) else _as_text
     for block in state.tokens:
         if block.children:
             linked: list[Token] = []
@@ -215,19 +220,35 @@ def _link_contact_details(state: StateCore) -> None:
             for token in block.children:
                 depth += token.nesting if token.tag == "a" else 0
                 is_text = token.type == "text" and depth == 0
-                linked += _with_contact_details(token.content) if is_text else [token]
+                linked += _with_contact_details(token.content, unlinked) if is_text else [token]
             block.children = linked
 
 
-def _with_contact_details(text: str) -> Iterator[Token]:
+def _with_contact_details(text: str, unlinked: Callable[[str], Iterator[Token]]) -> Iterator[Token]:
     done = 0
     for start, end, href in contact_details(text):
-        yield make_text(text[done:start])
+        yield from unlinked(text[done:start])
         yield Token("link_open", "a", 1, attrs={"href": href})
         yield make_text(text[start:end])
         yield Token("link_close", "a", -1)
         done = end
+    yield from unlinked(text[done:])
+
+
+def _with_ordered_numbers(text: str) -> Iterator[Token]:
+    """Keep the groups of phone numbers in typed order, as ``contact_links.py`` explains."""
+    done = 0
+    for start, end in phone_like_spans(text):
+        yield make_text(text[done:start])
+        yield Token("bdo_open", "bdo", 1)
+        yield make_text(text[start:end])
+        yield Token("bdo_close", "bdo", -1)
+        done = end
     yield make_text(text[done:])
+
+
+def _as_text(text: str) -> Iterator[Token]:
+    yield make_text(text)
 
 
 class _PageParser(Parser):
