@@ -18,7 +18,7 @@ The search indexes store these spellings, so a change needs a new ``version`` of
 
 import re
 import unicodedata
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from functools import lru_cache
 
 CHARACTERS_CACHED_MAX = 10_000
@@ -86,7 +86,7 @@ def search_key(text: str) -> str:
 def spellings(text: str) -> tuple[str, ...]:
     """Return the key of a text, its second spelling if there is one, and its joined words."""
     whole = _whole_spellings(text)
-    if not re.search(_JOINER, whole[0]):
+    if "'" not in whole[0] and "-" not in whole[0]:
         return whole
     words = [word for word in " ".join(whole).split() if "'" in word or "-" in word]
     joined_words = [joined for word in words if (joined := _joined(word)) != word]
@@ -128,30 +128,32 @@ def word_filter(typed: str) -> Callable[[str], bool]:
     return has_words
 
 
-def spellings_with_positions(text: str) -> Iterator[tuple[str, Sequence[int]]]:
-    """Yield each spelling of a text, with the index in ``text`` of each of its characters.
+def spellings_with_positions(text: str) -> list[tuple[str, Sequence[int]]]:
+    """Return each spelling of a text, with the index in ``text`` of each of its characters.
 
     Joined words come within the whole text, so that the position after each is known.
     """
-    for spelling, positions in _whole_spellings_with_positions(text):
-        yield spelling, positions
-        if re.search(_JOINER, spelling):
-            yield _replaced(_JOINER, "", spelling, [*positions])
+    whole: list[tuple[str, Sequence[int]]] = (
+        [(text.lower(), range(len(text)))] if text.isascii() else _positioned_spellings(text)
+    )
+    key = whole[0][0]
+    if "'" not in key and "-" not in key:
+        return whole
+    joined = [_replaced(_JOINER, "", spelling, [*positions]) for spelling, positions in whole]
+    return [*whole, *joined]
 
 
-def _whole_spellings_with_positions(text: str) -> Iterator[tuple[str, Sequence[int]]]:
-    if text.isascii():
-        yield text.lower(), range(len(text))
-        return
+def _positioned_spellings(text: str) -> list[tuple[str, Sequence[int]]]:
     pieces = [*map(_marked_character, text)]
     marked = respelled = "".join(pieces)
     positions = [index for index, piece in enumerate(pieces) for _ in piece]
-    yield _replaced(f"[{_KEPT_MARKS}]", "", marked, positions)
+    key = _replaced(f"[{_KEPT_MARKS}]", "", marked, positions)
     for character, pattern, replacement in _RESPELLINGS:
         if character in respelled:
             respelled, positions = _replaced(pattern, replacement, respelled, positions)
-    if respelled != marked:
-        yield _replaced(f"[{_KEPT_MARKS}]", "", respelled, positions)
+    if respelled == marked:
+        return [key]
+    return [key, _replaced(f"[{_KEPT_MARKS}]", "", respelled, positions)]
 
 
 def _replaced(

@@ -61,7 +61,7 @@ READINGS: dict[str, Query] = {
     "bread -white": Query(said("bread"), (Term("white"),)),
     'bread -"stale crust"': Query(said("bread"), (Term("stale crust"),)),
     "bread -": Query(said("bread")),
-    "well-known": Query(said("well-known")),
+    "well-known": Query(((Term("well-known", other_texts=("wellknown",)),),)),
     "Straße": Query(said("strasse")),
     "Ìyábọ̀": Query(said("iyabo")),
     "石垣": Query(said("石 垣")),

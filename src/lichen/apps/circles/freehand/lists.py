@@ -22,7 +22,6 @@ from lichen.apps.circles.input import (
 )
 from lichen.apps.circles.kinds import Kind
 from lichen.feed.boxes.hidden import Hidden
-from lichen.node.times.moments import WeekdayOrMonthError
 from lichen.sdk import ApiError, Zone
 from lichen.words import N_
 
@@ -159,8 +158,8 @@ class Reader(Hidden, frozen=True):
             return coming_shift(text, self.zone, self.now_ms, is_weekly=self.is_weekly)
         try:
             span = self._span(text, parts, order)
-        except ApiError as error:
-            if parts.time or isinstance(error, WeekdayOrMonthError):
+        except ApiError:
+            if parts.time or any(map(days.weekday_or_month, parts.days)):
                 raise
             return None
         return shifts.Shift(parts.name or parts.period, span)
