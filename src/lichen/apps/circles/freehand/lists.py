@@ -159,7 +159,7 @@ class Reader(Hidden, frozen=True):
         try:
             span = self._span(text, parts, order)
         except ApiError:
-            if parts.time:
+            if parts.time or any(map(days.weekday_or_month, parts.days)):
                 raise
             return None
         return shifts.Shift(parts.name or parts.period, span)
