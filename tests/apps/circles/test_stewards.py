@@ -125,9 +125,9 @@ def test_members_follow_the_deputy_unasked(trio: Trio) -> None:
         cy.call(api.Leave(again.id))
     until(lambda: circle(ben, again.id).members == [ben.id, ana.id])
     assert "was asked again" in text_of(ana.get(f"/questions/{segment_of(proposal)}"))
-    assert "Ben has taken your place as the steward" in text_of(ana.get("/"))
+    assert "Ben has taken your place as the steward" in text_of(ana.get("/checklist"))
     ben.call(api.HandOver(again.id, ana.id))
-    assert "has taken your place" not in text_of(ana.get("/"))
+    assert "has taken your place" not in text_of(ana.get("/checklist"))
     assert circle(cy, again.id).role == "outsider"
     assert circle(ana, again.id).group == circle(ana, key).group
 

@@ -530,7 +530,9 @@ def test_home_reports_a_small_backlog_only_if_the_disk_fails(
         monkeypatch.setattr(type(store.views), "progress", lambda _views: [behind])
         assert "1 of 3 messages" not in (await site.get("/")).text
         monkeypatch.setattr(type(store), "trouble", Trouble("the disk is full", 0))
-        assert "1 of 3 messages" in (await site.get("/")).text
+        home = (await site.get("/")).text
+        assert "Cannot write to disk" in home
+        assert "Some new messages are not shown here yet" in home
 
     visit(scene)
 

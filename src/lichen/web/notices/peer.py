@@ -52,7 +52,9 @@ def _about_disk(visit: OwnVisit) -> Iterator[Notice]:
     store = visit.service.store
     if store.trouble is not None:
         title = N_("Cannot write to disk: {reason}", reason=phrase_of(store.trouble.reason))
-        yield Notice("disk", Urgency.STOPS_SENDING, title, button=_TO_STATUS)
+        is_behind = store.views.behind(*store.main_views()) is not None
+        text = N_("Some new messages are not shown here yet.") if is_behind else ""
+        yield Notice("disk", Urgency.STOPS_SENDING, title, text, _TO_STATUS)
     if store.health.damage:
         yield Notice("damage", Urgency.LOSES_DATA, N_("Data on disk is damaged"), button=_TO_STATUS)
     if not visit.device and (sharing := visit.service.sharing_warning):
