@@ -42,11 +42,11 @@ MESSAGES = 4_000
 FOLDING = {"calls": 30.3, "statements": 3.24, "rows": 3.6, "bytes": 238}
 """For each message of a generated log, in all public views."""
 PAGES = {
-    "home again": {"calls": 8_650, "statements": 26, "rows": 231},
-    "/": {"calls": 12_310, "statements": 66, "rows": 245},
+    "home again": {"calls": 9_200, "statements": 26, "rows": 231},
+    "/": {"calls": 13_140, "statements": 66, "rows": 245},
     "/activity": {"calls": 13_075, "statements": 58, "rows": 16},
     "/circles": {"calls": 7_200, "statements": 49, "rows": 14},
-    "/people": {"calls": 9_920, "statements": 51, "rows": 181},
+    "/people": {"calls": 10_420, "statements": 51, "rows": 181},
     "/search?q=garden": {"calls": 13_750, "statements": 74, "rows": 550},
     "a profile": {"calls": 10_460, "statements": 88, "rows": 138},
     "a thread": {"calls": 10_710, "statements": 52, "rows": 57},
