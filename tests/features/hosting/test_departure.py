@@ -79,7 +79,7 @@ async def test_removal_and_the_end_of_hosting(street: Street) -> None:
     assert await cy.words() == ""
 
     await street.ask(api.EndHosting())
-    assert "Ana stops hosting" in await bea.reads("/circles")
+    assert "Ana stops hosting" in await bea.reads("/")
     assert "takes no new members" in await cy.reads(street.link)
     await street.ask(api.EndHosting(0))
     await street.until(lambda: bea.member.service is None)

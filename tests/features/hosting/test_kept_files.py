@@ -9,7 +9,8 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from hosts import Phone, Street, text_of
+from home_notices import told_on_home
+from hosts import Phone, Street
 
 from lichen.features.hosting import api
 from lichen.features.hosting.problems import hosting_problems
@@ -98,7 +99,7 @@ async def test_photos_outlast_their_uploader_and_a_full_cache(street: Street) ->
     await street.until(lambda: cy.service.blobs.want(direct))
     assert "running out" in str(hosting_problems(host))
     async with street.browser() as browser:
-        assert "photos and files is running out" in text_of(await browser.get("/"))
+        assert "photos and files is running out" in await told_on_home(browser)
 
 
 async def test_a_host_without_marks_waits_for_every_member(street: Street) -> None:
