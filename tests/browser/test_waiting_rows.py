@@ -51,8 +51,38 @@ def test_a_row_takes_taps_and_stays_in_place(
     expect(page.locator("[aria-pressed=true]")).to_have_count(0)
     page.keyboard.press("Enter")
     saved = page.locator(".poll-foot > [aria-live=polite]")
-    expect(saved).to_contain_text("Saved: 2 £")
+    expect(saved).to_contain_text("Saved: £2")
     page.wait_for_timeout(500)  # or it would be a double tap
     amount.fill("3")
     amount.press("Enter")
-    expect(saved).to_contain_text("Saved: 3 £")
+    expect(saved).to_contain_text("Saved: £3")
+
+
+@pytest.mark.parametrize("is_home", [False, True])
+def test_a_row_of_one_tap_stays_until_the_next_load(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer, is_home: bool
+) -> None:
+    peer = make_web_peer()
+    circle = peer.call("circles.create", {"name": "Lane", "private": True})["id"]
+    asked = {"kind": "choice", "title": "Paint", "options": ["Red", "Blue"], "circle": circle}
+    peer.call("polls.ask", asked)
+    window = open_window(peer)
+    page = window.page
+    path = "/" if is_home else f"/circles/{segment_of(circle)}"
+    window.go(path)
+    row = page.locator(".poll-card", has_text="Paint")
+    blue = row.get_by_role("button", name="Blue")
+    row.scroll_into_view_if_needed()
+    box = row.bounding_box()
+    blue.click()
+    expect(blue).to_have_attribute("aria-pressed", "true")
+    if not is_home:
+        expect(page.get_by_role("heading", name="Waiting for you")).to_have_count(0)
+    assert row.bounding_box() == pytest.approx(box, abs=1)
+    blue.blur()  # a part with the focus is not renewed
+    peer.call("polls.ask", {**asked, "title": "Later"})
+    expect(page.locator(".poll-title")).to_have_text(["Paint", "Later"])
+    assert row.bounding_box() == pytest.approx(box, abs=1)
+
+    window.go(path)
+    expect(page.locator(".poll-waiting .poll-title")).to_have_text(["Later"])

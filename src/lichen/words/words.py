@@ -89,6 +89,16 @@ class Words:
         """The language and region for dates and times, as Babel names them: ``en_GB``."""
         return locale_in(_locale(self.tag), self._region)
 
+    @property
+    def comma(self) -> str:
+        """The comma of this language with the space after it, to put between names."""
+        return "\N{ARABIC COMMA} " if self.language == "ar" else ", "
+
+    @property
+    def colon(self) -> str:
+        """The colon of this language with its spaces, to put between a label and its value."""
+        return "\N{NO-BREAK SPACE}: " if self.language == "fr" else ": "
+
     def in_region(self, region: str) -> "Words":
         """Return a variant that writes dates and times as a region such as ``GB`` does."""
         made = copy(self)
@@ -223,8 +233,7 @@ class Words:
         self, start: dt.datetime, end: dt.datetime | None = None, today: dt.date | None = None
     ) -> str:
         """Return a ``date`` with its time and its end. If short, one night has only one date."""
-        comma = "\N{ARABIC COMMA}" if self.language == "ar" else ","
-        text = f"{self.date(start.date(), today)}{comma} {self.clock(start.time())}"
+        text = f"{self.date(start.date(), today)}{self.comma}{self.clock(start.time())}"
         if end is None:
             return text
         has_day = (end - start).days if today else end.date() != start.date()

@@ -107,6 +107,47 @@ def test_one_tap_keeps_the_open_answers_and_shifts(trio: Trio) -> None:
     assert "Nothing to change" in new.run("poll", "keep", "mill").stderr
 
 
+def test_an_answer_that_can_be_kept_holds_the_title_and_is_listed_once(trio: Trio) -> None:
+    ana, old, new = trio
+    circle = found_circle(ana, old, new, is_private=True)
+    key = ask(ana, circle, "pledge", "5", title="Buy a mowr")
+    answer(old, key, 0)
+    until(lambda: poll(ana, key).answers)
+    ana.call(api.ChangePoll(key, title="Buy a mower"))
+
+    def titles() -> set[str]:
+        heading = ana.get(poll_path(key)).text.partition("<h1")[2].partition("</h1>")[0]
+        lists = [ana.get(path).text for path in ("/questions", "/circles/moving-away")]
+        assert all("Buy a mow" in page for page in (heading, *lists))
+        return set(re.findall(r"Buy a mow\w+", " ".join([heading, *lists])))
+
+    assert titles() == {"Buy a mowr"}
+    replace(ana, circle, new, old)
+    assert titles() == {"Buy a mowr"}
+    unanswered = text_of(ana.get(poll_path(key))).partition("No answer from:")[2]
+    assert unanswered.startswith(" Ana")
+    assert "Cy" not in unanswered
+    new.call(api.KeepAnswers(circle))
+    until(lambda: poll(ana, key).answer_count)
+    assert titles() == {"Buy a mowr"}
+
+    answer(new, key, 0, saw=poll(new, key).correction.message)
+    until(lambda: poll(ana, key).seen_correction)
+    assert titles() == {"Buy a mower"}
+
+
+def test_a_question_that_was_asked_again_keeps_its_title(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    circle = found_circle(ana, ben)
+    answer(ben, ask(ana, circle, "proposal", title="A bnech"), 0)
+    ana.call(api.NameDeputy(circle, ben.id))
+    until(lambda: ben.call(api.GetCircle(circle)).deputy)
+    continued = ben.call(api.Continue(circle)).id
+    (again,) = ben.call(api.ListPolls(circle=continued))
+    ben.call(api.ChangePoll(again.id, title="A bench"))
+    assert poll(ben, again.id).seen_correction is None
+
+
 def test_a_continuation_keeps_answers_but_not_balances(trio: Trio) -> None:
     ana, old, new = trio
     first = found_circle(ana, old, is_private=True)

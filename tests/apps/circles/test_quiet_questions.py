@@ -10,11 +10,14 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, rules
 from lichen.apps.circles.content import PollMessages, SignedAnswer, Vote
+from lichen.apps.circles.currencies import with_unit
 from lichen.apps.circles.input import parse_amount, parse_new_poll
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls.host_answers import decide_result
 from lichen.sdk import ApiError, FeedId
 from lichen.sdk.testing import RunningPeer, peers
+from lichen.sdk.web import segment_of
+from lichen.words import words_for
 
 NOW_MS = 1_900_000_000_000
 
@@ -58,11 +61,10 @@ def test_an_answered_question_stops_waiting_and_a_finished_one_leaves_after_a_we
         path = circle_path(circle)
         key = ask(ana, circle, "proposal", title="Bench", until="30d")
         answer(ana, key, 0)
-        assert buttons_on(ana, path) == {"Bench": 3}  # for a second tap without JavaScript
-        skip_days(10)
         assert "Waiting for you" not in text_of(ana.get(path))
         assert re.search("Open questions Bench 1 of 1 answered", text_of(ana.get(path)))
 
+        skip_days(10)
         ana.call(api.ClosePoll(key, anyway=True))
         skip_days(6.9)
         assert "Closed questions Bench Passed" in text_of(ana.get(path))
@@ -70,6 +72,69 @@ def test_an_answered_question_stops_waiting_and_a_finished_one_leaves_after_a_we
         assert poll_path(key) not in ana.get(path).text
         assert "Bench" in text_of(ana.get(f"{path}/questions?list=closed"))
         assert "Bench" in ana.get(f"{path}.json").text
+
+
+def test_only_a_row_of_several_taps_stays_and_leads_back_home() -> None:
+    with peers(1) as (ana,):
+        circle = found_circle(ana, is_private=True)
+        path = circle_path(circle)
+        vote = ask(ana, circle, "choice", "Red", "Blue", title="Paint")
+        assert 'name="back"' not in ana.get(path).text.partition("Paint")[0].rpartition("<form")[2]
+        ana.post(poll_path(vote), {"tap": "", "choice": "1"})
+        assert re.search('value="1"\\s+aria-pressed="true"', ana.get(poll_path(vote)).text)
+
+        answer(ana, ask(ana, circle, "sign-up", "Cake", "Tea", title="Party"), 0)
+        assert buttons_on(ana, path) == {"Party": 2}
+        assert f'name="back" value="{path}#row-' in ana.get(path).text
+        assert "Paint" not in text_of(ana.get("/"))
+
+
+def test_a_closed_proposal_says_its_result_once() -> None:
+    with peers(1) as (ana,):
+        key = ask(ana, found_circle(ana, is_private=True), "proposal")
+        answer(ana, key, 0)
+        ana.call(api.ClosePoll(key, anyway=True))
+        assert text_of(ana.get(poll_path(key))).count("Passed") == 1
+
+
+def test_a_new_pledge_says_that_nothing_is_pledged() -> None:
+    with peers(1) as (ana,):
+        key = ask(ana, found_circle(ana, is_private=True), "pledge", "£120")
+        assert "Nothing is pledged towards £120 yet." in text_of(ana.get(poll_path(key)))
+        answer(ana, key, 0, amount="20.50")
+        assert "Another £99.50 would reach £120." in text_of(ana.get(poll_path(key)))
+
+
+@pytest.mark.parametrize(
+    ("language", "unit", "written"),
+    [
+        ("en", "£", "£120"),
+        ("en", "R$", "R$120"),
+        ("en", "EUR", "120 EUR"),
+        ("en", "hours", "120 hours"),
+        ("de", "€", "120 €"),
+        ("fr", "£", "120 £"),
+        ("pt", "R$", "R$\N{NO-BREAK SPACE}120"),
+        ("ar", "$", "120 $"),
+    ],
+)
+def test_a_currency_sign_goes_where_the_language_puts_it(
+    language: str, unit: str, written: str
+) -> None:
+    assert with_unit("120", unit, words_for(language)) == written
+
+
+def test_commas_and_colons_are_those_of_the_language(trio: list[RunningPeer]) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy, is_private=True)
+    key = ask(ana, circle, "proposal")
+    answer(ana, key, 0)
+    ana._browser.addheaders = [("Accept-Language", "ar")]
+    arabic = ana.get(poll_path(key)).text
+    assert re.search("</bdi>\N{ARABIC COMMA} <bdi>", arabic)
+    ana._browser.addheaders = [("Accept-Language", "fr")]
+    form = ana.get(f"/questions/new?circle={segment_of(circle)}&kind=date")
+    assert "Fuseau horaire\N{NO-BREAK SPACE}: " in form.text
 
 
 def test_a_close_is_told_under_details_and_nobody_is_said_to_have_closed() -> None:

@@ -36,6 +36,7 @@ NUMBER_MAX: Final = 10**13
 """The largest step, amount or reported total; a sum of 200 is still exact in JavaScript."""
 PARTS: Final = 100
 """With a unit, steps, amounts and totals are whole numbers of hundredths."""
+REPEATS_FIELD: Final = "repeats"
 MARK_CHARACTERS: Final = 20
 """The characters of an answer's id that a close lists: 120 bits."""
 YEARS: Final = range(1971, 3000)
@@ -100,6 +101,12 @@ class Poll(Hidden, frozen=True, kw_only=True):
     def asker(self) -> FeedId:
         """Return the author."""
         return self.statement.author
+
+    @property
+    def repeats(self) -> MsgId | None:
+        """Return the poll of a continued circle that this one claims to ask again."""
+        named = self.statement.content.get(REPEATS_FIELD)
+        return named if is_msg_id(named) else None
 
     @property
     def text(self) -> Text:

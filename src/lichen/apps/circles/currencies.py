@@ -1,4 +1,4 @@
-"""Recognises the currency that somebody types before or after the amount of a pledge.
+"""Recognises the currency that somebody types beside the amount of a pledge, and writes it there.
 
 The unit of a pledge is free text, and nothing is ever converted. So it only matters whether a text
 is money at all, and whether two spellings can mean the same money.
@@ -6,6 +6,8 @@ is money at all, and whether two spellings can mean the same money.
 
 import re
 import unicodedata
+
+from lichen.words import Words
 
 _SPELLINGS = (
     ("EUR", "€ euro euros يورو"),
@@ -41,10 +43,26 @@ def spellings_of(unit: str) -> set[str]:
     return spellings
 
 
+def with_unit(number: str, unit: str, words: Words) -> str:
+    """Return a number with its unit. A currency sign goes where the reader's language puts it."""
+    from babel import Locale  # noqa: PLC0415 (slow to import)
+
+    shown_unit = words.isolate(unit)
+    if _is_sign(unit):
+        language = Locale.parse(words.tag.partition("-")[0])
+        before, sign, space = language.currency_formats["standard"].prefix[0].partition("¤")
+        if sign:
+            return f"{before}{shown_unit}{space}{number}"
+    return f"{number} {shown_unit}"
+
+
+def _is_sign(word: str) -> bool:
+    has_sign = any(unicodedata.category(character) == "Sc" for character in word)
+    return has_sign and len(word) <= _SIGN_LETTERS_MAX + 1
+
+
 def _is_currency(word: str) -> bool:
-    if any(unicodedata.category(character) == "Sc" for character in word):
-        return len(word) <= _SIGN_LETTERS_MAX + 1
-    if spellings_of(word):
+    if _is_sign(word) or spellings_of(word):
         return True
     # In lower case, many codes are ordinary words, such as "all" and "cup".
     if not re.fullmatch("[A-Z]{3}", word):

@@ -123,7 +123,7 @@ def encode_csv(
             texts += [""] * 4
         else:
             totals = wording.totals(poll, [each.total for each in poll.options])
-            texts += [poll.title, _verdict(poll), poll.state, totals]
+            texts += [(poll.seen_correction or poll).title, _verdict(poll), poll.state, totals]
         texts += [to_uri(row.message), to_uri(row.author), " ".join(map(to_uri, row.people))]
         yield separator.join([f"{at:%Y-%m-%d %H:%M}", *map(encode_cell, texts)]) + "\r\n"
 

@@ -32,7 +32,7 @@ from lichen.words import N_
 HEAD_START_MS = 3 * DAY_MS
 """How much earlier a copy ends than the poll above it."""
 JUST_ANSWERED_MS = 15 * 60_000
-"""How long a poll's row keeps its place on Home after an answer, to take further taps."""
+"""How long the row of dates or slots keeps its place on Home after an answer."""
 LISTS = ("all", "waiting", "promises", "open", "closed", "board")
 CURRENT_LISTS = ("waiting", "promises", "open")
 """The lists that never have an old poll."""
@@ -266,10 +266,12 @@ def own_answer(tally: Tally, own: FeedId, guest: str = "") -> SignedAnswer | Non
 
 
 def is_just_answered(peer: Peer, tally: Tally, now_ms: float) -> bool:
-    """Return whether an undecided poll waited for the owner's answer until a moment ago."""
+    """Return whether the owner may still be tapping the dates or slots of an undecided poll."""
     poll = tally.poll
-    if poll.kind.traits.is_on_board or not (poll.circle or poll.statement.readers):
-        return False  # these wait for nobody
+    if not poll.kind.traits.takes_several:
+        return False
+    if not (poll.circle or poll.statement.readers):
+        return False  # it waits for nobody
     if tally.withdrawal or tally.verdict:
         return False
     answer = own_answer(tally, peer.id)

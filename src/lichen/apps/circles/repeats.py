@@ -11,10 +11,7 @@ from lichen.apps.circles.content import POLL, Poll, parse_poll
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.slot_names import signed_labels
 from lichen.feed.message import MsgId
-from lichen.feed.refs import is_msg_id
 from lichen.feed.statements import Statement
-
-FIELD = "repeats"
 
 
 class Heading(NamedTuple):
@@ -29,7 +26,7 @@ class Heading(NamedTuple):
 def read_headings(_circle: str, statements: Sequence[Statement]) -> list[Heading]:
     """Return the headings of the polls among some messages."""
     polls = filter(None, (parse_poll(each) for each in statements if each.type == POLL))
-    return [Heading(each.key, _named(each), each.title, _shifts_ms(each)) for each in polls]
+    return [Heading(each.key, each.repeats, each.title, _shifts_ms(each)) for each in polls]
 
 
 def similar(tally: Tally, headings: Iterable[Heading]) -> Iterator[MsgId]:
@@ -50,12 +47,7 @@ def _shifts_ms(poll: Poll) -> tuple[int, int]:
 
 def original_key(tally: Tally) -> MsgId | None:
     """Return the poll that a poll claims to repeat."""
-    return _named(tally.versions.get(tally.first_key, tally.poll))
-
-
-def _named(poll: Poll) -> MsgId | None:
-    named = poll.statement.content.get(FIELD)
-    return named if is_msg_id(named) else None
+    return tally.versions.get(tally.first_key, tally.poll).repeats
 
 
 def repetition(old: Tally, others: Iterable[Tally]) -> Tally | None:

@@ -148,7 +148,7 @@ class Tally(Hidden, frozen=True, kw_only=True):
 
     @property
     def title(self) -> str:
-        """Return the latest title."""
+        """Return the latest title, to edit or repeat. People see that of ``shown_text``."""
         return (self.correction or self.poll).title
 
     @property
@@ -175,17 +175,37 @@ class Tally(Hidden, frozen=True, kw_only=True):
         # Answers in other circles, or ones that have not arrived, may be to the original.
         if self.poll.origin or self.poll.counts_people or not self.state.has_all_answers:
             return False
+        # So may those that members can still keep from the circle that this one continues.
+        if self.poll.repeats:
+            return False
 
         def has_seen(answer: SignedAnswer) -> bool:
             seen = self.texts.get(answer.saw) if answer.saw else None
             return seen is not None and seen.reads_like(correction)
 
-        answers = (*self.count.answers, *self.latest.answers)
+        answers = (*self.count.answers, *self.latest.answers, *self._answers_that_may_return())
         # The asker can still correct a poll that the steward has closed. That must not reword it.
         if self.state != OPEN and not any(map(has_seen, self.count.answers)):
             return False
-        corrector = correction.statement.author
-        return all(answer.author == corrector or has_seen(answer) for answer in answers)
+        corrector = self._newest_key(correction.statement.author)
+        return all(self._newest_key(each.author) == corrector or has_seen(each) for each in answers)
+
+    def _answers_that_may_return(self) -> list[SignedAnswer]:
+        """Return the latest answers of present and former members, unless a later key has answered.
+
+        A former member's answer counts again if its author comes back, or keeps it with a new key.
+        """
+        circle = self.circle
+        if circle is None:
+            return []
+        given = [each for each in self.messages.answers if not self.is_omitted(each)]
+        authors = {each.author for each in given if each.author in circle.ever_members}
+        superseded = {old for author in authors for old in circle.earlier_keys(author)}
+        authors -= superseded
+        return latest_answers(each for each in given if each.author in authors)
+
+    def _newest_key(self, feed: FeedId) -> FeedId:
+        return self.circle.newest_key(feed) if self.circle else feed
 
     @property
     def correction_key(self) -> MsgId | None:

@@ -6,6 +6,7 @@ from typing import assert_never
 from lichen.apps.circles import api, board, rules
 from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import PARTS
+from lichen.apps.circles.currencies import with_unit
 from lichen.apps.circles.dates import zone_of
 from lichen.apps.circles.kind_texts import KindTexts, texts_of
 from lichen.apps.circles.kinds import Kind
@@ -147,7 +148,8 @@ class Wording:
 
     def people(self, feeds: Sequence[FeedId]) -> str:
         """Return the names of some people, and the number of the rest."""
-        names = ", ".join(self._words.isolate(self._name(feed)) for feed in feeds[:NAMES_MAX])
+        words = self._words
+        names = words.comma.join(words.isolate(self._name(feed)) for feed in feeds[:NAMES_MAX])
         more = len(feeds) - NAMES_MAX
         return self._say(N_("{names} and {n} more", names=names, n=more)) if more > 0 else names
 
@@ -207,8 +209,12 @@ class Wording:
     def amount(self, poll: api.PollSummary, number: int) -> str:
         """Return a step or a total of a pledge, with its unit."""
         if poll.unit:
-            return f"{self.number(poll, number)} {self._words.isolate(poll.unit)}"
+            return self.with_unit(poll, self.number(poll, number))
         return self._say(N_many("{n} person", "{n} people", number))
+
+    def with_unit(self, poll: api.PollSummary, number: str) -> str:
+        """Return a written number, or a placeholder for one, with the unit of a pledge."""
+        return with_unit(number, poll.unit, self._words)
 
     def option(self, poll: api.PollSummary, index: int) -> str:
         """Return the label of an option."""
@@ -307,7 +313,7 @@ class Wording:
     def totals(self, poll: api.PollSummary, totals: Sequence[int]) -> str:
         """Return reported totals, each with its option. Vetoes are named only if there are any."""
         return "; ".join(
-            f"{self.option(poll, index)}: {self.number(poll, total)}"
+            f"{self.option(poll, index)}{self._words.colon}{self.number(poll, total)}"
             for index, total in enumerate(totals[: len(poll.options)])
             if total or not (poll.kind.traits.has_pass_rule and index == rules.VETO)
         )
@@ -469,6 +475,8 @@ class Wording:
                 amount=more,
                 step=step,
             )
+        if poll.unit and not poll.options[need.step].total:
+            return N_("Nothing is pledged towards {step} yet.", step=step)
         if poll.unit:
             return N_("Another {amount} would reach {step}.", amount=more, step=step)
         return N_many(

@@ -121,7 +121,7 @@ def _open_questions(
 
 
 def _matter(tally: Tally) -> api.Matter:
-    return api.Matter(tally.poll.key, tally.title)
+    return api.Matter(tally.poll.key, tally.shown_text.title)
 
 
 def _posts_of(peer: Peer, keys: Collection[FeedId], group: str) -> list[Opened]:

@@ -36,7 +36,7 @@ async def preview(peer: Peer, request: api.PreviewReplacement) -> api.Replacemen
         is_excluded=old in circle.removals.excluded,
         was_removed=await asyncio.to_thread(_was_removed, peer, circle, old),
         leaves_balance=circle.continues is not None and circle.group is not None,
-        overdue=[each.text.title for each in await _overdue(peer, circle, old)],
+        overdue=[each.shown_text.title for each in await _overdue(peer, circle, old)],
     )
 
 
@@ -66,7 +66,7 @@ async def hesitations(peer: Peer, circle: Circle, old: FeedId) -> list[Phrase]:
 
 
 def _hesitation(peer: Peer, tally: Tally) -> Phrase:
-    title = tally.text.title
+    title = tally.shown_text.title
     if is_worth_extending(tally.poll, now_ms()) and absences.missing(peer, tally, now_ms()):
         return N_("“{title}” is overdue, and answers are missing. Extend it first.", title=title)
     return N_("“{title}” is overdue, and answers to it may still be on their way.", title=title)

@@ -200,4 +200,4 @@ def _describe(visit: Visit, repeat: keep.Repeat) -> str:
         chosen = " · ".join(
             say.pledge_parts(poll, vote.amount if poll.unit else None, vote.choices)
         )
-    return f"{title}: {chosen or visit.words.gettext('None of these')}"
+    return title + visit.words.colon + (chosen or visit.words.gettext("None of these"))

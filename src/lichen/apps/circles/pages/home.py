@@ -33,7 +33,7 @@ QUIET_MAX = 3
 
 
 class Listed(NamedTuple):
-    """A poll that waits for the owner, or did so a moment ago."""
+    """A poll that waits for the owner, or whose dates or slots may get further taps."""
 
     tally: Tally
     is_waiting: bool

@@ -123,7 +123,8 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         people += cause.named
     page = await shown(visit, "poll", data, people, 400 if error else 200)
     deciding_hosts = await asyncio.to_thread(deciding_shares, peer, tally, details)
-    return replace(page, template_only={"deciding_hosts": deciding_hosts})
+    extra = {"deciding_hosts": deciding_hosts, "unanswered": _without_row(tally, details)}
+    return replace(page, template_only=extra)
 
 
 async def act(visit: Visit) -> Answer:
@@ -189,6 +190,16 @@ async def show_close(visit: Visit) -> Answer:
         "is_extendable": is_worth_extending(tally.poll, visit.now * 1000),
     }
     return await shown(visit, "close", data, [feed for each in doubts for feed in each.people])
+
+
+def _without_row(tally: Tally, details: api.PollDetails) -> list[FeedId]:
+    """Return who has not answered, except those who are listed with an earlier key's answer."""
+    circle = tally.circle
+    if circle is None:
+        return details.unanswered
+    old_keys = (row.author for row in details.answers if row.author in circle.replaced)
+    successors = {circle.newest_key(feed) for feed in old_keys}
+    return [feed for feed in details.unanswered if feed not in successors]
 
 
 def _version_at(visit: Visit, tally: Tally) -> Poll:

@@ -17,7 +17,6 @@ from lichen.apps.circles import (
     pledges,
     proposals,
     queries,
-    repeats,
     rota,
     rules,
     versions,
@@ -324,7 +323,7 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
     if circle.continues is not None:
         await folded(peer)
         if original := await asyncio.to_thread(moves.repeated_by, peer, poll, circle, now_ms()):
-            said[repeats.FIELD] = original
+            said[content.REPEATS_FIELD] = original
     stored = await peer.circles.publish(said, circle)
     return api.Done(stored.key, [stored.key])
 

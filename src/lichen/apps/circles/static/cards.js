@@ -139,6 +139,13 @@ function fieldsOf(card, button) {
   return fields;
 }
 
+// Returns a typed amount with its unit, or nothing if the card takes no amount.
+function amountOf(card, typed) {
+  const field = card.querySelector(".poll-amount");
+  if (!field) return "";
+  return typed.includes(field.dataset.unit) ? typed : field.dataset.pattern.replace("{n}", () => typed);
+}
+
 function tap(card, button) {
   const fields = fieldsOf(card, button);
   const row = selectorOf(button);
@@ -146,8 +153,8 @@ function tap(card, button) {
   const last = own.filter((item) => !isStopped(item)).at(-1);
   if (JSON.stringify(last?.fields) === JSON.stringify(fields)) return;
   const option = textOf(button.querySelector(".poll-label > bdi") ?? button.querySelector(".poll-label"));
-  const unit = textOf(card.querySelector(".poll-amount bdi"));
-  const choice = unit ? `${fields.amount} ${unit} · ${option}` : option;
+  const amount = amountOf(card, fields.amount);
+  const choice = amount ? `${amount} · ${option}` : option;
   const label = "drop" in fields ? texts.withdraws.replace("{choice}", () => choice) : choice;
   const title = card.querySelector(".poll-rows").getAttribute("aria-label");
   const isAlone = !button.matches(".several");
@@ -178,8 +185,9 @@ async function showAnswer(card, { item, result, reason, page }) {
   if (isSeen) complain(card, textOf(page.querySelector(".poll-fault")) || reason);
   if (result !== "done") return;
   const status = textOf(card.querySelector(".poll-status"));
-  const saved = "drop" in item.fields ? texts.withdrawn : card.dataset.saved;
-  card.querySelector(".poll-foot > [aria-live=polite]").textContent = `${saved}: ${item.choice}. ${status}`;
+  const label = "drop" in item.fields ? texts.withdrawn : card.dataset.saved;
+  const saved = `${label}${card.dataset.colon}${item.choice}`;
+  card.querySelector(".poll-foot > [aria-live=polite]").textContent = `${saved}. ${status}`;
 }
 
 document.addEventListener("submit", (event) => {
