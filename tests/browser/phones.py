@@ -126,6 +126,9 @@ class Phone:
         for index in rows:
             row = self.card(title).locator(".poll-row").nth(index)
             (self.tap if self._window.has_scripts else self.follow)(row)
+            # Without scripts, a row that one tap answers leads to the question's page.
+            if "/questions/" in self.page.url:
+                row = self.main.locator(".poll-row").nth(index)
             expect(row).to_have_attribute("aria-pressed", "true")
 
     def sees(self, *texts: str) -> None:

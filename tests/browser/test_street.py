@@ -259,7 +259,7 @@ class Street:
         expect(dee.card(LADDER).locator(".poll-count")).to_have_text(["3", "1", "0"])
         expect(dee.main).not_to_contain_text("group", ignore_case=True)
         dee.audit()
-        ben.follow(LADDER, "Discussion")
+        ben.follow("Discussion")
         ben.fill("Your text", "I can fetch it.")
         ben.follow("Send encrypted")
         dee.sees("I can fetch it.")

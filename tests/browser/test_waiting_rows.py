@@ -58,9 +58,8 @@ def test_a_row_takes_taps_and_stays_in_place(
     expect(saved).to_contain_text("Saved: £3")
 
 
-@pytest.mark.parametrize("is_home", [False, True])
 def test_a_row_of_one_tap_stays_until_the_next_load(
-    open_window: OpenWindow, make_web_peer: MakeWebPeer, is_home: bool
+    open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
     peer = make_web_peer()
     circle = peer.call("circles.create", {"name": "Lane", "private": True})["id"]
@@ -68,7 +67,7 @@ def test_a_row_of_one_tap_stays_until_the_next_load(
     peer.call("polls.ask", asked)
     window = open_window(peer)
     page = window.page
-    path = "/" if is_home else f"/circles/{segment_of(circle)}"
+    path = f"/circles/{segment_of(circle)}"
     window.go(path)
     row = page.locator(".poll-card", has_text="Paint")
     blue = row.get_by_role("button", name="Blue")
@@ -76,8 +75,7 @@ def test_a_row_of_one_tap_stays_until_the_next_load(
     box = row.bounding_box()
     blue.click()
     expect(blue).to_have_attribute("aria-pressed", "true")
-    if not is_home:
-        expect(page.get_by_role("heading", name="Waiting for you")).to_have_count(0)
+    expect(page.get_by_role("heading", name="Waiting for you")).to_have_count(0)
     assert row.bounding_box() == pytest.approx(box, abs=1)
     blue.blur()  # a part with the focus is not renewed
     peer.call("polls.ask", {**asked, "title": "Later"})

@@ -52,7 +52,7 @@ def test_a_pledge_is_reached_without_its_asker_and_then_met(trio: Trio) -> None:
         for peer in ben, cy:
             assert (poll(peer, key).is_reached, poll(peer, key).verdict) == (True, None)
             assert pledge_news(peer) == [(REACHED, True)]
-        for path in poll_path(key), circle_path(circle), "/questions", "/":
+        for path in poll_path(key), circle_path(circle), "/questions":
             assert ENOUGH in text_of(ben.get(path))
         assert 'name="drop"' not in ben.get(poll_path(key)).text, "a stray tap must not withdraw"
         for words in ("list",), ("show", key):

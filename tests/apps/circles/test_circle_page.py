@@ -34,7 +34,8 @@ def test_a_private_circle_from_its_name_to_its_first_question(trio: Trio) -> Non
     answer(ben, second, "agree")
     html = ben.get(f"/thread/{segment_of(key)}").text
     assert 'id="circle"' in html
-    assert html.index(f"row-{segment_of(second)}") < html.index(f"row-{segment_of(first)}")
+    assert html.index(f"row-{segment_of(first)}") < html.index("Open questions")
+    assert html.index("Open questions") < html.index(f'data-row-of="{segment_of(second)}"')
 
     member = f"/members/{segment_of(ben.id)}"
     for each in ("", "/minutes", "/settings", "/invite", "/pin", member, f"{member}/removal"):

@@ -47,10 +47,11 @@ def test_home_starts_with_what_is_next_and_its_twin_does_not(trio: list[RunningP
     assert "Your shift" not in left
 
 
-def test_an_answered_card_keeps_its_place_for_a_while(skip_days: Callable[[float], None]) -> None:
+def test_answered_dates_keep_their_place_for_a_while(skip_days: Callable[[float], None]) -> None:
     with peers(1) as (ana,):
         circle = found_circle(ana, is_private=True)
-        keys = [ask(ana, circle, "proposal", title=title) for title in "ABCDEFG"]
+        days = "2071-01-01", "2071-01-02"
+        keys = [ask(ana, circle, "date", *days, title=title) for title in "ABCDEFG"]
         assert cards_of(ana) == [*"ABCDE"]
         assert "2 more questions" in text_of(ana.get("/"))
         answer(ana, keys[1], 0)

@@ -266,12 +266,10 @@ def own_answer(tally: Tally, own: FeedId, guest: str = "") -> SignedAnswer | Non
 
 
 def is_just_answered(peer: Peer, tally: Tally, now_ms: float) -> bool:
-    """Return whether the owner may still be tapping the dates or slots of an undecided poll."""
+    """Return whether an undecided poll waited for the owner's answer until a moment ago."""
     poll = tally.poll
-    if not poll.kind.traits.takes_several:
-        return False
-    if not (poll.circle or poll.statement.readers):
-        return False  # it waits for nobody
+    if poll.kind.traits.is_on_board or not (poll.circle or poll.statement.readers):
+        return False  # these wait for nobody
     if tally.withdrawal or tally.verdict:
         return False
     answer = own_answer(tally, peer.id)

@@ -54,13 +54,13 @@ class Polls(msgspec.Struct, frozen=True):
     just_finished: list[api.PollSummary]
     """The closed polls that the page shows. Only its JSON form has ``closed``."""
     just_answered: list[MsgId]
-    """The open polls that keep their place among the waiting ones, to take further taps."""
+    """The open polls that keep their place among the waiting ones if they take further taps."""
 
     def cards(self, *, are_waiting: bool) -> list[Card]:
         """Return the open cards under "Waiting for you", or the others."""
 
         def is_waiting(card: Card) -> bool:
-            takes_taps = card.poll.id in self.just_answered and bool(card.row_buttons())
+            takes_taps = card.poll.id in self.just_answered and card.takes_further_taps
             return card.poll.is_waiting or takes_taps
 
         return [card for card in self.open_cards if is_waiting(card) == are_waiting]

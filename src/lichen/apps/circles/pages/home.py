@@ -33,7 +33,7 @@ QUIET_MAX = 3
 
 
 class Listed(NamedTuple):
-    """A poll that waits for the owner, or whose dates or slots may get further taps."""
+    """A poll that waits for the owner, or did so a moment ago."""
 
     tally: Tally
     is_waiting: bool
@@ -77,6 +77,7 @@ async def show_part(visit: Visit) -> Shown | None:
     quiet = [] if sections else await asyncio.to_thread(_quiet, peer, by_activity)
     linked = [each.id for each in pending], [each.id for each in (*quiet, *removed)]
     places = [*(each.id for each in shown), None]
+    # These include the polls just answered, so that Home does not announce an own answer as news.
     keys = [each.tally.first_key for key in places for each in listed.get(key, ())]
     agendas = [each.agenda.news for each in sections if each.agenda is not None]
     missing = [[*card.missing, *card.unheard] for each in sections for card in each.cards]
@@ -171,6 +172,6 @@ def _section(
     return Section(
         circle=circle_summary(peer, circle) if circle else None,
         agenda=agenda,
-        cards=[card for card in cards if card.poll.is_waiting or card.row_buttons()],
+        cards=[card for card in cards if card.poll.is_waiting or card.takes_further_taps],
         more=len(cut),
     )

@@ -128,6 +128,11 @@ class Card(Hidden, frozen=True, kw_only=True):
         has_dates = self.own is not None and bool(self.own.choices or self.own.maybe)
         return has_dates and self.note is not None and self.note.code == "new-dates"
 
+    @property
+    def takes_further_taps(self) -> bool:
+        """Return whether one answer can take several taps in the poll's row on Home."""
+        return self.poll.kind.traits.takes_several and bool(self.row_buttons())
+
     def row_buttons(self, kept: Collection[int] = ()) -> Sequence[Row]:
         """Return the options to tap in the poll's row on Home, or those on the screen already.
 
