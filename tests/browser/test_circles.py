@@ -90,7 +90,8 @@ def pledge(ana: Phone, ben: Phone, cy: Phone) -> None:
         each.sees("Met at 3 people")
     ana.audit()
     deliver(ana.peer, ben.peer, cy.peer)
-    ben.follow("Clear the stream", "I have done my part")
+    ben.page.reload()  # without scripts, his answer has led to the pledge itself
+    ben.follow("I have done my part")
     expect(answer_of(ana, "Ben")).to_contain_text("Done")
 
 
