@@ -32,7 +32,7 @@ from lichen.words import N_
 HEAD_START_MS = 3 * DAY_MS
 """How much earlier a copy ends than the poll above it."""
 JUST_ANSWERED_MS = 15 * 60_000
-"""How long a poll's row keeps its place on Home after an answer, to take further taps."""
+"""How long the row of dates or slots keeps its place on Home after an answer."""
 LISTS = ("all", "waiting", "promises", "open", "closed", "board")
 CURRENT_LISTS = ("waiting", "promises", "open")
 """The lists that never have an old poll."""
