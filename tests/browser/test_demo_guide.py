@@ -34,6 +34,8 @@ def test_the_steps_do_what_the_page_says(browser: Browser, tmp_path: Path) -> No
         save_picture("map-and-phone", on_devices(browser, laptop, phone), tmp_path)
         reader.follow("Back to the map", "Public posts", "Repositories")
         expect(reader.main).to_contain_text("sundial")
+        reader.follow("Circles")
+        expect(reader.main).to_contain_text("The valley")
         assert "Usnea (demo)" in terminals.run(commands)
         terminals.stop_peer()
 
@@ -64,7 +66,7 @@ def visit_the_street(reader: Reader) -> bytes:
     reader.take_picture("demo-home")
     date.click()
     expect(date).to_have_attribute("aria-pressed", "true")
-    reader.follow("Who can when?")
+    reader.follow("Picnic in the rain")
     expect(reader.main.get_by_role("radio", name="Yes").nth(1)).to_be_checked()
     reader.page.set_viewport_size(PHONE)
     reader.follow("Home", "Ask", "Home", "Chat")
@@ -75,4 +77,8 @@ def visit_the_street(reader: Reader) -> bytes:
     reader.main.get_by_label("Your text").fill("Hello from number 12.")
     reader.page.keyboard.press("Enter")
     expect(messages).to_contain_text("This is a scripted answer.")
+    assert reader.steps.labels.pop(0) == "+"
+    reader.main.get_by_role("button", name="More to send").click()
+    reader.follow("Split a bill")
+    expect(reader.main.get_by_label("Amount", exact=True)).to_be_visible()
     return picture

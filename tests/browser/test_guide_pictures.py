@@ -139,9 +139,6 @@ def test_the_pages_show_the_life_of_a_street(
 
     steward = open_window(street.peers["Maren"], viewport=LAPTOP)
     turn_public_network_off(steward)
-    while steward.page.locator("#tip").count():
-        with steward.page.expect_navigation():
-            steward.page.get_by_role("button", name="Later").click()
     page = steward.page
     page.set_viewport_size({**PHONE, "height": 660})
     page.locator("#circle-chat > a").click()

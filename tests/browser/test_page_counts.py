@@ -31,26 +31,26 @@ class Counts(NamedTuple):
 SLACK = Counts(words=10, controls=1, notices=0)
 """How far a page may be below its ceiling."""
 EVERYDAY_CEILINGS = {
-    "founder's Home": Counts(words=240, controls=36, notices=3),
-    "neighbour's Home": Counts(words=170, controls=30, notices=1),
-    "chat": Counts(words=310, controls=73, notices=0),
+    "founder's Home": Counts(words=121, controls=25, notices=1),
+    "neighbour's Home": Counts(words=105, controls=22, notices=0),
+    "chat": Counts(words=301, controls=72, notices=0),
     "Chats": Counts(words=17, controls=5, notices=0),
     "People": Counts(words=31, controls=10, notices=0),
-    "Me": Counts(words=58, controls=12, notices=0),
-    "Settings": Counts(words=409, controls=42, notices=1),
-    "join": Counts(words=114, controls=6, notices=1),
-    "open question": Counts(words=78, controls=11, notices=0),
-    "finished question": Counts(words=86, controls=13, notices=1),
+    "Me": Counts(words=40, controls=8, notices=0),
+    "Settings": Counts(words=31, controls=12, notices=0),
+    "join": Counts(words=43, controls=5, notices=0),
+    "open question": Counts(words=72, controls=12, notices=0),
+    "finished question": Counts(words=70, controls=13, notices=1),
     "offer": Counts(words=11, controls=4, notices=0),
     "ask a question": Counts(words=14, controls=6, notices=0),
 }
 RARE_CEILINGS = {
-    "after a restore": Counts(words=457, controls=5, notices=2),
-    "Anywhere": Counts(words=332, controls=7, notices=1),
-    "moving away": Counts(words=191, controls=4, notices=0),
+    "after a restore": Counts(words=83, controls=6, notices=0),
+    "Anywhere": Counts(words=56, controls=3, notices=0),
+    "moving away": Counts(words=89, controls=5, notices=0),
     "welcome": Counts(words=25, controls=5, notices=0),
 }
-CHECKLIST_CEILING = Counts(words=60, controls=9, notices=0)
+CHECKLIST_CEILING = Counts(words=76, controls=7, notices=0)
 
 
 @pytest.fixture(scope="module")

@@ -142,7 +142,8 @@ def phone_like_spans(text: str) -> Iterator[tuple[int, int]]:
         all_parts = _PARTS.finditer(plain, *run.span())
         for _, group in groupby(all_parts, lambda part: not _TIME_OR_FULL_DATE.fullmatch(part[0])):
             parts = [*group]
-            start, end = parts[0].start(), parts[-1].end()
+            start = parts[0].start()
+            end = parts[-1].end()
             typed = plain[start:end]
             digit_count = sum(map(str.isdigit, typed))
             if digit_count < DIGITS_MIN or all(_NO_PART.fullmatch(part[0]) for part in parts):

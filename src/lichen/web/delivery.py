@@ -95,11 +95,14 @@ class DeliveryTexts:
     def _public_state(self, sequence: int) -> JsonValue:
         words = self._words
         if self._peer.copies(sequence):
-            state, text = "on-its-way", words.gettext("Sent")
+            state = "on-its-way"
+            text = words.gettext("Sent")
         elif self._broadcast.sends_public or self._peer.host:
-            state, text = "waiting", words.gettext("Not confirmed")
+            state = "waiting"
+            text = words.gettext("Not confirmed")
         else:
-            state, text = "waiting", words.gettext("Waiting")
+            state = "waiting"
+            text = words.gettext("Waiting")
         return {"state": state, "text": text, "title": self.copies(sequence), "mayChange": True}
 
     def _by_person(self, delivery: Delivery, key: MsgId) -> Delivery | None:
