@@ -142,7 +142,7 @@ def test_the_pages_show_the_life_of_a_street(
     page = steward.page
     page.set_viewport_size({**PHONE, "height": 660})
     page.locator("#circle-chat > a").click()
-    poll = page.locator(".poll-card", has_text="Street party").locator("..")
+    poll = page.locator(".chat-bubble", has_text="Street party")
     save_picture("date-poll", picture_of(poll), tmp_path)
     steward.go(f"/circles/{segment_of(street.circle['id'])}/poster")
     page.get_by_role("button", name="Make a poster", exact=True).click()

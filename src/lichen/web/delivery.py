@@ -96,7 +96,7 @@ class DeliveryTexts:
         words = self._words
         if self._peer.copies(sequence):
             state = "on-its-way"
-            text = words.gettext("Sent")
+            text = words.pgettext("one message", "Sent")
         elif self._broadcast.sends_public or self._peer.host:
             state = "waiting"
             text = words.gettext("Not confirmed")
@@ -143,7 +143,7 @@ class DeliveryTexts:
             (words.gettext("{people} may already have it."), delivery.pending),
         )
         title = " ".join(each.format(people=self._list(who)) for each, who in sentences if who)
-        return words.gettext("Sent"), title
+        return words.pgettext("one message", "Sent"), title
 
     def _describe(self, delivery: Delivery, sequence: int) -> tuple[str, str]:
         words = self._words
@@ -164,12 +164,12 @@ class DeliveryTexts:
             )
         if not reached:
             title = words.gettext("Another computer has it. {people} may already have it.")
-            return words.gettext("Sent"), title.format(people=self._list(pending))
+            return words.pgettext("one message", "Sent"), title.format(people=self._list(pending))
         title = words.gettext("Delivered to {people}.").format(people=self._list(reached))
         if not pending:
             return words.gettext("Delivered"), title
         rest = words.gettext("{people} may already have it.").format(people=self._list(pending))
-        return words.gettext("Sent"), f"{title} {rest}"
+        return words.pgettext("one message", "Sent"), f"{title} {rest}"
 
     def route_warning(self, readers: Collection[FeedId], is_group: bool = False) -> JsonValue:
         """Return ``text`` on the readers who may not get a message, or None if there are none.
