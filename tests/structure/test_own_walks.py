@@ -13,11 +13,13 @@ REASONS = {
     "it explains a count or times a close, which go by one circle's minutes": [
         "apps/circles/departures.py",
         "apps/circles/dropouts.py",
+        "apps/circles/pages/poll.py",
         "apps/circles/polls/absences.py",
         "apps/circles/polls/moves.py",
         "apps/circles/polls/news.py",
         "apps/circles/polls/notes.py",
         "apps/circles/polls/results.py",
+        "apps/circles/rules.py",
         "apps/gatherings/cancelling.py",
         "apps/market/accounts/queries.py",
     ],
