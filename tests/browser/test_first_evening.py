@@ -78,6 +78,7 @@ def test_a_phone_joins_and_comes_along(browser: Browser, tmp_path: Path, stack: 
     press(bea, "Go to the new address", "Continue as")
     assert bea.url.startswith(f"{public}/circles/")
     assert "Pebble" in bea.goto(public).security_details()["issuer"]
+    press(bea, QUESTION)  # once answered, its row on Home has no buttons
     vote(bea, 1)
 
     cy = new_phone(phones)

@@ -228,9 +228,14 @@ def test_a_chosen_date_is_on_the_agenda_until_it_has_a_gathering(lane: Lane) -> 
     answer(lane.ben, key, 0)
     lane.ana.call(circles.ClosePoll(key, anyway=True))
     row = f'class="line" href="/questions/{segment_of(key)}"'
-    assert row in lane.ben.get(lane.path).text
+
+    def agenda() -> str:
+        page = lane.ben.get(lane.path).text
+        return page.partition('id="circle-next"')[2].partition('id="circle-start"')[0]
+
+    assert row in agenda()
     picnic = lane.ana.call(gatherings.Create(poll=key)).id
-    assert row not in lane.ben.get(lane.path).text
+    assert row not in agenda()
     for is_cancelled in (True, False):
         lane.ana.call(gatherings.Cancel(picnic, cancelled=is_cancelled))
         for path in (lane.chat, f"/questions/{segment_of(key)}"):
@@ -245,8 +250,8 @@ def test_without_the_public_network_pages_lead_to_the_circle(lane: Lane) -> None
     assert "Who is it for? Mill Lane Allotments" in text_of(ben.get("/gatherings/new"))
     assert "followers" not in text_of(ben.get("/activity"))
     assert "threads" not in text_of(ben.get("/activity/settings"))
-    assert 'name="later" value="notify"' in ben.get("/").text
-    assert 'name="later" value="words"' in ben.post("/welcome/tip", {"later": "notify"}).text
+    assert 'name="tip" value="notify"' in ben.get("/").text
+    assert 'name="tip" value="words"' in ben.post("/welcome/tip", {"later": "notify"}).text
     assert 'id="tip"' not in ben.post("/welcome/tip", {"later": "words"}).text
     ben._service.store.local.set_setting("public-network", True)
 

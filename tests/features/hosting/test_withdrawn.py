@@ -106,7 +106,7 @@ async def test_a_steward_who_has_not_heard_locks_nobody_out(
     button = "Continue as Bea" if is_stolen else "Go on with the new identity"
 
     async def is_offered() -> bool:
-        return button in await phone.reads("/")
+        return button in await phone.reads("/" if is_stolen else "/account")
 
     await street.until(is_offered)
     assert f'name="member" value="{new.folder.name}"' in phone.page.text
