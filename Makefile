@@ -1,6 +1,8 @@
 # Two commands: `make run` starts a peer, `make test` proves that it works. Each sets up what it needs.
 
-PYTHON ?= python3
+# Not the newest Python: with 3.15, orjson has no wheel where glibc is older than 2.39.
+PYTHON_VERSION := $(shell cat .python-version)
+PYTHON ?= $(if $(shell command -v python$(PYTHON_VERSION)),python$(PYTHON_VERSION),python3)
 VENV := .venv
 BIN := $(VENV)/bin
 BUILD := build
@@ -16,7 +18,7 @@ PARALLEL := --numprocesses $(PROCESSES) --dist loadfile --no-loadscope-reorder
 WHOLE_OUTPUT := $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 TWO_JOBS := --jobs 2 --no-print-directory
 # The lowest versions have wheels for the lowest Python; a newer one would have to compile them.
-HAS_LOWEST := $(shell $(PYTHON) -c 'import sys; print("yes" if sys.version_info[:2] == (3, 11) else "")')
+HAS_LOWEST := $(shell $(PYTHON) -c 'import sys; print("yes" if sys.version_info[:2] == (3, 14) else "")')
 # Many containers set this. Every process would then compile all that it imports.
 unexport PYTHONDONTWRITEBYTECODE
 
@@ -45,7 +47,7 @@ test: setup ## lint, the quick tests, and the main path of every app and feature
 test-systems: export LICHEN_SLICE ?= commit
 test-systems: setup ## all other tests: slow files, browser, interop, crashes, releases, the manual; some need root
 	@$(MAKE) $(TWO_JOBS) suite-systems beside-systems
-	$(if $(HAS_LOWEST),@$(MAKE) --no-print-directory lowest,@echo "Left out: the lowest versions. Set PYTHON=python3.11.")
+	$(if $(HAS_LOWEST),@$(MAKE) --no-print-directory lowest,@echo "Left out: the lowest versions. Set PYTHON=python3.14.")
 
 lint: lint-python types lint-frontend ## style, types, the borders between packages; scripts, styles and templates
 
@@ -94,18 +96,23 @@ screenshots: setup chromium ## renew docs/screenshots; pictures of every page, i
 	LICHEN_RENEW_PICTURES=1 $(BIN)/pytest -m campaign tests/browser/test_guide_pictures.py tests/browser/test_demo_guide.py
 	$(BIN)/python tests/browser/screenshots.py
 
-lock: setup ## renew the lock files from pyproject.toml
+COMPILE := $(BIN)/uv pip compile --quiet --system-certs --universal --python-version $(PYTHON_VERSION) \
+	--generate-hashes --no-header --upgrade
+
+# The override: rich, which only import-linter uses, would keep the tests on an older Pygments than users get.
+lock: setup ## renew the lock files from pyproject.toml, with the latest release of each library
 	printf 'hatchling>=1.27\neditables>=0.5\n' > $(BUILD)/backend.in
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml $(BUILD)/backend.in --extra dev -o requirements-dev.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml -c requirements-dev.lock -o requirements.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml --extra hosting -c requirements-dev.lock -o requirements-hosting.lock
-	printf 'matplotlib\nnumpy\nscipy\n' | $(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --no-annotate - -c requirements-dev.lock -o requirements-lab.lock
-	echo pillow-heif | $(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --no-deps --no-annotate - -c requirements-dev.lock -o requirements-heic.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --upgrade --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header bench/baselines.in -o bench/baselines.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header tests/install/tools.in -o tests/install/tools.lock
-	echo uv | $(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --no-annotate - -c tests/install/tools.lock -o requirements-uv.lock
+	echo 'pygments>=3' > $(BUILD)/overrides.in
+	$(COMPILE) pyproject.toml $(BUILD)/backend.in --extra dev --override $(BUILD)/overrides.in -o requirements-dev.lock
+	$(COMPILE) pyproject.toml -c requirements-dev.lock -o requirements.lock
+	$(COMPILE) pyproject.toml --extra hosting -c requirements-dev.lock -o requirements-hosting.lock
+	printf 'matplotlib\nnumpy\nscipy\n' | $(COMPILE) --no-annotate - -c requirements-dev.lock -o requirements-lab.lock
+	echo pillow-heif | $(COMPILE) --no-deps --no-annotate - -c requirements-dev.lock -o requirements-heic.lock
+	$(COMPILE) $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
+	$(COMPILE) --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
+	$(COMPILE) bench/baselines.in -o bench/baselines.lock
+	$(COMPILE) tests/install/tools.in -o tests/install/tools.lock
+	echo uv | $(COMPILE) --no-annotate - -c tests/install/tools.lock -o requirements-uv.lock
 
 ## Parts of the tests
 
@@ -179,9 +186,10 @@ setup: $(READY) ## install Lichen, the libraries of the lab and the development 
 # pip uses one core, so CI installs these side by side.
 environments: setup $(if $(HAS_LOWEST),$(LOWEST)/ready)
 
-$(VENV)/created:
-	$(PYTHON) -c 'import sys; sys.exit("Lichen needs Python 3.11 or newer; set PYTHON=...") if sys.version_info < (3, 11) else None'
-	$(PYTHON) -m venv $(VENV)
+# A change of .python-version replaces the environment.
+$(VENV)/created: .python-version
+	$(PYTHON) -c 'import sys; sys.exit("Lichen needs Python 3.14 or newer; set PYTHON=...") if sys.version_info < (3, 14) else None'
+	$(PYTHON) -m venv --clear $(VENV)
 	touch $@
 
 PIP_INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
@@ -203,7 +211,8 @@ $(LAB_READY): $(LAB_LOCKS) pyproject.toml $(VENV)/created
 	$(PIP_INSTALL) $(EDITABLE)
 	touch $@
 
-DEV_PACKAGES := --require-hashes $(addprefix -r ,$(RUN_LOCKS) requirements-dev.lock)
+# The lock files are complete. Resolving them again would refuse the override in `make lock`.
+DEV_PACKAGES := --no-deps --require-hashes $(addprefix -r ,$(RUN_LOCKS) requirements-dev.lock)
 
 # uv is several times faster, but does not read pip's settings. If it reaches no index, pip installs.
 $(READY): $(RUN_LOCKS) requirements-dev.lock requirements-uv.lock pyproject.toml $(VENV)/created
@@ -242,7 +251,7 @@ clean: ## remove what setup and tests made; never a peer's data
 INSTALLED := $(BUILD)/installed
 
 $(INSTALLED)/ready: requirements.lock pyproject.toml $(shell find src/lichen -type f -not -name '*.pyc')
-	$(PYTHON) -m venv $(INSTALLED)
+	$(PYTHON) -m venv --clear $(INSTALLED)
 	$(INSTALLED)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements.lock
 	rm -f $(BUILD)/lichen-*.whl
 	$(BIN)/python -m pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation --wheel-dir $(BUILD) .
@@ -272,7 +281,7 @@ bench: setup js $(INSTALLED)/ready ## measure, with the baselines in the same ru
 BASELINES := $(BUILD)/baselines
 
 $(BASELINES)/ready: bench/baselines.lock
-	$(PYTHON) -m venv $(BASELINES)
+	$(PYTHON) -m venv --clear $(BASELINES)
 	$(BASELINES)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $<
 	touch $@
 

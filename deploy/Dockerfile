@@ -1,5 +1,5 @@
 # From the top of the source: docker build -f deploy/Dockerfile -t lichen .
-FROM python:3.11-slim AS build
+FROM python:3.14-slim AS build
 WORKDIR /source
 COPY requirements.lock ./
 RUN python -m venv /opt/lichen && /opt/lichen/bin/pip install --require-hashes -r requirements.lock
@@ -7,7 +7,7 @@ COPY pyproject.toml README.md LICENSE ./
 COPY src src
 RUN /opt/lichen/bin/pip install --no-deps .
 
-FROM python:3.11-slim
+FROM python:3.14-slim
 COPY --from=build /opt/lichen /opt/lichen
 RUN useradd --system lichen && install -d -o lichen -m 0700 /data
 USER lichen

@@ -1,5 +1,5 @@
 # From the top of the source: docker build -f deploy/host.Dockerfile -t lichen-host .
-FROM python:3.11-slim AS build
+FROM python:3.14-slim AS build
 WORKDIR /source
 COPY requirements-hosting.lock requirements-heic.lock ./
 RUN python -m venv /opt/lichen && /opt/lichen/bin/pip install --require-hashes -r requirements-hosting.lock
@@ -10,7 +10,7 @@ COPY pyproject.toml README.md LICENSE ./
 COPY src src
 RUN /opt/lichen/bin/pip install --no-deps .
 
-FROM python:3.11-slim
+FROM python:3.14-slim
 COPY --from=build /opt/lichen /opt/lichen
 # A fixed user id, to which the backup folder can be given.
 RUN useradd --system --uid 900 lichen && install -d -o lichen -m 0700 /data

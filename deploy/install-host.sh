@@ -10,6 +10,8 @@ PROGRAM=/opt/lichen
 DATA=/var/lib/lichen-host
 COMMAND=/usr/local/bin/lichen
 DISK=/mnt/backup
+OWN_PYTHONS=/opt/lichen-python
+PYTHON_VERSION=$(cat .python-version)
 
 if [ $# != 0 ] && [ "$*" != --heic ]; then
     echo "Usage: sh $0 [--heic]" >&2
@@ -24,17 +26,29 @@ if [ -e "$COMMAND" ] && ! grep -q "$DATA" "$COMMAND"; then
     exit 1
 fi
 
-if ! python3 -c 'import ensurepip' 2>/dev/null; then
-    apt-get update
-    apt-get install --yes python3-venv
-fi
 id lichen >/dev/null 2>&1 || useradd --system lichen
 
 # Everything is fetched and built first, so that a running host stops only for seconds.
 WHEELS=$(mktemp -d)
 trap 'rm -rf "$WHEELS"' EXIT
 pip() { "$WHEELS/builder/bin/python" -m pip --quiet --disable-pip-version-check "$@"; }
-python3 -m venv "$WHEELS/builder"
+
+# The service must be able to run it, which rules out a Python in root's home folder.
+PYTHON=$(runuser -u lichen -- "python$PYTHON_VERSION" -c 'import ensurepip, sys; print(sys.executable)' \
+    2>/dev/null) || {
+    # Debian 12 and 13 have only older ones. uv fetches a build that stays out of the system's way.
+    if ! python3 -c 'import ensurepip' 2>/dev/null; then
+        apt-get update
+        apt-get install --yes python3-venv
+    fi
+    python3 -m venv "$WHEELS/builder"
+    pip install --require-hashes -r requirements-uv.lock
+    export UV_PYTHON_INSTALL_DIR="$OWN_PYTHONS"
+    "$WHEELS/builder/bin/uv" python install --quiet --system-certs --no-bin "$PYTHON_VERSION"
+    PYTHON=$("$WHEELS/builder/bin/uv" python find --system --managed-python "$PYTHON_VERSION")
+}
+
+"$PYTHON" -m venv --clear "$WHEELS/builder"
 pip install --require-hashes -r requirements-build.lock
 pip download --require-hashes -r requirements-hosting.lock --dest "$WHEELS"
 if [ "$*" = --heic ] || "$PROGRAM/bin/python" -m pip show pillow-heif >/dev/null 2>&1; then
@@ -45,7 +59,11 @@ pip wheel --no-deps --no-build-isolation --wheel-dir "$WHEELS" .
 if systemctl is-active --quiet lichen-host; then
     systemctl stop lichen-host
 fi
-python3 -m venv "$PROGRAM"
+# An environment belongs to one version of Python. With the same one, it keeps the apps added to it.
+if [ ! -d "$PROGRAM/lib/python$PYTHON_VERSION" ]; then
+    rm -f "$PROGRAM"/bin/python*
+fi
+"$PYTHON" -m venv "$PROGRAM"
 "$PROGRAM/bin/python" -m pip --quiet --disable-pip-version-check install \
     --no-index --no-deps --force-reinstall "$WHEELS"/*.whl
 

@@ -18,8 +18,7 @@ NAME = f"lichen-{__version__}"
 WHEEL = PROJECT / "dist" / f"{NAME}-py3-none-any.whl"
 SOURCE = PROJECT / "dist" / f"{NAME}.tar.gz"
 BYTES_MAX = {WHEEL: 10_000_000, SOURCE: 32_000_000}
-PYTHONS = ("3.11", "3.14")
-"""The oldest Python, and the one in the install command of the manual."""
+PYTHON = (PROJECT / ".python-version").read_text("utf-8").strip()
 SYSTEMS = (
     "x86_64-manylinux_2_28",
     "aarch64-manylinux_2_28",
@@ -74,15 +73,14 @@ def test_the_metadata_is_valid_and_the_same_in_both() -> None:
 
 def test_the_changelog_and_the_manual_name_this_version() -> None:
     assert f"\n## {__version__}\n" in (PROJECT / "CHANGELOG.md").read_text("utf-8")
-    line = f"uv tool install --python {PYTHONS[-1]} ./{WHEEL.name}\n"
+    line = f"uv tool install --python {PYTHON} ./{WHEEL.name}\n"
     assert line in (PROJECT / "docs" / "guides" / "install.md").read_text("utf-8")
 
 
-@pytest.mark.parametrize("python", PYTHONS)
 @pytest.mark.parametrize("system", SYSTEMS)
-def test_no_compiler_is_needed(python: str, system: str) -> None:
+def test_no_compiler_is_needed(system: str) -> None:
     """An installer takes the newest version of a dependency, even if that has no wheel."""
     resolve = (UV, "pip", "compile", "--quiet", "--no-header", "pyproject.toml")
-    target = ("--python", UV.with_name("python"), "--python-version", python)
+    target = ("--python", UV.with_name("python"), "--python-version", PYTHON)
     command = (*resolve, *target, "--python-platform", system, "--extra", "hosting")
     assert output(*command) == output(*command, "--only-binary", ":all:")

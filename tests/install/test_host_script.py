@@ -68,7 +68,7 @@ lichen poster show lane --json
 lichen health
 lichen status --json
 """
-"""As the manual of 0.3.0 installed a host, which had no script."""
+"""As the manual of 0.3.0 installed a host, which had no script, with the system's older Python."""
 
 
 def run_apart(folder: Path, steps: str) -> str:

@@ -36,7 +36,6 @@ class Folder:
 
     def __init__(self, version: str, place: Path) -> None:
         with tarfile.open(RELEASED / f"{version}.tar.gz") as packed:
-            packed.extraction_filter = getattr(tarfile, "data_filter", None)  # since 3.11.4
             packed.extractall(place)
         self.home = place / "home"
         self.backup = place / "backup"

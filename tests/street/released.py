@@ -37,7 +37,6 @@ class ReleasedPeer:
         self._folder = folder
         self._home = folder / "home"
         with tarfile.open(PROGRAM) as archive:
-            archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # since 3.11.4
             archive.extractall(folder)
         paths = [folder / "src", TESTS / "support/startup"]
         variables = os.environ | {

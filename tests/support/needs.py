@@ -25,6 +25,7 @@ import install
 
 IS_CI = os.environ.get("CI", "").lower() in {"1", "true"}
 PROBE_S_MAX = 60
+GET_NODE = f"Put Node.js {install.NODE_MAJOR_MIN} or newer on your PATH."
 WEBKIT = {"WebKitWebDriver": "webkit2gtk-driver", "Xvfb": "xvfb", "xauth": "xauth"}
 """Programs and their packages. They have fixed paths inside, so unpacking them is not enough."""
 
@@ -47,12 +48,17 @@ def _succeeds(program: object, *arguments: str) -> bool:
     return True
 
 
+def _has_node() -> bool:
+    major = "parseInt(process.versions.node)"
+    return _succeeds(install.NODE, "--eval", f"process.exit(+({major} < {install.NODE_MAJOR_MIN}))")
+
+
 def _npm(what: str, kinds: Sequence[str]) -> Need:
     return Need(
         what,
-        "Run `make js` when the npm registry is reachable. Node comes with `make clean setup`.",
-        lambda: all(map(install.is_installed, kinds)) and _succeeds(install.NODE, "--version"),
-        partial(install.install_all, kinds),
+        f"{GET_NODE} Run `make js` when the npm registry is reachable.",
+        lambda: all(map(install.is_installed, kinds)) and _has_node(),
+        lambda: _has_node() and install.install_all(kinds),
     )
 
 
@@ -79,9 +85,7 @@ NEEDS = {
     "js": _npm("Node and the JavaScript peers", install.PEERS),
     "js-programs": _npm("Node and other programs from npm", install.PROGRAMS),
     "js-lint": _npm("ESLint and Prettier", install.TOOLS),
-    "node": Need(
-        "Node", "It comes with `make clean setup`.", lambda: _succeeds(install.NODE, "--version")
-    ),
+    "node": Need("Node", GET_NODE, _has_node),
     "chromium": _browser("Chromium", chromium.find_browser, chromium.SHELL),
     "whole-chromium": _browser(
         "a Chromium that is not the headless shell", chromium.find_windowed_browser, "chromium"

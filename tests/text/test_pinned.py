@@ -1,17 +1,13 @@
 """Messages are read as Python 3.11 reads them.
 
-Python 3.11 compares the pinned functions with its own. The fixed examples matter most under
-`make campaign-newest`, and the search for unpinned calls fails under any version.
+The expected digests were recorded under Python 3.11, from the functions of its standard library.
+Released peers still run on it, so a digest must never be renewed to match a changed reader.
 """
 
 import ast
-import datetime as dt
 import random
 import re
-import sys
-import unicodedata
-from base64 import b64decode
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from hashlib import sha256
 from pathlib import Path
 
@@ -70,7 +66,6 @@ ALLOWED = {
     "apps/git/content.py": {"isprintable": 1},
 }
 """How often each deciding module uses something that is not pinned."""
-only_3_11 = pytest.mark.skipif(sys.version_info >= (3, 12), reason="compares with Python 3.11")
 
 
 def unpinned_uses(node: ast.AST) -> Iterator[str]:
@@ -101,6 +96,10 @@ def test_modules_that_decide_use_only_pinned_readers() -> None:
     assert found == ALLOWED, "Use lichen.text.pinned, or say in ALLOWED why the call is harmless."
 
 
+def digest_of(texts: Iterable[str]) -> str:
+    return sha256("".join(texts).encode("utf-8", "surrogatepass")).hexdigest()[:16]
+
+
 def test_the_characters_of_unicode_14_keep_their_properties() -> None:
     planes = "".join(map(chr, [*range(0x32400), *range(0xE0000, 0xE0200)]))
     masked = pinned.mask_new_characters(planes)
@@ -111,16 +110,13 @@ def test_the_characters_of_unicode_14_keep_their_properties() -> None:
         masked.lower(),
         *(re.sub(pattern, "", masked) for pattern in (r"\w+", r"\d+")),
     ]
-    digest = sha256("".join(properties).encode("utf-8", "surrogatepass")).hexdigest()
-    assert digest[:16] == "aeb388946142216e"
+    assert digest_of(properties) == "aeb388946142216e"
 
 
-@only_3_11
 def test_exactly_the_unassigned_characters_are_masked() -> None:
+    """Recorded: each character, or U+FFFF where ``unicodedata.category`` gave ``Cn``."""
     text = "".join(map(chr, [*range(0x32400), *range(0xE0000, 0xE0200), 0xF0000, 0x10FFFD]))
-    expected = "".join("\uffff" if unicodedata.category(sign) == "Cn" else sign for sign in text)
-    is_equal = pinned.mask_new_characters(text) == expected  # pytest would compare them slowly
-    assert is_equal
+    assert digest_of([pinned.mask_new_characters(text)]) == "2360fcbd15e7aab5"
 
 
 @pytest.mark.parametrize(
@@ -170,15 +166,24 @@ def result_of(read: Callable[[str], object], text: str) -> str:
         return str(None)
 
 
-@only_3_11
-def test_damaged_texts_are_read_as_python_3_11_reads_them() -> None:
+def damaged_base64(chance: random.Random) -> str:
+    return "".join(chance.choices("AQb+/==. ", k=chance.randrange(14)))
+
+
+@pytest.mark.parametrize(
+    ("read", "make_text", "recorded"),
+    [
+        (pinned.parse_datetime, damaged_time, "a5ba967dff2bfde6"),  # datetime.fromisoformat
+        (pinned.parse_date, damaged_time, "f7190b5cb67fe5fe"),  # date.fromisoformat
+        (pinned.decode_base64, damaged_base64, "06d1fffb29909ab7"),  # b64decode
+    ],
+)
+def test_damaged_texts_are_read_as_python_3_11_reads_them(
+    read: Callable[[str], object], make_text: Callable[[random.Random], str], recorded: str
+) -> None:
     chance = random.Random(0)
-    for _ in range(10_000):
-        time = damaged_time(chance)
-        assert str(pinned.parse_datetime(time)) == result_of(dt.datetime.fromisoformat, time), time
-        assert str(pinned.parse_date(time)) == result_of(dt.date.fromisoformat, time), time
-        key = "".join(chance.choices("AQb+/==. ", k=chance.randrange(14)))
-        assert result_of(pinned.decode_base64, key) == result_of(b64decode, key), key
+    results = (f"{result_of(read, make_text(chance))}\n" for _ in range(10_000))
+    assert digest_of(results) == recorded
 
 
 def test_a_date_poll_with_the_hour_24_does_not_exist() -> None:

@@ -131,7 +131,7 @@ def test_a_failed_installation_is_explained_before_any_test(
     monkeypatch.setattr(needs.install, "NODE", tmp_path / "missing")
     monkeypatch.setenv("LICHEN_CHROMIUM", sys.executable)
     assert needs.main([goal]) == code
-    assert "need Node and the JavaScript peers. Run `make js`" in capsys.readouterr().err
+    assert "need Node and the JavaScript peers. Put Node.js 26" in capsys.readouterr().err
 
 
 def test_the_headless_shell_is_not_the_whole_browser(

@@ -113,7 +113,7 @@ def prepare() -> None:
         "win-64",
         "--channel",
         "conda-forge",
-        "python=3.11",
+        "python=3.14",
     )
     shutil.rmtree(PYTHON.parent / "lib", ignore_errors=True)  # Windows would take it for Lib
     _call("wine", "winecfg", "-v", "win10")

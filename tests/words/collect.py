@@ -52,7 +52,6 @@ PLURAL_FORMS = {
 KEYWORDS = {**DEFAULT_KEYWORDS, "N_many": (1, 2), "RefError": None, "SecretError": None}
 """Besides gettext's names: our own markers, and errors whose messages people read."""
 MARKED = re.compile(rf"\b(?:{'|'.join(KEYWORDS)})\(")
-MARKED_FIELD = re.compile(r"\{.*" + MARKED.pattern)
 TEMPLATE_OPTIONS = {"trimmed": "true", "silent": "false", "newstyle_gettext": "true"}
 
 VALUES = {"Experiment": 1, "Parameter": 2}
@@ -103,16 +102,8 @@ def _found() -> Iterator[Found]:
         yield from _texts(CLICK / f"{name}.py", "click", "python")
 
 
-def _fields(source: str) -> str:
-    """Return the expressions in f-strings, one a line. Babel sees them only since Python 3.12."""
-    fields = (node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.FormattedValue))
-    return "".join(f"\n{ast.unparse(field.value)}\n" for field in fields)
-
-
 def _texts(path: Path, place: str, method: object) -> Iterator[Found]:
     source = path.read_text("utf-8")
-    if method == "python" and MARKED_FIELD.search(source):
-        source += _fields(source)
     with io.BytesIO(source.encode()) as file:
         found = extract(
             method,

@@ -33,7 +33,6 @@ class Release:
     def unpack(self, name: str, folder: Path) -> Path:
         (file,) = self.folder.glob(f"{name}.tar.*")
         with tarfile.open(file) as archive:
-            archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # since 3.11.4
             archive.extractall(folder)
         return folder
 
