@@ -2,7 +2,7 @@
 // Reads [{ name, kind, text }] from standard input, and prints [{ name, messages, tooNew, formatted }].
 // `tooNew` is what the oldest supported browsers lack; templates are checked only for that.
 
-const { readFileSync } = require("node:fs");
+const { json } = require("node:stream/consumers");
 const css = require("@eslint/css").default;
 const js = require("@eslint/js");
 const { Linter } = require("eslint");
@@ -52,4 +52,6 @@ async function examine({ name, kind, text }) {
   return { name, messages, tooNew, formatted };
 }
 
-Promise.all(JSON.parse(readFileSync(0, "utf8")).map(examine)).then((results) => console.log(JSON.stringify(results)));
+json(process.stdin)
+  .then((sources) => Promise.all(sources.map(examine)))
+  .then((results) => console.log(JSON.stringify(results)));

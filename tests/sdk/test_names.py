@@ -82,7 +82,7 @@ def test_the_exceptions_of_the_import_contract_are_few_exact_and_explained() -> 
     text = (ROOT / "pyproject.toml").read_text("utf-8")
     project = tomllib.loads(text)
     (ignored,) = (
-        contract["ignore_imports"]
+        contract["ignored_imports"]
         for contract in project["tool"]["importlinter"]["contracts"]
         if contract["name"].startswith("Built-in apps import the SDK")
     )
