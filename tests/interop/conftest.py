@@ -26,7 +26,7 @@ LICHENS = {"lichen": LichenPeer, "lichen-held": HeldPeer}
 def _cheap_starts_of_node() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         if not IS_FULL:
-            patch.setenv("NODE_OPTIONS", f'--require "{install.SOURCE / "code-cache.js"}"')
+            patch.setenv("NODE_COMPILE_CACHE", str(install.TARGET / "compiled"))
         # Node would parse the machine's certificates at each start.
         patch.delenv("NODE_EXTRA_CA_CERTS", raising=False)
         yield
