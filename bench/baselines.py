@@ -96,7 +96,7 @@ class Crowd(mesa.Model):
 class Listener(mesa.Agent):
     """One peer."""
 
-    links: list[tuple["Listener", float]]
+    links: list[tuple[Listener, float]]
     heard: float | None = None
 
     def hear(self) -> None:

@@ -53,7 +53,7 @@ class Size(NamedTuple):
     messages: int
 
     @classmethod
-    def short(cls, hosted: int) -> "Size":
+    def short(cls, hosted: int) -> Size:
         """Return a street with a short history, in which everybody is hosted."""
         return cls(hosted, hosted + 1, SHORT_MESSAGES)
 

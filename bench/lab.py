@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import figures
 import networkx as nx
@@ -52,8 +52,6 @@ WHOLE_PEERS = 1_000
 WORLD_PEERS = (100, 1_000, 4_000)
 BASELINES = Path("build/baselines/bin/python")
 REPEATS = 3
-
-Result = TypeVar("Result")
 
 
 def main() -> None:
@@ -360,14 +358,14 @@ def plain_push_pull(peers: int) -> int:
     return rounds
 
 
-def timed(function: Callable[[], Result]) -> tuple[float, Result]:
+def timed[Result](function: Callable[[], Result]) -> tuple[float, Result]:
     """Return how long a call took, and its result."""
     began = time.perf_counter()
     result = function()
     return time.perf_counter() - began, result
 
 
-def best(function: Callable[[], Result]) -> tuple[float, Result]:
+def best[Result](function: Callable[[], Result]) -> tuple[float, Result]:
     """Return the least time of some calls, and the result."""
     return min((timed(function) for _repeat in range(REPEATS)), key=lambda pair: pair[0])
 

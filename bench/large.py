@@ -226,7 +226,7 @@ def _time_page(page: str, few: LichenPeer, many: LichenPeer) -> tuple[list[float
     return [ms for ms, _ in pairs], [ms for _, ms in pairs]
 
 
-def _requests(peer: LichenPeer, page: str) -> Generator[float, None, None]:
+def _requests(peer: LichenPeer, page: str) -> Generator[float]:
     with Visitor(peer.open_web()) as visitor:
         paths = [page]
         if page in FOUND:

@@ -162,7 +162,7 @@ def api_page() -> Iterator[str]:
     yield from types.blocks()
 
 
-def method_blocks(name: str, method: Method, types: "Types") -> Iterator[str]:
+def method_blocks(name: str, method: Method, types: Types) -> Iterator[str]:
     """Yield the section of a method."""
     request: type[BaseRequest[Any]] | None = method.request
     doc = method.doc if request is None else request.__doc__

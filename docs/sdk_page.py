@@ -114,7 +114,7 @@ class Definition(NamedTuple):
     signature: str
     outline: str
     doc: str
-    members: tuple["Definition", ...] = ()
+    members: tuple[Definition, ...] = ()
 
 
 def sdk_page() -> Iterator[str]:
@@ -206,7 +206,11 @@ def _names_in(body: list[ast.stmt]) -> dict[str, tuple[ast.stmt, str]]:
             case ast.ClassDef() | ast.FunctionDef() | ast.AsyncFunctionDef():
                 if not any(ast.unparse(each).endswith(".setter") for each in node.decorator_list):
                     found[node.name] = node, ast.get_docstring(node) or ""
-            case ast.Assign(targets=[target]) | ast.AnnAssign(target=target):
+            case (
+                ast.Assign(targets=[target])
+                | ast.AnnAssign(target=target)
+                | ast.TypeAlias(name=target)
+            ):
                 text = getattr(following, "value", None) if type(following) is ast.Expr else None
                 found[ast.unparse(target)] = node, getattr(text, "value", "")
     return found

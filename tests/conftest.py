@@ -129,7 +129,7 @@ def pytest_make_collect_report(
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(
     config: pytest.Config, items: list[pytest.Item]
-) -> Generator[None, None, None]:
+) -> Generator[None]:
     """Use the same lock here: Hypothesis parses all our modules for constants, and caches them."""
     if IS_WINDOWS:
         others = [item for item in items if item.get_closest_marker("unix")]

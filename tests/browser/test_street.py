@@ -32,7 +32,7 @@ HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 
 
 @pytest.mark.timeout(600)
-def test_a_month_of_a_street(street: "Street") -> None:
+def test_a_month_of_a_street(street: Street) -> None:
     street.ana_founds_it_and_prints_a_poster()
     street.ben_joins_by_the_poster()
     street.two_ask_while_ana_is_off()
@@ -64,7 +64,7 @@ def street(
     open_window: OpenWindow,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
-) -> Iterator["Street"]:
+) -> Iterator[Street]:
     with LichenRoom(tmp_path / "room") as room:
         monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
         monkeypatch.setenv("SSL_CERT_FILE", str(room.authority))

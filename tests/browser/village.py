@@ -52,7 +52,7 @@ class Person(SignedFeed):
         """Sign a post that was written so long ago."""
         return self.say(now_ms() - ago_ms, type="post", text=text, **content)
 
-    def follow(self, *people: "Person | FeedId") -> None:
+    def follow(self, *people: Person | FeedId) -> None:
         """Follow people."""
         for person in people:
             target = person.id if isinstance(person, Person) else person

@@ -165,7 +165,7 @@ class Window:
             self._stack.callback(self.context.remove_listener, event, listener)
         self.page: Page = self.context.new_page()
 
-    def come_in(self, peer: WebPeer | None = None) -> "Window":
+    def come_in(self, peer: WebPeer | None = None) -> Window:
         """Follow a one-time link, as ``lichen open`` does."""
         peer = peer or self.peer
         self.page.goto(peer.link())

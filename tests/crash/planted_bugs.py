@@ -206,7 +206,7 @@ def notes_are_written_in_any_order(patch: Patch) -> None:
     write = Local._write
     late: list[tuple[Any, ...]] = []
 
-    def write_late(self: Local, sql: str, *bindings: Any, **_options: bool) -> "Future[None]":
+    def write_late(self: Local, sql: str, *bindings: Any, **_options: bool) -> Future[None]:
         late.append((sql, *bindings))
         if len(late) > 2:
             write(self, *late.pop(0))

@@ -28,7 +28,7 @@ class Turns:
 
     def submit(
         self, lane: Lane[Any, Any], asked: Any, *, weight: int = 1, may_linger: bool = False
-    ) -> "Future[Any]":
+    ) -> Future[Any]:
         """Do work at once, unless it is held."""
         if self._is_closed:
             raise StoreClosed

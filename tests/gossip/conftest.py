@@ -4,7 +4,7 @@ import json
 import random
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import orjson
 import pytest
@@ -35,7 +35,6 @@ WANTS_CALL = -50
 """The number of a remote peer's createWants here."""
 EBT_ARGS = b'[{"version":3,"format":"classic"}]'
 IDS = tuple(map(lab_feed_id, range(1000)))
-T = TypeVar("T")
 
 
 @pytest.fixture(scope="session")
@@ -184,11 +183,11 @@ class Probe:
         assert isinstance(raw, RawMessage)
         return self.dispatch(self.log.ingest(None, (raw,)))
 
-    def of(self, kind: type[T], found: list[Effect] | None = None) -> list[T]:
+    def of[T](self, kind: type[T], found: list[Effect] | None = None) -> list[T]:
         """Return the effects of one type."""
         return [each for each in (self.out if found is None else found) if isinstance(each, kind)]
 
-    def commands(self, kind: type[T], found: list[Effect] | None = None) -> list[T]:
+    def commands[T](self, kind: type[T], found: list[Effect] | None = None) -> list[T]:
         """Return the commands of one type that were sent."""
         sent: list[Command] = [each.command for each in self.of(effects.Send, found)]
         return [each for each in sent if isinstance(each, kind)]

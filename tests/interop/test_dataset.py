@@ -24,7 +24,7 @@ class Case(msgspec.Struct):
 def judge(case: Case) -> Message | Rejected | None:
     try:
         hmac_key = None if case.hmacKey is None else parse_hmac_key(case.hmacKey)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     message_format = ClassicFormat(hmac_key)
     raw = message_format.parse(bytes(case.message))

@@ -99,7 +99,7 @@ class Caller:
             if ".".join((call := self.calls.pop(0)).name) == name:
                 return call
 
-    async def tunnel_to(self, target: "Caller") -> tuple[int, int]:
+    async def tunnel_to(self, target: Caller) -> tuple[int, int]:
         """Return the numbers of a new tunnel, here and at the target."""
         near = self.open("tunnel.connect", "duplex", {"target": target.id})
         return near, (await target.called("tunnel.connect")).call

@@ -353,7 +353,7 @@ class LichenPeer:
                 value = orjson.loads(item).get("value")
                 if value is not None:
                     self.seen.put((value["author"], value["sequence"], at))
-        except (OSError, PeerError):
+        except OSError, PeerError:
             return
 
     def _has(self, feed: str, sequence: int) -> bool:

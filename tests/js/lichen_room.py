@@ -128,7 +128,7 @@ class LichenRoom:
         if self._process is not None:
             self._process.kill()
 
-    def book(self) -> "closing[ServerDatabase]":
+    def book(self) -> closing[ServerDatabase]:
         """Open its database, as its commands do."""
         return closing(ServerDatabase(self.home / f"{self.kind}.db"))
 

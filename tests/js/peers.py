@@ -48,7 +48,7 @@ class Peer(Protocol):
     home: Path
     feed: str
     address: str
-    seen: "queue.SimpleQueue[tuple[str, int, int]]"
+    seen: queue.SimpleQueue[tuple[str, int, int]]
     """(feed, sequence, time) of each message added since ``watch``."""
 
     @property

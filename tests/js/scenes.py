@@ -43,7 +43,7 @@ class MadeFeed(SignedFeed):
         super().__init__(generate_identity(number.to_bytes(32, "big")))
         self.lines: list[str] = []
 
-    def write(self, *contents: dict[str, object]) -> "MadeFeed":
+    def write(self, *contents: dict[str, object]) -> MadeFeed:
         """Sign contents."""
         for content in contents:
             message = self.add(content, START_MS + len(self.lines))

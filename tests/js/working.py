@@ -54,7 +54,7 @@ class Work:
         assert done.returncode == 0, done.stderr.decode(errors="replace")
         return done.stdout.decode().strip()
 
-    def init(self, branch: str = "main") -> "Work":
+    def init(self, branch: str = "main") -> Work:
         """Make an empty repository here."""
         self.git("init", "--template=", "-qb", branch)
         return self

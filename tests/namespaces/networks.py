@@ -13,11 +13,9 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 INTERFACE = "eth0"
-
-Result = TypeVar("Result")
 
 
 class Machine(NamedTuple):
@@ -26,7 +24,7 @@ class Machine(NamedTuple):
     within: tuple[str, ...]
     host: str
 
-    def call(self, function: Callable[..., Result], *arguments: object) -> Result:
+    def call[Result](self, function: Callable[..., Result], *arguments: object) -> Result:
         """Call a function in this namespace. The sockets that it opens stay there."""
 
         def enter_and_call() -> Result:
@@ -37,7 +35,7 @@ class Machine(NamedTuple):
         with ThreadPoolExecutor(1) as thread:
             return thread.submit(enter_and_call).result()
 
-    def with_file(self, path: str, file: Path) -> "Machine":
+    def with_file(self, path: str, file: Path) -> Machine:
         """Return this machine with a file of its own, such as ``/etc/hosts``."""
         # `ip netns exec` gives each program its own mounts.
         script = 'mount -n --bind "$0" "$1" && shift && exec "$@"'

@@ -36,7 +36,7 @@ BROADCAST = "10.77.0.255"
 class Laptop(LichenPeer):
     """A peer that can be carried to another machine."""
 
-    def start_on(self, machine: Machine, *options: str, source: Path | None = None) -> "Laptop":
+    def start_on(self, machine: Machine, *options: str, source: Path | None = None) -> Laptop:
         """Start anew. ``source`` is the code of a release to run instead of the current one."""
         self.stop()
         self.host = machine.host

@@ -95,7 +95,7 @@ class Stranger:
             calls_max=1000,
         )
 
-    async def connect(self) -> "Stranger":
+    async def connect(self) -> Stranger:
         host, port = (
             self._peer.listeners.addresses()[0].removeprefix("net:").split("~")[0].split(":")
         )

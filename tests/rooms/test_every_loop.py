@@ -54,7 +54,7 @@ def _quick_and_local(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @types.coroutine
-def fail_at_first_wait(work: Any) -> Generator[Any, Any, None]:
+def fail_at_first_wait(work: Any) -> Generator[Any, Any]:
     """Raise inside a coroutine, so that it has to undo what it has set up until then."""
     error = RuntimeError("door code 4711")
     try:
@@ -162,7 +162,7 @@ async def turn_on_the_rest(at: Any, street: Street, other: Service, stack: Async
 
 
 @pytest.fixture
-def logged() -> Generator[list[Any], None, None]:
+def logged() -> Generator[list[Any]]:
     with capture_logs() as entries:
         yield entries
 

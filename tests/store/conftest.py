@@ -50,7 +50,7 @@ class Author(SignedFeed):
         data = json.dumps(value, separators=(",", ":"), ensure_ascii=False).encode()
         return RawMessage(message.author, message.sequence, data)
 
-    def again_from(self, sequence: int) -> "Author":
+    def again_from(self, sequence: int) -> Author:
         """The same key on another machine, where nothing after ``sequence`` is known."""
         other = Author(0)
         other.identity = self.identity

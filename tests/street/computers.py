@@ -70,7 +70,7 @@ class Computer:
     forked: set[str] = field(default_factory=set)
     keyrings: dict[str, Keyring] = field(default_factory=dict)
     _running: AsyncExitStack = field(default_factory=AsyncExitStack)
-    dialled_by: "Computer | None" = None
+    dialled_by: Computer | None = None
     """The one computer that was given its address, if it was given none itself."""
     offer: str = ""
     """The message with which its owner has offered a site as the standby."""
@@ -135,7 +135,7 @@ class Person:
     """Those of their phone."""
     arrival: str = ""
     """The message with which a hosted key has joined the circle."""
-    other_keys: list["Person"] = field(default_factory=list)
+    other_keys: list[Person] = field(default_factory=list)
     """The same person with each key that was replaced, and where that key is."""
 
     @property

@@ -5,7 +5,7 @@ import re
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -13,12 +13,11 @@ from lichen.apps.circles import api
 from lichen.sdk import ApiError, MsgId
 from lichen.sdk.testing import Response, RunningPeer
 
-Found = TypeVar("Found")
 LOOK_S = 0.03
 """The pause between two looks, in which the timers of the peers fall due."""
 
 
-def until(look: Callable[[], Found | None]) -> Found:
+def until[Found](look: Callable[[], Found | None]) -> Found:
     """Repeat a call, during which the peers run, until it returns something."""
     end = time.monotonic() + 60
     while not (found := look()):

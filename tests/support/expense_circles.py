@@ -20,7 +20,7 @@ class Street:
     id: MsgId
     group: str
     steward: FeedId
-    parent: "Street | None"
+    parent: Street | None
     members: set[FeedId]
     ever_members: set[FeedId]
     deputy: FeedId | None = None
@@ -30,7 +30,7 @@ class Street:
     updated: set[FeedId] = field(default_factory=set)
     replaced: dict[FeedId, FeedId] = field(default_factory=dict)
 
-    def shared_line(self) -> "list[Street]":
+    def shared_line(self) -> list[Street]:
         """Return this circle, and those before it as far as deputies have continued them."""
         parent = self.parent
         if parent and parent.group == self.group and self.steward in parent.ever_deputies:

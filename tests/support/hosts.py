@@ -29,7 +29,7 @@ def text_of(response: httpx.Response) -> str:
 class Phone:
     """A browser without JavaScript."""
 
-    def __init__(self, street: "Street", http: httpx.AsyncClient) -> None:
+    def __init__(self, street: Street, http: httpx.AsyncClient) -> None:
         self.http, self._street = http, street
         self.page = httpx.Response(204)
         """The last response to ``reads`` or ``sends``."""

@@ -49,7 +49,7 @@ class Laptops:
         self._running: dict[Street, AsyncExitStack] = {}
 
     @asynccontextmanager
-    async def running(self) -> AsyncIterator["Laptops"]:
+    async def running(self) -> AsyncIterator[Laptops]:
         stack = AsyncExitStack()
         street = open_street(self._open_peer, self._until, self._folder, is_dialled=True)
         self.ana = await stack.enter_async_context(street)

@@ -43,7 +43,7 @@ def _succeeds(program: object, *arguments: str) -> bool:
         return False
     try:
         subprocess.run([program, *arguments], capture_output=True, check=True, timeout=PROBE_S_MAX)
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return False
     return True
 

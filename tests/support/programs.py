@@ -18,7 +18,7 @@ class Program:
         self.socket = stream
 
     @classmethod
-    async def connect(cls, home: Home) -> "Program":
+    async def connect(cls, home: Home) -> Program:
         """Connect to a running peer, with the handshake if there is one."""
         if sockets.HAS_UNIX_SOCKETS:
             stream = await sockets.connect_unix(home.socket)

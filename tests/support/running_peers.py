@@ -125,7 +125,7 @@ class Author(SignedFeed):
             self.add(content or {"type": "post", "text": f"message {number + 1}"})
         return self.after(first)
 
-    def on_another_machine(self, sequence: int) -> "Author":
+    def on_another_machine(self, sequence: int) -> Author:
         """Return a copy of this author that knows nothing after ``sequence``."""
         other = Author(0)
         other.identity, other.id = self.identity, self.id
@@ -176,7 +176,7 @@ class Process:
             )  # fmt: skip
         self.started: dict[str, Any] = {}
 
-    def wait_started(self) -> "Process":
+    def wait_started(self) -> Process:
         """Wait for the line with its addresses."""
         deadline = time.monotonic() + WAIT_S_MAX
         while b"\n" not in (told := self.out.read_bytes()):

@@ -9,10 +9,7 @@ import subprocess
 from collections.abc import Sequence
 from itertools import product
 from pathlib import Path
-from typing import TypeVar
 
-Size = TypeVar("Size")
-Case = TypeVar("Case")
 IS_FULL = os.environ.get("LICHEN_FULL_SIZE") == "1"
 SLICES = 8 * 3 * 11
 """A multiple of each number of parts into which a list is cut."""
@@ -23,7 +20,7 @@ def slice_of_commit(project: Path) -> int:
     command = ("git", f"--git-dir={project / '.git'}", "rev-parse", "HEAD")
     try:
         return int(subprocess.run(command, capture_output=True, check=True).stdout, 16) % SLICES
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return 0
 
 
@@ -32,12 +29,12 @@ SLICE = slice_of_commit(Path(__file__).parents[2]) if _CHOSEN == "commit" else i
 os.environ["LICHEN_SLICE"] = str(SLICE)  # all workers must collect the same tests
 
 
-def sized(small: Size, full: Size) -> Size:
+def sized[Size](small: Size, full: Size) -> Size:
     """Return the size for this run."""
     return full if IS_FULL else small
 
 
-def sliced(cases: Sequence[Case], parts: int, shift: int = 0) -> Sequence[Case]:
+def sliced[Case](cases: Sequence[Case], parts: int, shift: int = 0) -> Sequence[Case]:
     """Return all cases at the full size; else one of so many parts, ``shift`` after this run's."""
     assert SLICES % parts == 0
     return sized(cases[(SLICE + shift) % parts :: parts], cases)

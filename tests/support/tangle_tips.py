@@ -2,14 +2,13 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping
-from typing import TypeVar
 
 from lichen.feed.message import MsgId
 
-Key = TypeVar("Key", MsgId, bytes)
 
-
-def find_tips(root: Key, previous_of: Mapping[Key, Collection[Key]]) -> tuple[Key, ...]:
+def find_tips[Key: (MsgId, bytes)](
+    root: Key, previous_of: Mapping[Key, Collection[Key]]
+) -> tuple[Key, ...]:
     """Return the messages of a tangle that no other follows; the root if it is alone.
 
     A message counts only if all its predecessors are present and count.

@@ -7,7 +7,7 @@ import os
 from collections.abc import AsyncIterator, Callable
 from io import BytesIO
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 from PIL import Image
@@ -40,10 +40,7 @@ class Handler:
         return answer
 
 
-Test = TypeVar("Test", bound=Callable[..., Any])
-
-
-def in_loop(test: Test) -> Test:
+def in_loop[Test: Callable[..., Any]](test: Test) -> Test:
     @functools.wraps(test)
     def run(*arguments: Any, **more: Any) -> None:
         asyncio.run(test(*arguments, **more))

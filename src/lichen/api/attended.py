@@ -22,7 +22,7 @@ def find_method(service: Service, name: str) -> Method | None:
     return replace(method, run=partial(_run_unwarned, service, method))
 
 
-async def _run_unwarned(service: Service, method: Method, call: Call) -> AsyncGenerator[Item, None]:
+async def _run_unwarned(service: Service, method: Method, call: Call) -> AsyncGenerator[Item]:
     async with aclosing(method.run(call)) as items:
         while True:
             # For each step, since the caller runs in between.

@@ -10,7 +10,7 @@ import time
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 import msgspec
 
@@ -34,8 +34,6 @@ HOLDER_S_MAX = 30.0
 HOLDER_POLL_S = 0.1
 NOTIFY_AFTER_S = 1.0
 """After this time the user is notified of the wait."""
-
-Got = TypeVar("Got")
 
 
 class Client(Protocol):
@@ -90,7 +88,7 @@ class OfflineClient:
 
     async def _run(
         self, name: str, kind: str, args: Sequence[JsonValue]
-    ) -> AsyncGenerator[JsonValue | Binary, None]:
+    ) -> AsyncGenerator[JsonValue | Binary]:
         method = find_method(self._service, name)
         if method is None or method.kind != kind:
             message = N_("There is no {kind} method {name}.", kind=kind, name=name)
@@ -199,7 +197,7 @@ class ReadOnlyClient:
         """Call a source method whose items are bytes. Raises ApiError."""
         return self._relay(name, args, lambda client: client.binary(name, *args))
 
-    async def _relay(
+    async def _relay[Got](
         self, name: str, args: Sequence[JsonValue], start: Callable[[Client], AsyncIterator[Got]]
     ) -> AsyncIterator[Got]:
         items = start(await self._client_for(name, args))
@@ -239,7 +237,7 @@ class ReadOnlyClient:
         return await when_free(self._opener.open, HOLDER_S_MAX, self.on_wait)
 
 
-async def when_free(
+async def when_free[Got](
     attempt: Callable[[], Awaitable[Got]],
     timeout_s: float,
     on_wait: Callable[[str], None] | None = None,

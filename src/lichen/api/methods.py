@@ -226,5 +226,5 @@ def _methods_for(app: App) -> dict[str, Method]:
     }
 
 
-def _run_for(app: str, method: Method, call: OwnCall) -> AsyncGenerator[Item, None]:
+def _run_for(app: str, method: Method, call: OwnCall) -> AsyncGenerator[Item]:
     return method.run(Call(call.peer_for(app), call.args, call.items))

@@ -150,7 +150,7 @@ class LocalSession(LinkOwner):
         link: Link,
         event: CallReceived,
         method: Method,
-        inbound: "Inbound",
+        inbound: Inbound,
         sinks_before: list[asyncio.Task[None]],
     ) -> None:
         outbound = Outbound(link, event)
@@ -279,7 +279,7 @@ def _encode(value: Item) -> tuple[bytes, BodyType]:
         return value.encode("utf-8", "replace"), BodyType.TEXT
     try:
         return orjson.dumps(value), BodyType.JSON
-    except (orjson.JSONEncodeError, TypeError):
+    except orjson.JSONEncodeError, TypeError:
         return encode_compact(value).encode("utf-8", "replace"), BodyType.JSON
 
 

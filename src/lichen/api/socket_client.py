@@ -101,7 +101,7 @@ class SocketClient(LinkOwner):
 
     async def _events(
         self, name: str, kind: CallKind, args: Sequence[JsonValue]
-    ) -> AsyncGenerator[MuxrpcEvent, None]:
+    ) -> AsyncGenerator[MuxrpcEvent]:
         if not self.link.is_open:
             raise stopped_error()
         self._call_last += 1

@@ -8,7 +8,6 @@ import asyncio
 import math
 from collections.abc import AsyncIterator, Callable
 from functools import partial
-from typing import TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -26,12 +25,11 @@ from lichen.node.runtime import limits
 from lichen.node.runtime.service import Service
 from lichen.store.log import Log, Stored
 from lichen.store.views.base import IndexView
-from lichen.store.views.queries import EVERYTHING, Found, LogPage
+from lichen.store.views.queries import EVERYTHING, LogPage
 from lichen.words import N_
 
 Fetch = Callable[[LogPage], list[Stored]]
 Messages = AsyncIterator[Encoded | str]
-AnyStream = TypeVar("AnyStream", bound=api.MessageStream)
 
 
 def create_log_stream(service: Service, request: api.LogStream) -> Messages:
@@ -91,7 +89,7 @@ async def _stream(
             return
 
 
-async def _from_index(
+async def _from_index[Found](
     service: Service,
     request: api.MessageStream | api.LinkStream,
     page: LogPage,
@@ -121,7 +119,7 @@ def _read(
     return [open_stored(keyring, each) for each in fetch()] if request.private else fetch()
 
 
-async def _run(read: Callable[[], Found], *, is_quick: bool) -> Found:
+async def _run[Found](read: Callable[[], Found], *, is_quick: bool) -> Found:
     """Read in a thread, or directly if only the messages that were just written are wanted."""
     return read() if is_quick else await asyncio.to_thread(read)
 
@@ -255,7 +253,7 @@ def parse_feed_id(value: JsonValue) -> FeedId:
     return value
 
 
-def _unconverted(
+def _unconverted[AnyStream: api.MessageStream](
     kind: type[AnyStream], handler: Callable[[Service, AnyStream], Messages]
 ) -> dict[str, Method]:
     """Return a method as ``own_methods`` does, but without its cost for each item."""

@@ -65,7 +65,7 @@ def heeded(name: str, method: Method) -> Method:
     return replace(method, run=partial(_run, name, method))
 
 
-def _run(name: str, method: Method, call: Call) -> AsyncGenerator[Item, None]:
+def _run(name: str, method: Method, call: Call) -> AsyncGenerator[Item]:
     ignored = ignored_in(name, method, call)
     # Some methods refuse even an empty ``recps``, and that refusal needs its hint too.
     if any(ignored) or "recps" in members_in(call.args, ()):
@@ -146,7 +146,7 @@ def _is_met(flag: Flag, request: Mapping[str, object]) -> bool:
 
 async def _run_heeding(
     name: str, method: Method, call: Call, ignored: Ignored
-) -> AsyncGenerator[Item, None]:
+) -> AsyncGenerator[Item]:
     _refuse_flags(name, method, call, _flags(name, method, ignored.members + ignored.query))
     sent = members_in(call.args, getattr(method.request, "POSITIONAL", ()))
     read = {member: sent[member] for member in declared_by(name, method) if member in sent}
@@ -177,7 +177,7 @@ def _is_bare_refusal(name: str, error: ApiError) -> bool:
     return names_them and not error.hint and name not in publishers.TAKE_RECPS
 
 
-async def _step(items: AsyncGenerator[Item, None], wishes: Wishes) -> list[Item]:
+async def _step(items: AsyncGenerator[Item], wishes: Wishes) -> list[Item]:
     """Return the next item, or none at the end. The caller runs unrestricted in between."""
     found = []
     try:

@@ -7,10 +7,10 @@ from functools import partial
 from msgspec.structs import replace
 
 from lichen.node.interface.app import Call, Item, Method
-from lichen.node.interface.page import Route
+from lichen.node.interface.page import Page, Watch
 
 
-def needing_circles(*routes: Route) -> tuple[Route, ...]:
+def needing_circles[Route: (Page, Watch)](*routes: Route) -> tuple[Route, ...]:
     """Return pages or watches that wait while the peer is catching up on its circles."""
     return tuple(replace(each, needs_circles="always") for each in routes)
 
@@ -20,7 +20,7 @@ def after_catch_up(methods: Mapping[str, Method]) -> dict[str, Method]:
     return {name: replace(each, run=partial(_run, each)) for name, each in methods.items()}
 
 
-async def _run(method: Method, call: Call) -> AsyncGenerator[Item, None]:
+async def _run(method: Method, call: Call) -> AsyncGenerator[Item]:
     await call.peer.circles.require_caught_up()
     async with aclosing(method.run(call)) as items:
         async for item in items:

@@ -1,7 +1,7 @@
 """Forms that are read into a request, and shown again with the error if the request fails."""
 
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -10,24 +10,23 @@ from lichen.node.interface.page import Answer, Page, Shown, Visit
 from lichen.node.interface.requests import BaseRequest, wrong_call
 from lichen.words import N_
 
-AnyVisit = TypeVar("AnyVisit", bound=Visit)
-AnyRequest = TypeVar("AnyRequest", bound=BaseRequest[Any])
-
-Show = Callable[[AnyVisit, ApiError | None], Awaitable[Answer]]
+type Show[AnyVisit: Visit] = Callable[[AnyVisit, ApiError | None], Awaitable[Answer]]
 """Shows a page, with the error of its form if there is one."""
-Submit = Callable[[AnyVisit], Awaitable[Answer]]
+type Submit[AnyVisit: Visit] = Callable[[AnyVisit], Awaitable[Answer]]
 """Performs the action of a form, and returns where to go on. Raises ApiError."""
 
 _SWITCH = {"on": True, "yes": True, "off": False, "no": False, "": False}
 """What forms send for a boolean, besides ``1``, ``0``, ``true`` and ``false``."""
 
 
-def form_page(path: str, show: Show[AnyVisit], submit: Submit[AnyVisit]) -> tuple[Page, Page]:
+def form_page[AnyVisit: Visit](
+    path: str, show: Show[AnyVisit], submit: Submit[AnyVisit]
+) -> tuple[Page, Page]:
     """Return a page and its form, which is sent to the same path."""
     return Page(path, lambda visit: show(visit, None)), form_action(path, show, submit)
 
 
-def form_action(path: str, show: Show[AnyVisit], submit: Submit[AnyVisit]) -> Page:
+def form_action[AnyVisit: Visit](path: str, show: Show[AnyVisit], submit: Submit[AnyVisit]) -> Page:
     """Return the target of a form. If ``submit`` fails, ``show`` answers with the error."""
 
     async def post(visit: AnyVisit) -> Answer:
@@ -39,7 +38,7 @@ def form_action(path: str, show: Show[AnyVisit], submit: Submit[AnyVisit]) -> Pa
     return Page(path, post, "POST")
 
 
-def by_act(actions: Mapping[str, Submit[AnyVisit]]) -> Submit[AnyVisit]:
+def by_act[AnyVisit: Visit](actions: Mapping[str, Submit[AnyVisit]]) -> Submit[AnyVisit]:
     """Return the action of a form with several buttons, which the field ``act`` tells apart."""
 
     async def submit(visit: AnyVisit) -> Answer:
@@ -51,7 +50,9 @@ def by_act(actions: Mapping[str, Submit[AnyVisit]]) -> Submit[AnyVisit]:
     return submit
 
 
-def read_form(visit: Visit, kind: type[AnyRequest], *fields: str, **fixed: object) -> AnyRequest:
+def read_form[AnyRequest: BaseRequest[Any]](
+    visit: Visit, kind: type[AnyRequest], *fields: str, **fixed: object
+) -> AnyRequest:
     """Return a request in which the form sets only ``fields``, and the page sets ``fixed``.
 
     Both use the Python names of the members. A field that was not sent keeps its default. Raises

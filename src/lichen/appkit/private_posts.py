@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import partial
-from typing import Self, TypeVar
+from typing import Self
 
 import msgspec
 from msgspec.structs import replace
@@ -47,8 +47,6 @@ from lichen.text.chat import chat_words
 from lichen.text.excerpts import TITLE_CHARACTERS_MAX, shorten
 from lichen.text.lines import clean_line, join_lines
 from lichen.words import N_, Words
-
-Argument = TypeVar("Argument")
 
 
 class PrivatePost(msgspec.Struct, frozen=True):
@@ -293,7 +291,7 @@ def current_title(peer: Peer, type_: str | None, key: MsgId) -> str:
     return ""
 
 
-def _shown(kind: Kind, show: Callable[[Argument], str], argument: Argument) -> str:
+def _shown[Argument](kind: Kind, show: Callable[[Argument], str], argument: Argument) -> str:
     """Call a function of a kind. If it fails, log that and return an empty text."""
     try:
         return show(argument)

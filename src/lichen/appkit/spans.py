@@ -202,9 +202,9 @@ def _parse_range(found: re.Match[str], zone: Zone, now: dt.datetime) -> Span:
 
 def timed_span(
     day: dt.date,
-    first: "Clock",
+    first: Clock,
     last_day: dt.date | None,
-    last: "Clock | None",
+    last: Clock | None,
     zone: Zone,
     now: dt.datetime,
 ) -> Span:

@@ -5,7 +5,7 @@ for every ``--help``, so it holds only texts and names. A command is imported wh
 """
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 if TYPE_CHECKING:
     from lichen.feed.canonical import JsonValue
@@ -36,7 +36,7 @@ class NameLookup(Protocol):
         ...
 
 
-Content: TypeAlias = "dict[str, JsonValue]"
+type Content = dict[str, JsonValue]
 """The content of a message, as a ``LineRenderer`` receives it."""
 LineRenderer = Callable[[Content, str, NameLookup], str]
 """Renders a message, given its content, its author and a name lookup.

@@ -55,7 +55,7 @@ def run(arguments: Sequence[str]) -> int:
         hint = _("Try: {command} --help").format(command=path)
         report(ApiError(Exit.USAGE.slug, error.format_message(), hint))
         return Exit.USAGE
-    except (KeyboardInterrupt, click.Abort):
+    except KeyboardInterrupt, click.Abort:
         code = Exit.INTERRUPTED
         if is_json:
             report(ApiError(code.slug, _("Interrupted.")), code)

@@ -85,7 +85,7 @@ def _piped_text(context: click.Context) -> str:
         return ""
     try:
         return decode_text(data, given.get("encoding"))
-    except (LookupError, TextError):
+    except LookupError, TextError:
         return "" if b"\0" in data else data.decode("utf-8", "surrogateescape")
 
 

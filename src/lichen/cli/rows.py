@@ -1,7 +1,7 @@
 """Prints a list of results as a table, or as one line of JSON each."""
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
@@ -11,12 +11,10 @@ from lichen.cli.session import Session, not_running_words
 if TYPE_CHECKING:
     from lichen.node.interface.requests import Request
 
-Row = TypeVar("Row", bound=Struct)
 
-
-async def print_rows(
+async def print_rows[Row: Struct](
     session: Session,
-    request: "Request[list[Row]]",
+    request: Request[list[Row]],
     *,
     header: Sequence[str],
     cells: Callable[[Row, Names], Sequence[str]],

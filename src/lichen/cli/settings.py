@@ -69,7 +69,7 @@ class Setting(NamedTuple):
     """A setting. Without a ``metavar``, its flags are --NAME and --no-NAME."""
 
     name: str
-    type: "click.ParamType[Any]"
+    type: click.ParamType[Any]
     metavar: str
     help: str
     default: Plain = None
@@ -115,14 +115,14 @@ def _setting(
     declaration: declared.Setting[Any],
     metavar: str,
     help_text: str,
-    parser: "click.ParamType[Any] | None" = None,
+    parser: click.ParamType[Any] | None = None,
 ) -> Setting:
     """Return the command line's form of a setting. Without a parser, its declared type is used."""
     parser = parser or _parser_for(declaration)
     return Setting(declaration.name, parser, metavar, help_text, declaration.default)
 
 
-def _parser_for(declaration: declared.Setting[Any]) -> "click.ParamType[Any]":
+def _parser_for(declaration: declared.Setting[Any]) -> click.ParamType[Any]:
     allowed = declaration.allowed
     if isinstance(allowed, range):
         return click.IntRange(allowed[0], allowed[-1])

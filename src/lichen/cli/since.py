@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, overload
+from typing import TYPE_CHECKING, Any, NamedTuple, overload
 
 import click
 from msgspec import convert, structs
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from lichen.node.interface.requests import StreamRequest
 
 Asked = dict[str, JsonValue]
-Item = TypeVar("Item")
 
 
 class Since(NamedTuple):
@@ -63,15 +62,15 @@ class Since(NamedTuple):
         return found[:limit]
 
     @overload
-    async def page(
-        self, client: "Client", method: "StreamRequest[Item]", *, field: str
+    async def page[Item](
+        self, client: Client, method: StreamRequest[Item], *, field: str
     ) -> list[Item]: ...
     @overload
     async def page(
-        self, client: "Client", method: str, asked: Mapping[str, JsonValue], field: str
+        self, client: Client, method: str, asked: Mapping[str, JsonValue], field: str
     ) -> list[JsonValue]: ...
     async def page(
-        self, client: "Client", method: Any, asked: Any = None, field: str = ""
+        self, client: Client, method: Any, asked: Any = None, field: str = ""
     ) -> list[Any]:
         """Return a page of a request's results, or of a named source, as ``fill`` does."""
         if not isinstance(method, str):

@@ -26,7 +26,7 @@ from lichen.feed.message import FeedId
 from lichen.gossip.events import BlobStored
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import App
-from lichen.node.interface.requests import Request, Result
+from lichen.node.interface.requests import Request
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.hub import Notice
 from lichen.node.runtime.service import Service
@@ -184,13 +184,13 @@ class Neighbourhood:
         with self[name].in_use() as service:
             yield service
 
-    async def act(self, name: str, request: Request[Result], *heard: str) -> Result:
+    async def act[Result](self, name: str, request: Request[Result], *heard: str) -> Result:
         """Make a request as somebody, once they have the messages of ``heard``. Raises ApiError."""
         await self.catch_up(name, *heard)
         async with self.use(name) as service:
             return await ask(service, request)
 
-    async def ask_until(
+    async def ask_until[Result](
         self, name: str, request: Request[Result], is_so: Callable[[Result], object]
     ) -> None:
         """Repeat a reading request whenever a peer's log has grown, until its result is right."""
@@ -203,7 +203,7 @@ class Neighbourhood:
                 await self.changes.next.wait()
 
 
-async def ask(service: Service, request: Request[Result]) -> Result:
+async def ask[Result](service: Service, request: Request[Result]) -> Result:
     """Make a request once a peer has indexed its circles. Raises ApiError."""
     while True:
         await asyncio.wrap_future(service.store.wait_folded("circles", "polls"))

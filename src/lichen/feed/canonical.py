@@ -238,7 +238,7 @@ def _canonicalize_plain(data: bytes) -> CanonicalText | None:
     try:
         value = _read_plain(data)
         compact = _write_plain(value)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     if has_index_keys(compact):
         return None

@@ -416,7 +416,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
         since = (each.statement for each in self.minutes if each.state.poster == poster)
         return any(each.type == CIRCLE and "key" in each.content for each in since)
 
-    def is_continued_by_deputy(self, new: "Circle", reader: FeedId | None = None) -> bool:
+    def is_continued_by_deputy(self, new: Circle, reader: FeedId | None = None) -> bool:
         """Return whether ``new`` takes the place of this circle: for everybody, or for a reader.
 
         The present deputy has founded it for the same readers, or a former one and it is final.
@@ -439,7 +439,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
             return any(each != feed for each in self.first_asked)
         return feed in self.first_asked
 
-    def _has_steward_followed(self, new: "Circle") -> bool:
+    def _has_steward_followed(self, new: Circle) -> bool:
         """Return whether a steward who had its founder as deputy has joined ``new`` in office.
 
         After a hand-over, the two could otherwise take the circle from the heir.
@@ -451,7 +451,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
             for feed in stewards.intersection(new.first_asked)
         )
 
-    def continuation(self, circles: Iterable["Circle"], reader: FeedId | None) -> "Circle | None":
+    def continuation(self, circles: Iterable[Circle], reader: FeedId | None) -> Circle | None:
         """Return the circle among some that takes the place of this one, and still has members.
 
         Of several, that is the one which the steward has followed, or else the reader.
@@ -463,7 +463,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
             )
         return found[0] if found else None
 
-    def predecessors(self, get: "Callable[[str], Circle | None]", reader: FeedId) -> "list[Circle]":
+    def predecessors(self, get: Callable[[str], Circle | None], reader: FeedId) -> list[Circle]:
         """Return the circles that deputies have continued up to this one, the latest first."""
         found = [self]
         while (key := found[-1].continues) and (old := get(key)):

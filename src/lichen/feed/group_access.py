@@ -108,7 +108,7 @@ class Rules(Hidden, frozen=True):
         """Return the feeds for which more than ``others_limit`` counts."""
         return {*self.ranges, *self.limits, *self.removed, *self.holders}
 
-    def agrees_until(self, other: "Rules", feed: FeedId) -> float:
+    def agrees_until(self, other: Rules, feed: FeedId) -> float:
         """Return a sequence up to which both rules give a feed's messages the same visibility."""
         ends = [inf]
         if self._standing(feed) != other._standing(feed):

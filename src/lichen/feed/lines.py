@@ -41,7 +41,7 @@ def chain_lines(
         message: ChainedMessage | None = None
         try:
             decoded = _decode_line(line)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             messages.append(None)
             continue
         if len(line) <= LINE_BYTES_MAX:
@@ -71,7 +71,7 @@ def open_line(
         decoded = _decode_line(line)
         data = bytes(decoded.value) or line.strip()
         key = decoded.key
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         data, key = _open_odd_line(line)
     return parse(data), key
 

@@ -12,7 +12,7 @@ signed messages that cannot both be part of one append-only feed.
 """
 
 from enum import Enum
-from typing import NewType, TypeVar
+from typing import NewType
 
 import msgspec
 
@@ -72,7 +72,6 @@ class Message(msgspec.Struct, frozen=True, gc=False):
 
 Candidate = RawMessage | ChainedMessage | Message
 """A message offered as the next of its feed. Its type says what was proved, except its position."""
-Placed = TypeVar("Placed", bound=ChainedMessage | Message)
 
 
 class Reason(Enum):
@@ -132,7 +131,9 @@ def as_verified(message: ChainedMessage) -> Message:
     )
 
 
-def check_place(message: Placed, state: FeedState | None) -> Placed | Rejected:
+def check_place[Placed: ChainedMessage | Message](
+    message: Placed, state: FeedState | None
+) -> Placed | Rejected:
     """Check that a message follows the last one of its feed; ``state`` is None if empty."""
     sequence, previous = (1, None) if state is None else (state.sequence + 1, state.key)
     if message.sequence != sequence:

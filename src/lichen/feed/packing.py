@@ -91,7 +91,7 @@ def unpack(packed: bytes, author: FeedId, sequence: int, previous: Previous | No
         return None
     try:
         text = _unpack(packed, author, sequence, previous)
-    except (ValueError, OverflowError, zlib.error):
+    except ValueError, OverflowError, zlib.error:
         return None
     return text if len(text) <= TEXT_BYTES_MAX else None
 

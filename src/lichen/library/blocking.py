@@ -7,34 +7,32 @@ from collections.abc import Awaitable, Callable, Generator, Iterator
 from concurrent.futures import CancelledError, Future
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager, suppress
 from functools import wraps
-from typing import Concatenate, ParamSpec
+from typing import Concatenate
 
 from lichen import library
 from lichen.library.errors import DisconnectedError
-from lichen.library.values import T
 
 __all__ = ["Client", "connect", "open_peer"]
 
-P = ParamSpec("P")
 _Opening = AbstractAsyncContextManager[library.Client]
 _CLOSED = "The connection is closed (closed-by-client)."
 
 
-def _waiting(
+def _waiting[T, **P](
     method: Callable[Concatenate[library.Client, P], Awaitable[T]],
-) -> Callable[Concatenate["Client", P], T]:
+) -> Callable[Concatenate[Client, P], T]:
     @wraps(method)
-    def wait(client: "Client", /, *args: P.args, **named: P.kwargs) -> T:
+    def wait(client: Client, /, *args: P.args, **named: P.kwargs) -> T:
         return client.run(lambda inner: method(inner, *args, **named))
 
     return wait
 
 
-def _iterating(
+def _iterating[T, **P](
     method: Callable[Concatenate[library.Client, P], library.Stream[T]],
-) -> Callable[Concatenate["Client", P], Generator[T, None, None]]:
+) -> Callable[Concatenate[Client, P], Generator[T]]:
     @wraps(method)
-    def iterate(client: "Client", /, *args: P.args, **named: P.kwargs) -> Generator[T, None, None]:
+    def iterate(client: Client, /, *args: P.args, **named: P.kwargs) -> Generator[T]:
         stream = method(client._inner, *args, **named)
         try:
             with suppress(StopAsyncIteration):
@@ -64,7 +62,7 @@ class Client:
             return self._inner.address
         raise AttributeError("Only the client of open_peer has an address.")
 
-    def run(self, work: Callable[[library.Client], Awaitable[T]]) -> T:
+    def run[T](self, work: Callable[[library.Client], Awaitable[T]]) -> T:
         """Run an ``async`` function with the asynchronous client, and return its result."""
 
         async def perform() -> T:
@@ -105,7 +103,7 @@ class Client:
     get_blob = _waiting(library.Client.get_blob)
 
 
-def _in_thread(make: Callable[P, _Opening]) -> Callable[P, AbstractContextManager[Client]]:
+def _in_thread[**P](make: Callable[P, _Opening]) -> Callable[P, AbstractContextManager[Client]]:
     @contextmanager
     def opened(*args: P.args, **named: P.kwargs) -> Iterator[Client]:
         opening = make(*args, **named)

@@ -7,7 +7,7 @@ from contextlib import closing
 from lichen.library.channel import Call, Channel
 from lichen.library.errors import DisconnectedError
 from lichen.library.streams import Duplex, Stream
-from lichen.library.values import Item, T, convert
+from lichen.library.values import Item, convert
 from lichen.wire.events import CallKind
 
 NOT_STARTED = "The peer is not running; use it in an `async with` block."
@@ -28,7 +28,7 @@ class Calls:
             await call.has_item(self.timeout_s if timeout_s is None else timeout_s)
             return call.take()
 
-    async def call_as(
+    async def call_as[T](
         self, kind: type[T], name: str, *args: object, timeout_s: float | None = None
     ) -> T:
         """Call a method and convert its answer to a dataclass, ``list[str]`` or the like."""

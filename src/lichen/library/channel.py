@@ -107,7 +107,7 @@ class Channel(LinkOwner):
         elif isinstance(event, ItemsReceived):
             call._put(event.items, event.body_type)
 
-    def open(self, name: str, kind: CallKind, args: Sequence[object]) -> "Call":
+    def open(self, name: str, kind: CallKind, args: Sequence[object]) -> Call:
         """Start a call."""
         text = encode_json(args)
         if len(text) > ARGS_BYTES_MAX:

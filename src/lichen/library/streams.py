@@ -1,14 +1,14 @@
 """Streams for ``async for``, optionally within ``async with``."""
 
 from collections.abc import AsyncIterator, Callable
-from typing import Generic, Self
+from typing import Self
 
 from lichen.library.channel import Call
 from lichen.library.errors import CallError, MissingMethodError
-from lichen.library.values import Item, T
+from lichen.library.values import Item
 
 
-class Stream(Generic[T]):
+class Stream[T]:
     """The items of a call, which starts at the first use and can be read once.
 
     Leaving ``async with`` ends the call. Without such a block, leaving ``async for`` does.

@@ -3,7 +3,7 @@
 import json
 import re
 from collections.abc import Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -18,7 +18,6 @@ from lichen.wire.limits import FRAME_BYTES_MAX
 
 Item = JsonValue | bytes
 """An answer, or an item of a stream, as the server sent it."""
-T = TypeVar("T")
 
 _search_long_number = re.compile(r"[:,\[]-?[0-9]{16}").search
 
@@ -90,7 +89,7 @@ def parse_message(item: Item) -> Message:
     )
 
 
-def convert(item: object, kind: type[T]) -> T:
+def convert[T](item: object, kind: type[T]) -> T:
     """Convert an item to a type. Raises AnswerError."""
     try:
         return msgspec.convert(item, kind)

@@ -4,7 +4,7 @@ A peer needs the views of every app at its start, but no page before the web app
 before it is called.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache, partial
 from typing import Any
 
@@ -23,7 +23,8 @@ class _Later:
         return self._value()[key]
 
     def __iter__(self) -> Iterator[object]:
-        return iter(self._value())
+        items: Iterable[object] = self._value()
+        return iter(items)
 
     def __bool__(self) -> bool:
         return bool(self._value())

@@ -4,14 +4,12 @@ import asyncio
 import time
 from collections.abc import AsyncGenerator, Awaitable, Generator, Iterator
 from contextlib import suppress
-from typing import Any, TypeVar
-
-Step = TypeVar("Step")
+from typing import Any
 
 
-async def in_threads(
+async def in_threads[Step](
     work: Iterator[Step], *, is_throttled: bool = False
-) -> AsyncGenerator[Step, None]:
+) -> AsyncGenerator[Step]:
     """Yield the items of an iterator, which must not be None, and close it on exit.
 
     Throttled, it idles half the time.

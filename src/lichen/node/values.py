@@ -3,25 +3,23 @@
 import asyncio
 import json
 from collections.abc import Coroutine
-from typing import TypeVar
+from typing import cast
 
 import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.words import Phrase
 
-Got = TypeVar("Got")
-
 
 def to_json(value: object) -> JsonValue:
     """Return a struct, or anything made of structs, as a plain JSON value."""
-    plain: JsonValue
     try:
-        plain = msgspec.json.decode(msgspec.json.encode(value, enc_hook=_plain_text))
+        return cast(
+            "JsonValue", msgspec.json.decode(msgspec.json.encode(value, enc_hook=_plain_text))
+        )
     except UnicodeEncodeError:  # a message can have a lone surrogate, which msgspec refuses
         text = json.dumps(msgspec.to_builtins(value, enc_hook=_plain_text))
-        plain = json.loads(text, parse_constant=lambda _not_finite: None)
-    return plain
+        return cast("JsonValue", json.loads(text, parse_constant=lambda _not_finite: None))
 
 
 def _plain_text(value: object) -> str:
@@ -34,13 +32,13 @@ def phrase_json(text: str) -> JsonValue:
     return to_json(text.to_json()) if isinstance(text, Phrase) else None
 
 
-async def finish(work: Coroutine[None, None, Got]) -> Got:
+async def finish[Got](work: Coroutine[None, None, Got]) -> Got:
     """Await a coroutine, which runs to completion even if the caller is cancelled."""
     task = asyncio.get_running_loop().create_task(work)
     task.add_done_callback(_retrieve_exception)
     return await asyncio.shield(task)
 
 
-def _retrieve_exception(task: asyncio.Task[Got]) -> None:
+def _retrieve_exception[Got](task: asyncio.Task[Got]) -> None:
     if not task.cancelled():
         task.exception()

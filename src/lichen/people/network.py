@@ -114,11 +114,11 @@ class SocialNetwork(msgspec.Struct, frozen=True, dict=True):
         """Return the id to address somebody by: ``latest``, as long as the viewer follows it."""
         return new if (new := self.latest(feed)) in self.follows else feed
 
-    def showing_all(self) -> "SocialNetwork":
+    def showing_all(self) -> SocialNetwork:
         """Return a copy that hides nothing."""
         return SocialNetwork(self.viewer, self.follows)
 
-    def showing(self, feed: FeedId) -> "SocialNetwork":
+    def showing(self, feed: FeedId) -> SocialNetwork:
         """Return a copy for somebody's own page, which hides only other people."""
         causes = {other: cause for other, cause in self.causes.items() if other != feed}
         return SocialNetwork(self.viewer, self.follows, self.blocks - {feed}, causes=causes)

@@ -3,7 +3,7 @@
 import unicodedata
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
-from typing import Literal, TypeVar
+from typing import Literal
 
 import msgspec
 
@@ -42,7 +42,6 @@ _TYPOGRAPHY = str.maketrans(
     | dict.fromkeys("\u0622\u0623\u0625", "\u0627")
     | {"\u06cc": "\u064a", "\u06a9": "\u0643"}
 )
-_Named = TypeVar("_Named")
 
 
 class Claim(msgspec.Struct, frozen=True):
@@ -107,9 +106,9 @@ def plain_name(name: str) -> str:
     return " ".join(unicodedata.normalize("NFC", folded).split())
 
 
-def named_as(
-    typed: str, named: Sequence[tuple[str, _Named]], *, takes_prefix: bool = False
-) -> list[_Named]:
+def named_as[Named](
+    typed: str, named: Sequence[tuple[str, Named]], *, takes_prefix: bool = False
+) -> list[Named]:
     """Return the things with a typed name. Typography is ignored if none has it as typed."""
     for key in (str.casefold, plain_name):
         wanted = key(typed)

@@ -12,12 +12,9 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import CancelledError, Future, ProcessPoolExecutor, as_completed
 from concurrent.futures.process import BrokenProcessPool
-from typing import Any, TypeVar
+from typing import Any
 
 from lichen.words import N_
-
-Task = TypeVar("Task")
-Result = TypeVar("Result")
 
 CONNECT_S_MAX = 5
 """The timeout for connecting to a scheduler."""
@@ -33,7 +30,7 @@ class WorkerError(Exception):
     """A local worker process died during its task."""
 
 
-def perform_here(
+def perform_here[Task, Result](
     function: Callable[[Task], Result], tasks: Sequence[Task], workers: int
 ) -> Iterator[tuple[int, Result]]:
     """Yield number and result of each task as it is done, computed by processes of this machine."""
@@ -56,7 +53,7 @@ def perform_here(
         pool.shutdown(cancel_futures=True)
 
 
-def perform_on_cluster(
+def perform_on_cluster[Task, Result](
     function: Callable[[Task], Result], tasks: Sequence[Task], address: str
 ) -> Iterator[tuple[int, Result]]:
     """Yield number and result of each task, computed by the workers of a Dask scheduler.

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from enum import StrEnum
-from typing import Annotated
+from typing import Annotated, Any
 
 import msgspec
 
@@ -72,9 +72,9 @@ class Policy(msgspec.Struct, frozen=True):
         """Return whether a role may create invites."""
         return moderates(role) if self.mode is Mode.RESTRICTED else self.is_member(role)
 
-    def changed(self, changes: Mapping[str, object]) -> "Policy":
+    def changed(self, changes: Mapping[str, object]) -> Policy:
         """Return a copy with changed values. Numbers may be strings. Raises ApiError."""
-        values = msgspec.structs.asdict(self) | dict(changes)
+        values: dict[str, Any] = {**msgspec.structs.asdict(self), **changes}
         values |= {key: parse_line(values[key]) for key in ("name", "description", "download")}
         try:
             return msgspec.convert(values, Policy, strict=False)

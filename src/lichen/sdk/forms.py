@@ -2,14 +2,11 @@
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import TypeVar
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Visit
 from lichen.node.interface.paths import feed_of, message_of
-
-Id = TypeVar("Id")
 
 NUMBER_DIGITS_MAX = 18
 """Every number of this length fits into an integer of SQLite."""
@@ -44,7 +41,7 @@ def message_at(visit: Visit, part: str = "message") -> MsgId:
     return _parse_part(visit, part, message_of)
 
 
-def _parse_part(visit: Visit, part: str, parse: Callable[[str], Id]) -> Id:
+def _parse_part[Id](visit: Visit, part: str, parse: Callable[[str], Id]) -> Id:
     """Parse a part of a page's path. Raises ApiError if ``parse`` raises ValueError."""
     try:
         return parse(visit.path[part])

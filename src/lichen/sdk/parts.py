@@ -1,7 +1,6 @@
 """Collects what apps add to each other's pages. An app that fails is logged and left out."""
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -12,8 +11,6 @@ from lichen.node.interface.hooks import AgendaItem
 from lichen.node.interface.page import Shown, Visit
 from lichen.node.logs import log
 from lichen.store.errors import StoreError
-
-Part = TypeVar("Part")
 
 
 async def circle_parts(visit: Visit, circle: Circle | None) -> list[Shown]:
@@ -32,7 +29,7 @@ async def agenda_of(visit: Visit, circle: Circle) -> list[AgendaItem]:
     return sorted((item for items in found for item in items), key=lambda item: item.start_ms)
 
 
-async def collect(
+async def collect[Part](
     visit: Visit,
     hook_of: Callable[[App], Callable[..., Awaitable[Part | None]] | None],
     *args: object,

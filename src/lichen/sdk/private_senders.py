@@ -5,13 +5,11 @@ recipients, a root or a group, anybody can claim.
 """
 
 from collections.abc import Callable, Container, Iterable
-from typing import TypeVar, cast
+from typing import cast
 
 from lichen.feed.message import FeedId
 from lichen.node.interface.peer import Peer
 from lichen.node.private.messages import Opened
-
-Found = TypeVar("Found")
 
 
 def is_unasked(author: FeedId, known: Container[FeedId], *, is_answer: bool = False) -> bool:
@@ -38,7 +36,7 @@ def is_request(peer: Peer, opened: Opened) -> bool:
     return is_unasked(opened.stored.author, peer.known(), is_answer=bool(info and not info.is_left))
 
 
-def cached(peer: Peer, read: Callable[[Peer], Found], *basis: object) -> Found:
+def cached[Found](peer: Peer, read: Callable[[Peer], Found], *basis: object) -> Found:
     """Return ``read(peer)``, which runs again only for another basis or other known people.
 
     Every page counts the requests, of which there can be thousands.

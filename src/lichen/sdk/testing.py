@@ -20,7 +20,7 @@ from importlib import import_module
 from itertools import permutations
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TypeVar, overload
+from typing import overload
 from urllib.error import HTTPError
 from urllib.parse import quote, urlencode
 from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
@@ -50,8 +50,6 @@ TIMEOUT_S = 60.0
 """How long one step may take, including the wait for replication."""
 POLL_S = 0.01
 
-T = TypeVar("T")
-
 
 class Response(msgspec.Struct, frozen=True):
     """The answer of the web app, after redirects."""
@@ -65,7 +63,7 @@ class Response(msgspec.Struct, frozen=True):
 class RunningPeer:
     """One peer of a test, used as its owner would use it. ``peers`` creates it."""
 
-    def __init__(self, network: "_Network", service: Service, web: WebServer) -> None:
+    def __init__(self, network: _Network, service: Service, web: WebServer) -> None:
         self._network = network
         self._service = service
         self._client = OfflineClient(service)
@@ -79,12 +77,12 @@ class RunningPeer:
         return self._service.keyring.id
 
     @overload
-    def call(self, request: Request[T], /) -> T: ...
+    def call[T](self, request: Request[T], /) -> T: ...
     @overload
-    def call(self, request: StreamRequest[T], /) -> list[T]: ...
+    def call[T](self, request: StreamRequest[T], /) -> list[T]: ...
     @overload
     def call(self, method: str, /, *args: JsonValue) -> JsonValue: ...
-    def call(self, request: Request[T] | StreamRequest[T] | str, /, *args: JsonValue) -> object:
+    def call[T](self, request: Request[T] | StreamRequest[T] | str, /, *args: JsonValue) -> object:
         """Call a method, with a request or by name. A stream gives a list. Raises ApiError."""
 
         async def result() -> object:
@@ -170,7 +168,7 @@ class _Network:
         self._services: list[Service] = []
         self.opened = AsyncExitStack()
 
-    def step(self, action: Callable[[], Awaitable[T]]) -> T:
+    def step[T](self, action: Callable[[], Awaitable[T]]) -> T:
         """Wait until the peers are in sync, then run an action."""
 
         async def run() -> T:

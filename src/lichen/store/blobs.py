@@ -75,7 +75,7 @@ class Blobs:
         self._reserve_bytes = 0
 
     @classmethod
-    def open(cls, directory: Path) -> "Blobs":
+    def open(cls, directory: Path) -> Blobs:
         """Open or create the folder, remove leftovers of a crash, and list the blobs."""
         blobs = cls(directory)
         directory = blobs._directory
@@ -144,7 +144,7 @@ class Blobs:
             draft.write(data)
             return draft.finish()
 
-    def begin(self, bytes_max: int) -> "BlobDraft":
+    def begin(self, bytes_max: int) -> BlobDraft:
         """Start writing a blob of at most ``bytes_max`` bytes in pieces."""
         return BlobDraft(self, self._scratch(), bytes_max)
 

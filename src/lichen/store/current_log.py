@@ -71,7 +71,7 @@ class CurrentLog(Log):
         while batch := list(islice(messages, BATCH_MESSAGES)):
             yield from self._current(batch)
 
-    def _select(self, where: str, bindings: tuple[object, ...]) -> list[Stored]:
+    def _select(self, where: str, bindings: tuple[int | str | bytes, ...]) -> list[Stored]:
         return self._current(self._signed._select(where, bindings))
 
     def _current(self, messages: list[Stored]) -> list[Stored]:

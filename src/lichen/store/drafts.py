@@ -36,7 +36,7 @@ Submit = Callable[[Callable[[], None]], "Future[None]"]
 class Write(Protocol):
     """Executes one statement in the writer thread."""
 
-    def __call__(self, sql: str, *bindings: str | float) -> "Future[None]":
+    def __call__(self, sql: str, *bindings: str | float) -> Future[None]:
         """Return the future of the statement."""
 
 

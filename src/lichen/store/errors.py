@@ -122,7 +122,7 @@ class StoreWriteFailed(StoreError):
         super().__init__(N_("Nothing was written: {reason}.", reason=reason), hint)
         self.reason = reason
 
-    def given_up(self) -> "StoreWriteFailed":
+    def given_up(self) -> StoreWriteFailed:
         """Return this error with the hint for a write that will not be retried."""
         again = N_("Free up disk space, then try again.")
         return StoreWriteFailed(self.reason, again if self.hint == FREE_SPACE_HINT else self.hint)

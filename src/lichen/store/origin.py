@@ -40,7 +40,7 @@ class Origin(msgspec.Struct, frozen=True):
     """0 on Windows, where the inode alone is proof."""
     is_fat: bool = False
 
-    def is_other_file(self, other: "Origin") -> bool:
+    def is_other_file(self, other: Origin) -> bool:
         """Return whether inode and change time both differ."""
         generations = {self.generation, other.generation} - {0}
         is_other_inode = self.inode != other.inode or len(generations) > 1

@@ -285,7 +285,7 @@ class Readers:
         """The file."""
         return self._path
 
-    def lend(self) -> "_Loan":
+    def lend(self) -> _Loan:
         """Lend a connection; database errors within become ``StoreReadFailed``."""
         return _Loan(self)
 

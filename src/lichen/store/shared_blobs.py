@@ -29,7 +29,7 @@ class SharedBlobs:
                     return False
             os.utime(link)  # eviction goes by the time of arrival
             replace_file(link, file)
-        except (OSError, NotImplementedError):
+        except OSError, NotImplementedError:
             return False
         finally:
             remove_file(link)

@@ -146,7 +146,7 @@ class Store:
         clock_ms: Callable[[], float] = wall_clock_ms,
         signature_threads: int | None = None,
         is_small: bool = False,
-    ) -> "Store":
+    ) -> Store:
         """Open or create a data folder. Raises ``StoreError``.
 
         ``extra_files`` hold more views. ``verify="all"`` defers no signature to the audit.

@@ -11,7 +11,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from lichen.store.errors import StoreClosed, StoreError, writing
 
@@ -38,11 +38,9 @@ THREAD_NAME = "store-writer"
 
 Job = Callable[[], None]
 """A function without a result that runs in the writer thread."""
-Asked = TypeVar("Asked")
-Got = TypeVar("Got")
 
 
-class Task(Generic[Asked, Got]):
+class Task[Asked, Got]:
     """A request to the writer, and the future of its result."""
 
     __slots__ = ("asked", "future", "may_linger", "since", "weight")
@@ -55,7 +53,7 @@ class Task(Generic[Asked, Got]):
         self.since = time.monotonic()
 
 
-class Lane(Generic[Asked, Got]):
+class Lane[Asked, Got]:
     """Tasks of one priority. ``perform`` gets several at once and must resolve each."""
 
     __slots__ = ("_done_at", "_perform", "_tasks", "_urgent", "_weight", "weight_max")
@@ -173,7 +171,7 @@ class Writer:
         """Start the thread."""
         self._thread.start()
 
-    def submit(
+    def submit[Asked, Got](
         self, lane: Lane[Asked, Got], asked: Asked, *, weight: int = 1, may_linger: bool = False
     ) -> Future[Got]:
         """Queue work and return the future of its answer; ``may_linger`` lets it wait for more."""

@@ -45,5 +45,5 @@ def zone_name() -> str:
 
             return tzlocal.get_localzone_name() or ""
         return TIMEZONE.read_text("ascii", "replace").strip()
-    except (OSError, LookupError):
+    except OSError, LookupError:
         return ""

@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO, TypeVar
+from typing import TYPE_CHECKING, BinaryIO
 
 from lichen.system.permissions import is_exposed, restrict
 
@@ -36,10 +36,8 @@ _UNSUPPORTED = frozenset({errno.EINVAL, errno.ENOTSUP, errno.EOPNOTSUPP, errno.E
 """The errors of a file system that does not support a kind of flush."""
 _NO_LINKS = frozenset({errno.EPERM, errno.EACCES, errno.ENOSYS, *_UNSUPPORTED})
 
-Result = TypeVar("Result")
 
-
-def _retry(operation: Callable[[], Result], writable: Path | None = None) -> Result:
+def _retry[Result](operation: Callable[[], Result], writable: Path | None = None) -> Result:
     """Repeat an operation while Windows refuses it; clear the read-only flag of ``writable``."""
     for pause_s in BUSY_PAUSES_S if HAS_BUSY_FILES else ():
         with suppress(PermissionError):
@@ -180,7 +178,7 @@ def drop_from_cache(path: Path) -> None:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def enable_full_fsync(db: "apsw.Connection") -> None:
+def enable_full_fsync(db: apsw.Connection) -> None:
     """Make SQLite flush a database as ``flush`` does. This matters only on macOS."""
     db.pragma("fullfsync", 1)
     db.pragma("checkpoint_fullfsync", 1)
@@ -247,7 +245,7 @@ def link_or_copy(path: Path, to: Path) -> None:
     """Hard-link a file, or copy it where that is impossible."""
     try:
         _link(path, to)
-    except (FileNotFoundError, FileExistsError):
+    except FileNotFoundError, FileExistsError:
         raise
     except OSError:
         copy_file(path, to)

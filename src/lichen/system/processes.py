@@ -146,7 +146,7 @@ else:
         return group
 
 
-def kill_child(process: "subprocess.Popen[bytes]") -> None:
+def kill_child(process: subprocess.Popen[bytes]) -> None:
     """Kill a child that may still be starting.
 
     Under Wine a console that is half made outlives the child, and holds its pipes open.

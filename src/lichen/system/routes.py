@@ -61,7 +61,7 @@ def read_hardware_address(host: str, interface: str) -> str:
                 timeout=NETSTAT_S_MAX,
                 creationflags=NO_WINDOW,
             )
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return ""
     return parse_arp(table, host, interface)
 

@@ -31,7 +31,7 @@ def is_own(client: End, server: End, tables: Path = TABLES) -> bool:
         return True
     try:
         return any(find_owner(client, server, tables) in {os.getuid(), ROOT} for _ in range(LOOKS))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return True
 
 

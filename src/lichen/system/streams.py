@@ -26,7 +26,7 @@ def is_closed_pipe(error: OSError) -> bool:
 def _descriptor_of(stream: TextIO) -> int | None:
     try:
         return stream.fileno()
-    except (OSError, ValueError):  # as in a test
+    except OSError, ValueError:  # as in a test
         return None
 
 
@@ -137,7 +137,7 @@ else:
         try:
             number = stream.fileno()
             loop.add_writer(number, is_writable.set)
-        except (OSError, ValueError):  # a regular file cannot be polled, and is always writable
+        except OSError, ValueError:  # a regular file cannot be polled, and is always writable
             return
         try:
             await is_writable.wait()

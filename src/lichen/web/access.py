@@ -164,7 +164,7 @@ def folder_for_browsers(private: Path) -> Path:
         if place.is_relative_to(home) and "/." not in f"/{place.relative_to(home).as_posix()}":
             return private
         is_ours = home.is_dir() and is_own(home)
-    except (OSError, RuntimeError):
+    except OSError, RuntimeError:
         return private  # a service may have no home
     return home if is_ours and os.access(home, os.W_OK) else private
 

@@ -15,7 +15,6 @@ from collections.abc import Awaitable, Sequence
 from functools import partial
 from http import HTTPStatus
 from pathlib import Path
-from typing import TypeVar
 from urllib.parse import quote
 
 import msgspec
@@ -93,7 +92,6 @@ _LINKS = (LinkShape("/enter", 43, is_base64=True),)
 _match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
 _accepts_gzip = re.compile(r"\bgzip\b(?!\s*;\s*q=0[.0]*\s*(,|$))", re.IGNORECASE).search
 
-Result = TypeVar("Result")
 _TURNS_TO_CLOSE = 4
 """The turns of the event loop in which asyncio reads the end of a connection, and reports it."""
 
@@ -581,7 +579,7 @@ async def _read_subscription(request: Request) -> Subscription:
         raise HTTPException(HTTPStatus.BAD_REQUEST) from error
 
 
-async def _while_connected(request: Request, work: Awaitable[Result]) -> Result:
+async def _while_connected[Result](request: Request, work: Awaitable[Result]) -> Result:
     """Await something for a request whose body is read. Raises ClientDisconnect if it ends."""
     working = asyncio.ensure_future(work)
     leaving = asyncio.ensure_future(request.receive())

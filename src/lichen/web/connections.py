@@ -24,7 +24,7 @@ class Connection:
 
     __slots__ = ("ip", "pool", "since_s", "socket", "task", "transport")
 
-    def __init__(self, pool: "ConnectionPool", accepted: socket.socket, ip: str) -> None:
+    def __init__(self, pool: ConnectionPool, accepted: socket.socket, ip: str) -> None:
         self.pool = pool
         self.socket = accepted
         self.ip = ip

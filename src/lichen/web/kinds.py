@@ -5,7 +5,6 @@ and the message is shown as one of an unknown type, so the page still renders.
 """
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import TypeVar
 
 import jinja2
 from jinja2.runtime import Context
@@ -23,8 +22,6 @@ TITLE_CHARACTERS_MAX = 200
 """Characters of a title: a line."""
 SHARED = ("frame", "faces", "now", "hosted", "kept_card", "kept_texts")
 """The variables that a message's template inherits from the page."""
-
-Result = TypeVar("Result")
 
 
 class Kinds:
@@ -90,7 +87,7 @@ class Kinds:
         return kind.read(self._peer_for(self._apps[kind.type]), key)
 
 
-def _or_none(kind: Kind, show: Callable[[], Result]) -> Result | None:
+def _or_none[Result](kind: Kind, show: Callable[[], Result]) -> Result | None:
     try:
         return show()
     except Exception:

@@ -245,7 +245,7 @@ class Live:
 
     async def _run_due(
         self, stream: _Stream, is_open: Callable[[], bool]
-    ) -> AsyncGenerator[Update, None]:
+    ) -> AsyncGenerator[Update]:
         """Run the watches that are due, and yield the results that have changed."""
         due = stream.take_due()
         if due:

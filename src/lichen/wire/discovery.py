@@ -76,7 +76,7 @@ def parse_signed(data: bytes, network_key: bytes) -> Announcement | None:
     try:
         text = crypto_secretbox_open_easy(boxed, network_key[:_NONCE_BYTES], network_key)
         value = parse_json(text)
-    except (CryptoError, JsonError):
+    except CryptoError, JsonError:
         return None
     address = value.get("address") if isinstance(value, dict) else None
     if not isinstance(address, str):

@@ -46,6 +46,6 @@ def parse_invitation(data: bytes) -> Invitation | None:
         return None
     try:
         invitation = msgspec.json.decode(data[len(PREFIX) :], type=Invitation)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return invitation if is_feed_id(invitation.steward) else None

@@ -34,7 +34,7 @@ class Catalogue:
         self.texts = texts
         self.form_of = form_of
 
-    def add(self, other: "Catalogue") -> None:
+    def add(self, other: Catalogue) -> None:
         """Add the texts that this catalogue lacks. Safe while other threads read it."""
         self.texts = other.texts | self.texts
 

@@ -7,9 +7,8 @@ prevent that. They are characters and not markup, so they also work in titles an
 
 import re
 from collections.abc import Mapping
-from typing import Any, TypeVar
+from typing import Any
 
-_Value = TypeVar("_Value")
 _BEGIN = "\N{FIRST STRONG ISOLATE}"
 _END = "\N{POP DIRECTIONAL ISOLATE}"
 _RIGHT_TO_LEFT = re.compile(
@@ -24,7 +23,7 @@ def has_right_to_left(text: str) -> bool:
     return not text.isascii() and bool(_RIGHT_TO_LEFT.search(_ISOLATED.sub("", text)))
 
 
-def isolate_right_to_left(value: _Value) -> _Value:
+def isolate_right_to_left[Value](value: Value) -> Value:
     """Wrap a text in isolates if it has right-to-left letters that are not isolated yet.
 
     Any other value is returned unchanged. Markup stays markup.

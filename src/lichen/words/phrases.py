@@ -84,7 +84,7 @@ def parse_phrase(plain: object) -> Phrase | None:
     known = {name: value for name, value in read.items() if value is not None}
     try:
         return Phrase(template, known, many, n)
-    except (LookupError, ValueError, AttributeError):
+    except LookupError, ValueError, AttributeError:
         return None  # a template that these values do not fill
 
 

@@ -99,14 +99,14 @@ class Words:
         """The colon of this language with its spaces, to put between a label and its value."""
         return "\N{NO-BREAK SPACE}: " if self.language == "fr" else ": "
 
-    def in_region(self, region: str) -> "Words":
+    def in_region(self, region: str) -> Words:
         """Return a variant that writes dates and times as a region such as ``GB`` does."""
         made = copy(self)
         made._region = region
         made._for_pages = None
         return made
 
-    def for_pages(self) -> "Words":
+    def for_pages(self) -> Words:
         """Return a variant for HTML, in which a value cannot reorder the sentence that it fills.
 
         In a right-to-left language, every placeholder is isolated. In the others, a value is

@@ -47,7 +47,7 @@ class Phone:
             lambda: httpx.request(method, url, data=form, headers=headers, verify=False, timeout=60)
         )
 
-    def turn_on(self, **choices: str) -> "Phone":
+    def turn_on(self, **choices: str) -> Phone:
         assert self.open(act="on", address=self.mock.address, **choices).status_code == 303
         self.mock.received.get_nowait()
         return self
@@ -190,7 +190,7 @@ def test_tokens_topics_and_requests_to_wait(make_phone: MakePhone) -> None:
 def test_tokens_and_pauses_end() -> None:
     channel = Channel(())
     times = (100, 3700, 100 + TOKEN_REUSE_S, 50)
-    assert [*map(channel.choose_token, "abcd", times)] == ["a", "a", "c", "d"]
+    assert [*map(channel.choose_token, "abcd", times, strict=False)] == ["a", "a", "c", "d"]
     channel.pause(float("inf"), 0)
     channel.pause(5, 1)
     assert channel.wait_s(10) == RETRY_AFTER_S_MAX - 10

@@ -35,7 +35,7 @@ class Person:
     def json(self, *words: str) -> list[Any]:
         return [json.loads(line) for line in self(*words, "--json").splitlines()]
 
-    def hears(self, other: "Person") -> None:
+    def hears(self, other: Person) -> None:
         self("import", "--wait-audit", "-", stdin=other("export"))
 
 

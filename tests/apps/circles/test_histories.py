@@ -626,7 +626,7 @@ class ChangingHistory(History):
 class KeyReader(VersionReader):
     """A reader who has some keys of the group, and counts messages by their visibility."""
 
-    def __init__(self, feed: FeedId, history: "KeyedHistory") -> None:
+    def __init__(self, feed: FeedId, history: KeyedHistory) -> None:
         super().__init__(feed, history.circle, history.seen)
         self.access = Access()
         self._key_of = history.key_of

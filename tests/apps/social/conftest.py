@@ -57,7 +57,7 @@ class Village:
         return count
 
     @asynccontextmanager
-    async def opened(self) -> AsyncIterator["Village"]:
+    async def opened(self) -> AsyncIterator[Village]:
         async with open_client(self.home, Settings(), all_apps()) as client:
             self.client = client
             yield self

@@ -44,7 +44,7 @@ class Town:
         self.site = site
         self.old, self.new, self.bo, self.thief = map(writer, (1, 2, 3, 4))
 
-    async def settle(self, *, is_private: bool = False) -> "Town":
+    async def settle(self, *, is_private: bool = False) -> Town:
         for who, name in ((self.old, "Anna"), (self.new, "Anna"), (self.bo, "Bo")):
             who.write(encode_name(who.id, name))
         self.old.write(type="post", text="The bees have swarmed.")

@@ -86,7 +86,7 @@ class Story:
         assert self._process is not None, "the peer was not started"
         return self._process
 
-    def be_killed(self, act: Callable[["Story", LocalSocket], None]) -> None:
+    def be_killed(self, act: Callable[[Story, LocalSocket], None]) -> None:
         """Start the peer, run an action, and kill it at a random instant."""
         is_early = self.rng.random() < 0.3
         self.is_killed = self.was_ready = False

@@ -91,7 +91,7 @@ class Image(msgspec.Struct, frozen=True):
             (directory / path).write_bytes(data)
 
     @classmethod
-    def read(cls, directory: Path) -> "Image":
+    def read(cls, directory: Path) -> Image:
         """Read a folder, except for write-ahead log indexes, which are never durable."""
         paths = sorted(directory.rglob("*"))
         return cls(

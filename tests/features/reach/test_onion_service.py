@@ -60,7 +60,7 @@ class MockTor:
         self._writers: list[Writer] = []
 
     @asynccontextmanager
-    async def running(self) -> AsyncIterator["MockTor"]:
+    async def running(self) -> AsyncIterator[MockTor]:
         tasks: list[asyncio.Task[None]] = []
 
         async def listen(talk: Any) -> asyncio.Server:

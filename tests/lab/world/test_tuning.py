@@ -52,7 +52,7 @@ def test_moving_memory_changes_nothing_in_it() -> None:
 
 def test_what_is_made_meanwhile_is_collected_when_the_world_ends() -> None:
     class Node:
-        other: "Node"
+        other: Node
 
     gc.collect()
     before = gc.get_freeze_count()

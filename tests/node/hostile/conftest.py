@@ -65,7 +65,7 @@ class Attacker:
             calls_max=1000,
         )
 
-    async def shake_hands(self) -> "Attacker":
+    async def shake_hands(self) -> Attacker:
         """Perform a correct handshake."""
         while not self.connection.is_ready:
             await self.write(self.connection.data_to_send())
@@ -136,7 +136,7 @@ class Attacker:
             for item in event.items
         ]
 
-    async def open_ebt(self) -> "Attacker":
+    async def open_ebt(self) -> Attacker:
         """Open ebt.replicate and wait for the first notes."""
         await self.perform(EBT)
         await self.until(self.heard)

@@ -144,7 +144,7 @@ class Machine(ExitStack):
         return [answer["output"] for answer in answers]
 
     @contextmanager
-    def server(self, home: str, *arguments: str) -> Iterator["Server"]:
+    def server(self, home: str, *arguments: str) -> Iterator[Server]:
         """Run a peer, a room or a pub until the block ends."""
         routes, output = (self.folder / f"{home}.{end}" for end in ("routes", "output"))
         variables = {"LICHEN_HOME": str(self.folder / home), "RELEASED_ROUTES": str(routes)}
@@ -161,7 +161,7 @@ class Machine(ExitStack):
                 yield Server(self, home, started, http)
 
     @contextmanager
-    def peer(self, home: str) -> Iterator["Peer"]:
+    def peer(self, home: str) -> Iterator[Peer]:
         """Run a peer, from the moment at which its views are complete."""
         with (
             self.server(home, *PEER) as server,

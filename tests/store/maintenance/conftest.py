@@ -52,7 +52,7 @@ class Peer:
         store.local.end_run().result(10)
         store.close()
 
-    def copy_to(self, directory: Path, open_store: OpenStore) -> "Peer":
+    def copy_to(self, directory: Path, open_store: OpenStore) -> Peer:
         """Return an equal peer, whose store takes its directory for the original."""
         other = copy.copy(self)
         other.directory, other._open_store = directory, open_store

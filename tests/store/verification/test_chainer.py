@@ -50,10 +50,10 @@ def ready(chainer: Chainer) -> Chainer:
     return chainer
 
 
-def pass_through(chainer: Chainer, batch: Sequence[Candidate]) -> "Future[list[Candidate]]":
+def pass_through(chainer: Chainer, batch: Sequence[Candidate]) -> Future[list[Candidate]]:
     """Pass a batch through the chainer and return what comes out."""
 
-    def onward(candidates: Sequence[Candidate]) -> "Future[list[Candidate]]":
+    def onward(candidates: Sequence[Candidate]) -> Future[list[Candidate]]:
         future: Future[list[Candidate]] = Future()
         future.set_result(list(candidates))
         return future
@@ -136,7 +136,7 @@ def test_batches_go_on_in_order(author: MakeAuthor, make_chainer: MakeChainer) -
     chainer = ready(make_chainer())
     came: list[int] = []
 
-    def onward(candidates: Sequence[Candidate]) -> "Future[None]":
+    def onward(candidates: Sequence[Candidate]) -> Future[None]:
         came.extend(each.sequence for each in candidates)
         future: Future[None] = Future()
         future.set_result(None)

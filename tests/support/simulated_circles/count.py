@@ -82,7 +82,7 @@ class Record:
         self.messages = messages
         self._known = messages if known is None else known
 
-    def within(self, known: Collection[str]) -> "Record":
+    def within(self, known: Collection[str]) -> Record:
         return Record(self.messages, known)
 
     def find(self, kind: str, **members: object) -> list[Message]:
@@ -110,7 +110,7 @@ class Record:
             keys |= {old for new, old in pairs if new in keys}
         return keys
 
-    def before(self, message: Message) -> "Record":
+    def before(self, message: Message) -> Record:
         """Return all that anybody had written before a message."""
         return self.within({*takewhile(lambda key: key != message.key, self.messages)})
 

@@ -51,7 +51,7 @@ class Setting(NamedTuple):
 
 class Event(NamedTuple):
     day: float
-    act: Callable[["History", Random], None]
+    act: Callable[[History, Random], None]
     seed: float
 
 
@@ -72,7 +72,7 @@ class History:
         """Nothing has happened that may keep the report of a street from the village."""
         self.network.on_message = self._published
 
-    def play(self, events: Sequence[Event]) -> "History":
+    def play(self, events: Sequence[Event]) -> History:
         evenings = [
             Event(day + 0.99, History._evening, self._seed + day / DAYS) for day in range(DAYS)
         ]

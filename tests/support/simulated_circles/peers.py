@@ -139,7 +139,7 @@ class FirstKeys:
 class MemoryGroups:
     """A stand-in for ``Groups``. A group has one key, which people give each other by hand."""
 
-    def __init__(self, peer: "MemoryPeer") -> None:
+    def __init__(self, peer: MemoryPeer) -> None:
         self._peer = peer
         self.keys = FirstKeys()
         self._joined: dict[str, GroupInfo] = {}
@@ -315,7 +315,7 @@ class MemoryPeer:
             self._is_in_duties = False
         return len(self.received_ms) - before
 
-    def fetch(self, feed: FeedId, source: "MemoryPeer") -> None:
+    def fetch(self, feed: FeedId, source: MemoryPeer) -> None:
         if feed != self.id and (source.held[feed] or feed == source.id):
             self.replication.compared_ms[feed] = self.now_ms
             for each in self.network.feeds[feed][self.held[feed] : source.held[feed]]:
@@ -331,7 +331,7 @@ class MemoryPeer:
         for each in self._indexes.values():
             each.add(statement)
 
-    def _dials(self, other: "MemoryPeer") -> bool:
+    def _dials(self, other: MemoryPeer) -> bool:
         return other.id in self.follows or other.id in self._current_needs().fellows
 
     def _current_needs(self) -> Needs:
@@ -401,7 +401,7 @@ class MemoryPeer:
             network.on_message(message)
         return made
 
-    def neighbours(self) -> list["MemoryPeer"]:
+    def neighbours(self) -> list[MemoryPeer]:
         near = [each for each in self.network.peers.values() if each.side == self.side]
         return [e for e in near if e is not self and (self._dials(e) or e._dials(self))]
 

@@ -42,7 +42,7 @@ class User:
         """Run a command in this process, which is much faster, and return its exit code."""
         return main.run([*map(str, arguments), "--home", str(self.home.directory)])
 
-    def run(self, *arguments: object, **options: Any) -> "subprocess.CompletedProcess[bytes]":
+    def run(self, *arguments: object, **options: Any) -> subprocess.CompletedProcess[bytes]:
         """Run a command with pipes."""
         options = {"input": b"", "capture_output": True, "timeout": WAIT_S_MAX} | options
         return subprocess.run(self.command(*arguments), check=False, **options)

@@ -22,7 +22,7 @@ NOTES = "line\r\nand line\n\x1a Ünd mehr".encode()
 class Linux(WinePeer):
     """The same commands for a data folder on Linux."""
 
-    def attempt(self, *arguments: object, typed: str = "") -> "subprocess.CompletedProcess[str]":
+    def attempt(self, *arguments: object, typed: str = "") -> subprocess.CompletedProcess[str]:
         command = [sys.executable, "-m", "lichen", *map(str, arguments), "--home", str(self.home)]
         return subprocess.run(
             command, input=typed, capture_output=True, text=True, timeout=COMMAND_S_MAX, check=False

@@ -18,7 +18,7 @@ ONLY_COPY = "this is the only copy"
 Start = Callable[[Any], Any]
 
 
-def _open(*command: object) -> "subprocess.Popen[str]":
+def _open(*command: object) -> subprocess.Popen[str]:
     """Start a Windows program. Paths among its arguments get their names under Wine."""
     words = [wine.windows_path(each) if isinstance(each, Path) else str(each) for each in command]
     return subprocess.Popen(
@@ -33,7 +33,7 @@ def _open(*command: object) -> "subprocess.Popen[str]":
     )
 
 
-def run(*command: object, typed: str = "") -> "subprocess.CompletedProcess[str]":
+def run(*command: object, typed: str = "") -> subprocess.CompletedProcess[str]:
     """Run a Windows program to its end."""
     with _open(*command) as process:
         try:
@@ -91,7 +91,7 @@ class WinePeer:
                 os.killpg(self._process.pid, signal.SIGKILL)
             self._wait()
 
-    def attempt(self, *arguments: object, typed: str = "") -> "subprocess.CompletedProcess[str]":
+    def attempt(self, *arguments: object, typed: str = "") -> subprocess.CompletedProcess[str]:
         """Run a command that may fail."""
         return run(wine.LICHEN, *arguments, "--home", self.home, typed=typed)
 

@@ -15,7 +15,6 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.requests import (
     BaseRequest,
     Request,
-    Result,
     StreamRequest,
     is_nullable,
     members_in,
@@ -47,7 +46,7 @@ class WithSecrets:
         raise NotImplementedError
 
 
-class _Own(BaseRequest[Result]):
+class _Own[Result](BaseRequest[Result]):
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
         """Return the request for the arguments of a call. Raises ApiError, naming the member.
@@ -94,9 +93,9 @@ class _Own(BaseRequest[Result]):
         return result
 
 
-class OwnRequest(_Own[Result], Request[Result]):
+class OwnRequest[Result](_Own[Result], Request[Result]):
     """The request of one of Lichen's own methods that returns one ``Result``."""
 
 
-class OwnStreamRequest(_Own[Result], StreamRequest[Result]):
+class OwnStreamRequest[Result](_Own[Result], StreamRequest[Result]):
     """The request of one of Lichen's own methods that yields any number of ``Result``."""

@@ -9,11 +9,11 @@ from msgspec import inspect
 from lichen.api.requests import OwnRequest, OwnStreamRequest
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.interface.requests import BaseRequest, Result, type_info, wrong_call
+from lichen.node.interface.requests import BaseRequest, type_info, wrong_call
 from lichen.words import N_
 
 
-class _Options(BaseRequest[Result]):
+class _Options[Result](BaseRequest[Result]):
     """Takes one object, or else only the positional members.
 
     A boolean member is the truth of any value, as in the options of ssb-db.
@@ -63,15 +63,15 @@ def _check_type(name: str, value: JsonValue, wanted: inspect.Type) -> None:
         raise ApiError("usage", N_("{name} must be a text.", name=name))
 
 
-class OptionsRequest(_Options[Result], OwnRequest[Result]):
+class OptionsRequest[Result](_Options[Result], OwnRequest[Result]):
     """A request that is one object of options, for one ``Result``."""
 
 
-class OptionsStreamRequest(_Options[Result], OwnStreamRequest[Result]):
+class OptionsStreamRequest[Result](_Options[Result], OwnStreamRequest[Result]):
     """A request that is one object of options, for any number of ``Result``."""
 
 
-class SettingRequest(OwnRequest[Result], forbid_unknown_fields=True):
+class SettingRequest[Result](OwnRequest[Result], forbid_unknown_fields=True):
     """A request that reads a setting, after changing it if a value is given.
 
     It refuses unknown members: a misspelt one would leave the setting as it is, without an error.
@@ -85,7 +85,7 @@ class SettingRequest(OwnRequest[Result], forbid_unknown_fields=True):
         return super().parse(args[:1])
 
 
-class SwitchRequest(SettingRequest[Result]):
+class SwitchRequest[Result](SettingRequest[Result]):
     """A request for a setting that is on or off."""
 
     POSITIONAL = ("on",)

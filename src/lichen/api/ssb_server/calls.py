@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping
-from typing import TypeVar
 
 from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
@@ -13,9 +12,6 @@ from lichen.gossip.limits import GRAPH_DEBOUNCE_S
 from lichen.node.errors import ApiError, ServerError
 from lichen.node.tasks import wait_at_most
 from lichen.words import N_
-
-Key = TypeVar("Key", bound=str)
-Value = TypeVar("Value")
 
 UNDEFINED = False
 """What a program receives when a method of ssb-server returns nothing."""
@@ -55,7 +51,7 @@ def is_on(value: JsonValue) -> bool:
     return value not in (False, "false")
 
 
-async def changes_of(
+async def changes_of[Key: str, Value](
     call: OwnCall, read: Callable[[], Mapping[Key, Value]], gone: Value
 ) -> AsyncIterator[dict[Key, Value]]:
     """Yield a table, and then the entries that have changed; removed ones have the value ``gone``.

@@ -87,7 +87,7 @@ def parse_answer(service: Service, key: MsgId, item: bytes) -> Message | None:
     """Return the message in an item, if it has the id, is signed, and its author is not blocked."""
     try:
         chained = service.format.chain_text(bytes(_decode_answers(item)[key]))
-    except (ValueError, KeyError, RecursionError):
+    except ValueError, KeyError, RecursionError:
         return None
     if isinstance(chained, Rejected) or chained.key != key:
         return None

@@ -1,7 +1,7 @@
 """Private groups in commands: look one up, and label it."""
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 from lichen.appkit.private_requests import GroupSummary, ListGroups
 from lichen.people.rules import named_as
@@ -22,10 +22,7 @@ class _GroupIds(Protocol):
     def root(self) -> str: ...
 
 
-Found = TypeVar("Found", bound=_GroupIds)
-
-
-async def resolve_group(client: "Client", text: str, *, takes_prefix: bool = False) -> GroupSummary:
+async def resolve_group(client: Client, text: str, *, takes_prefix: bool = False) -> GroupSummary:
     """Return the owner's group with this name or id prefix. Raises ApiError.
 
     With ``takes_prefix``, the start of a name is enough. That is too little to choose readers.
@@ -36,7 +33,7 @@ async def resolve_group(client: "Client", text: str, *, takes_prefix: bool = Fal
     return match_group(named, text, _("Your groups: lichen group list"), takes_prefix=takes_prefix)
 
 
-async def choose_group(out: Output, client: "Client", text: str) -> GroupSummary:
+async def choose_group(out: Output, client: Client, text: str) -> GroupSummary:
     """Like ``resolve_group``, but offer at a terminal the one group whose name starts so."""
     try:
         return await resolve_group(client, text)
@@ -49,7 +46,7 @@ async def choose_group(out: Output, client: "Client", text: str) -> GroupSummary
     return group
 
 
-def match_group(
+def match_group[Found: _GroupIds](
     named: Iterable[tuple[Found, str]], text: str, hint: str, *, takes_prefix: bool = False
 ) -> Found:
     """Return the one group or invitation with this name or id prefix.

@@ -72,7 +72,7 @@ class Inbox(msgspec.Struct, frozen=True):
     newest_update_no: int = 0
     moved_ms: float = 0
 
-    def with_requests(self) -> "Inbox":
+    def with_requests(self) -> Inbox:
         """Return a copy that has the requests among its events."""
         events = {
             kind: [*heapq.merge(each, self.requests[kind], key=NUMBER, reverse=True)]

@@ -54,7 +54,7 @@ class Text(Hidden, frozen=True):
     names: Mapping[str, str] = {}
     """The corrected names of slots, by their signed labels."""
 
-    def reads_like(self, other: "Text") -> bool:
+    def reads_like(self, other: Text) -> bool:
         """Return whether two wordings have the same title and description."""
         return (self.title, self.body) == (other.title, other.body)
 
@@ -118,7 +118,7 @@ class Poll(Hidden, frozen=True, kw_only=True):
         """Return when each date or shift begins; empty for other options."""
         return self.numbers if self.kind.traits.has_dates else self.starts
 
-    def has_options_of(self, other: "Poll") -> bool:
+    def has_options_of(self, other: Poll) -> bool:
         """Return whether two versions of a poll have the same dates, steps or slots."""
         has_slots = self.kind.traits.has_slots
         if has_slots and (self.options, self.starts) != (other.options, other.starts):
@@ -521,7 +521,7 @@ def encode_omission(poll: Poll, answers: Iterable[tuple[FeedId, int]]) -> Conten
 
 def encode_outcome(poll: Poll, choices: Sequence[int], body: str) -> Content:
     """Return the content that states the outcome of a poll."""
-    return _reply(RESOLUTION, poll, ()) | {"choices": [*choices]} | _present({"body": body})
+    return {**_reply(RESOLUTION, poll, ()), "choices": [*choices], **_present({"body": body})}
 
 
 def encode_change(

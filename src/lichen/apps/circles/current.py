@@ -16,7 +16,6 @@ from msgspec.structs import replace
 from lichen.apps.circles import board, expiry, tallies
 from lichen.apps.circles.content import POLL, POSITION, subjects_of
 from lichen.apps.circles.rules import Tally
-from lichen.apps.circles.tallies import Parsed
 from lichen.apps.circles.view import POLLS
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
@@ -43,7 +42,7 @@ class _Selection(msgspec.Struct):
     valid_from_ms: float = -math.inf
     """When the last of the omitted polls became old."""
 
-    def copy(self) -> "_Selection":
+    def copy(self) -> _Selection:
         places = {place: {**keys} for place, keys in self.places.items()}
         return replace(
             self, places=places, old_from_ms={**self.old_from_ms}, latest={**self.latest}
@@ -90,7 +89,7 @@ def latest_old(peer: Peer, circle: MsgId, now_ms: float) -> list[MsgId]:
     return [key for key in selection.latest.get(circle, ()) if key not in selection.old_from_ms]
 
 
-def read_once(
+def read_once[Parsed](
     peer: Peer, place: str, parse: Callable[[str, Sequence[Statement]], Parsed]
 ) -> Parsed:
     """Return what ``parse`` finds in a place, and keep nothing in memory."""

@@ -18,7 +18,7 @@ class Nest(Result, frozen=True):
     name: str
     members: int | None
     is_joined: bool
-    children: "list[Nest]"
+    children: list[Nest]
     is_continued: bool
 
     @property

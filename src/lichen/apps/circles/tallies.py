@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from functools import partial
 from threading import Lock
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
 from lichen.apps.circles import versions
@@ -16,7 +16,6 @@ from lichen.sdk import Circle, Peer, Statement, Statements
 OTHERS_CACHED_MAX = 20
 """The polls that stay in memory although they are not current."""
 
-Parsed = TypeVar("Parsed")
 Versions = dict[MsgId, Tally | None]
 """What the id of each version of a poll stands for. The first version comes first."""
 
@@ -80,7 +79,7 @@ def versions_of(peer: Peer, key: MsgId) -> Versions:
     return known.tallies
 
 
-def read_beside(
+def read_beside[Parsed](
     peer: Peer, tally: Tally, subject: str, parse: Callable[[str, Sequence[Statement]], Parsed]
 ) -> Parsed:
     """Read what is filed under a poll or its close, and keep it only as long as the tally."""

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Sequence
-from typing import TypeVar, cast
+from typing import cast
 
 from lichen.apps.circles.content import (
     CHANGE,
@@ -22,8 +22,6 @@ _TYPES = (POLL, POSITION, CHANGE, OMIT, CLOSE, RESOLUTION, GATHERING)
 POLLS = StatementIndex("polls", N_("Questions"), _TYPES, subjects_of, version=2)
 RECENT_MS = 30_000
 """How long a result that depends on the time is reused."""
-
-Found = TypeVar("Found")
 
 
 async def folded(peer: Peer) -> None:
@@ -57,7 +55,9 @@ async def is_involved(peer: Peer) -> bool:
     return await _awaited(peer, _is_involved, None)
 
 
-async def recent(peer: Peer, read: Callable[[Peer, float], Found], now_ms: float) -> Found | None:
+async def recent[Found](
+    peer: Peer, read: Callable[[Peer, float], Found], now_ms: float
+) -> Found | None:
     """Return ``read(peer, now_ms)`` or a recent result; None if the owner is not involved.
 
     This is for the numbers in the menu: they are on every page, and take a pass over the polls.
@@ -70,7 +70,9 @@ async def recent(peer: Peer, read: Callable[[Peer, float], Found], now_ms: float
     return await _awaited(peer, read, basis, now_ms)
 
 
-def reused(peer: Peer, read: Callable[..., Found], more: object = None, *args: float) -> Found:
+def reused[Found](
+    peer: Peer, read: Callable[..., Found], more: object = None, *args: float
+) -> Found:
     """Return ``read(peer, *args)``; it runs again only after a change, or for a new ``more``."""
     basis = _basis(peer, more)
     results = peer.shared(_results)
@@ -80,7 +82,9 @@ def reused(peer: Peer, read: Callable[..., Found], more: object = None, *args: f
     return cast("Found", known[1])
 
 
-async def _awaited(peer: Peer, read: Callable[..., Found], more: object, *args: float) -> Found:
+async def _awaited[Found](
+    peer: Peer, read: Callable[..., Found], more: object, *args: float
+) -> Found:
     """Call ``reused`` in a thread, unless its result is cached."""
     known = peer.shared(_results).get(read)
     if known is not None and known[0] == _basis(peer, more):

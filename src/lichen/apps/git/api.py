@@ -4,7 +4,7 @@
 phrases in the form that ``lichen.words.parse_phrase`` reads.
 """
 
-from typing import Annotated, Literal, TypeVar
+from typing import Annotated, Literal
 
 import msgspec
 
@@ -14,7 +14,6 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import N_, ApiError, Json, PathToRead, Request, StreamRequest
 from lichen.words import Phrase
 
-Result = TypeVar("Result")
 Count = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
 Role = Literal["reader", "member", "former", "host", "removed"]
 
@@ -215,7 +214,7 @@ class Pushed(msgspec.Struct, frozen=True):
     """Warnings about the conflicts and late pushes that are left."""
 
 
-class RepoChange(Request[Result], kw_only=True):
+class RepoChange[Result](Request[Result], kw_only=True):
     """A request that publishes for all readers of a repository."""
 
     recps: Json = None

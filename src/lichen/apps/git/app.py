@@ -57,7 +57,7 @@ async def _watch(peer: Peer) -> None:
                 from lichen.apps.git.repos.replication import Updater  # noqa: PLC0415 (not until needed)
 
                 updater = Updater(peer)
-        except (ApiError, StoreError):
+        except ApiError, StoreError:
             log.exception("git-keeping-failed")
             await asyncio.sleep(FAILED_S)
 

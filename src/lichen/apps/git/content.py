@@ -111,7 +111,7 @@ class Repo(msgspec.Struct, frozen=True, rename="camel"):
         """Return whether its messages and packs are encrypted."""
         return bool(self.recps)
 
-    def may_include(self, other: "Repo") -> bool:
+    def may_include(self, other: Repo) -> bool:
         """Return whether its readers may all read another repository, as forks and merges need."""
         return not other.is_private or (self.is_private and {*self.recps} <= {*other.recps})
 

@@ -127,7 +127,7 @@ def parse_stand_ins(files: Iterable[bytes]) -> list[Update] | None:
             return None
         try:
             entries = msgspec.json.decode(data, type=list[_Entry])
-        except (msgspec.DecodeError, UnicodeError, RecursionError):
+        except msgspec.DecodeError, UnicodeError, RecursionError:
             return None
         has_ids = all(is_msg_id(entry.key) and is_feed_id(entry.author) for entry in entries)
         if len(entries) > STAND_INS_PER_FILE_MAX or not has_ids:

@@ -3,13 +3,10 @@
 import re
 from collections.abc import Mapping
 from fractions import Fraction
-from typing import TypeVar
 
 from msgspec import Struct
 
 from lichen.apps.market.currency_names import currencies_called, known_codes
-
-Meaning = TypeVar("Meaning")
 
 
 class Unit(Struct, frozen=True):
@@ -171,5 +168,5 @@ def _forms(name: str) -> list[str]:
     return [name, name.removesuffix("s")] if len(name) > 2 else [name]
 
 
-def _listed(table: Mapping[str, Meaning], name: str) -> list[Meaning]:
+def _listed[Meaning](table: Mapping[str, Meaning], name: str) -> list[Meaning]:
     return [each for names, each in table.items() if {*names.split()} & {*_forms(name)}]

@@ -207,7 +207,7 @@ class Replicator:
             try:
                 await self._refresh()
                 await self._publish_daily()
-            except (ApiError, StoreError):
+            except ApiError, StoreError:
                 log.exception("mirror-failed")
                 await asyncio.sleep(FAILED_S)
             await asyncio.sleep(max(pause_s, min(REST_FACTOR * (time.monotonic() - began), TURN_S)))

@@ -110,7 +110,7 @@ class MembersBackup:
                     members[folder] = member
         return members
 
-    def run(self, now_ms: float) -> Generator[Progress, None, None]:
+    def run(self, now_ms: float) -> Generator[Progress]:
         """Save and prune everything. Afterwards, raises ApiError if anything was not saved."""
         members = self._save_keys()
         room_bytes = 0
@@ -122,7 +122,7 @@ class MembersBackup:
         self.free_space()
         self._raise_faults()
 
-    def run_additions(self, now_ms: float) -> Generator[Progress, None, None]:
+    def run_additions(self, now_ms: float) -> Generator[Progress]:
         """Back up the members who have no backup yet. Raises ApiError like ``run``."""
         members = self._save_keys()
         new = {

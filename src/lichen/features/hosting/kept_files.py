@@ -52,7 +52,7 @@ class _Report(msgspec.Struct):
     drafted: set[BlobId] = set()
     is_complete: bool = True
 
-    def add(self, other: "_Report") -> None:
+    def add(self, other: _Report) -> None:
         self.current |= other.current
         self.kept |= other.kept
         self.withdrawn |= other.withdrawn

@@ -43,7 +43,7 @@ def find_networks() -> list[LocalNetwork]:
             if each.family == socket.AF_INET and each.netmask and not name.startswith(VIRTUAL)
         }
         gateways = read_gateways(is_ipv6=False)
-    except (OSError, psutil.Error, subprocess.SubprocessError):
+    except OSError, psutil.Error, subprocess.SubprocessError:
         return []
     return [
         _identify(*interfaces[each.host], gateways)

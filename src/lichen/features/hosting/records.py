@@ -16,7 +16,7 @@ import secrets
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Literal, TypeVar
+from typing import Literal
 
 import msgspec
 
@@ -46,8 +46,6 @@ REACHED_FILE = "reached"
 HOLD_FILE = f"{FOLDER}/hold.json"
 _INCOMPLETE = "incomplete-"
 _is_id = re.compile("[0-9a-f]{12}").fullmatch
-
-Saved = TypeVar("Saved", "Terms", "HoldRecord", "MemberRecord")
 
 
 class Link(msgspec.Struct, frozen=True):
@@ -310,10 +308,10 @@ def delete_hold(directory: Path) -> None:
     remove_file(directory / HOLD_FILE)
 
 
-def _read(file: Path, kind: type[Saved]) -> Saved:
+def _read[Saved: ("Terms", "HoldRecord", "MemberRecord")](file: Path, kind: type[Saved]) -> Saved:
     try:
         return msgspec.json.decode(file.read_bytes(), type=kind)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         raise ApiError("damaged", N_("{path} is missing or damaged.", path=file)) from None
 
 

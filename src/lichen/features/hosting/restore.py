@@ -263,7 +263,7 @@ class _DataRestore:
         self._to = to
         self._host = host
 
-    def run(self) -> Generator[Progress, None, None]:
+    def run(self) -> Generator[Progress]:
         for each in rank_backups(self._backups, self._identity):
             with suppress(BackupRefused):
                 work = EncryptedRestore(each.path, self._to, self._identity, self._host)

@@ -16,7 +16,6 @@ import os
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
 
 import msgspec
 from nacl.exceptions import CryptoError
@@ -88,9 +87,6 @@ class SavedMove(Hidden, frozen=True):
     """The host's own certificates and their keys, by the path that a site's settings name."""
 
 
-Value = TypeVar("Value", SavedHost, SavedMember, SavedMove)
-
-
 class SavedMembers:
     """The files of one host in a backup folder, also those of its earlier identities."""
 
@@ -116,7 +112,7 @@ class SavedMembers:
         """Return the content of a file of the last backup, if it can be read."""
         return _read(file, SavedMove, self._boxes[:1])
 
-    def write(self, file: Path, value: Value) -> None:
+    def write[Value: (SavedHost, SavedMember, SavedMove)](self, file: Path, value: Value) -> None:
         """Replace a file if it differs, and read it back. Raises ``OSError``."""
         present = self._boxes[:1]
         if _read(file, type(value), present) == value:
@@ -179,7 +175,9 @@ def _is_used(place: Path) -> bool:
     return True
 
 
-def _read(file: Path, kind: type[Value], boxes: Collection[SecretBox]) -> Value | None:
+def _read[Value: (SavedHost, SavedMember, SavedMove)](
+    file: Path, kind: type[Value], boxes: Collection[SecretBox]
+) -> Value | None:
     for box in boxes:
         with suppress(OSError, ValueError, CryptoError), file.open("rb") as opened:
             return msgspec.json.decode(box.decrypt(opened.read(FILE_BYTES_MAX)), type=kind)

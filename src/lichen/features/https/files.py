@@ -1,7 +1,7 @@
 """The files in the folder of a site: settings, keys and certificates."""
 
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import msgspec
 
@@ -9,8 +9,6 @@ from lichen.feed.addresses import is_ip
 from lichen.node.errors import cannot_write
 from lichen.store.setting_text import encode_setting, parse_setting
 from lichen.system.files import make_folder, write_file
-
-Value = TypeVar("Value")
 
 
 class Validity(NamedTuple):
@@ -31,7 +29,7 @@ def read_validity(file: Path) -> Validity | None:
 
     try:
         found = x509.load_pem_x509_certificate(file.read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return Validity(found.not_valid_before_utc.timestamp(), found.not_valid_after_utc.timestamp())
 
@@ -48,7 +46,7 @@ def is_for_another_name(file: Path, host: str) -> bool:
         names = found.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
         return True
-    except (OSError, ValueError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
+    except OSError, ValueError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType:
         return False
     if is_ip(host):
         return host not in map(str, names.get_values_for_type(x509.IPAddress))
@@ -70,9 +68,9 @@ def save_json(file: Path, value: msgspec.Struct) -> None:
     save(file, encode_setting(msgspec.to_builtins(value)).encode())
 
 
-def read_json(file: Path, kind: type[Value]) -> Value | None:
+def read_json[Value](file: Path, kind: type[Value]) -> Value | None:
     """Return a saved struct; None if it is missing or damaged."""
     try:
         return msgspec.convert(parse_setting(file.read_text("utf-8")), kind)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None

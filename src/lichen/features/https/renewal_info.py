@@ -67,7 +67,7 @@ def read_certificate_id(file: Path) -> str:
     try:
         found = x509.load_pem_x509_certificate(file.read_bytes())
         issuer = found.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier).value
-    except (OSError, ValueError, x509.ExtensionNotFound, x509.DuplicateExtension):
+    except OSError, ValueError, x509.ExtensionNotFound, x509.DuplicateExtension:
         return ""
     if issuer.key_identifier is None:
         return ""

@@ -13,7 +13,7 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import LinkedCircle
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.interface.requests import Result, members_in
+from lichen.node.interface.requests import members_in
 
 
 def _text(value: JsonValue) -> JsonValue:
@@ -23,7 +23,7 @@ def _text(value: JsonValue) -> JsonValue:
     return value.strip() if isinstance(value, str) else value
 
 
-class _TextRequest(OwnRequest[Result]):
+class _TextRequest[Result](OwnRequest[Result]):
     """A request whose members are all positional texts."""
 
     @classmethod

@@ -136,7 +136,7 @@ class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
 
     def with_requests(
         self, requests: tuple[ReceivedRequest, ...], *, confirmed: str = ""
-    ) -> "IssuedLink":
+    ) -> IssuedLink:
         """Return the link with other unanswered requests, and the confirmed commitment if given."""
         assert self.short is not None, "only a short link gets requests"
         short = replace(self.short, requests=requests, confirmed=confirmed or self.short.confirmed)
@@ -149,7 +149,7 @@ class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
         # A link created while the clock was far ahead must not stay open for years.
         return "open" if self.created_s - DAY_S <= now_s < self.expires_s else "expired"
 
-    def after_use(self, feed: FeedId, own_length: int) -> "IssuedLink":
+    def after_use(self, feed: FeedId, own_length: int) -> IssuedLink:
         """Return the link after one more person has used it."""
         left = self.uses_left - 1
         link = self.link if left > 0 else ""

@@ -46,7 +46,7 @@ class OfflineMaintenance:
             is_held = True
             try:
                 held.enter_context(DirectoryLock(self._home.directory))
-            except (NotWritable, DataDirLocked):
+            except NotWritable, DataDirLocked:
                 # A check or backup can still read a locked or read-only directory.
                 if repairs:
                     raise
@@ -57,7 +57,7 @@ class OfflineMaintenance:
 
     def _run(
         self, request: api.BackUp | api.Fsck, *, is_held: bool
-    ) -> AsyncGenerator[api.FsckRecord | api.BackedUp, None]:
+    ) -> AsyncGenerator[api.FsckRecord | api.BackedUp]:
         directory = self._home.directory
         if isinstance(request, api.BackUp):
             return back_up(directory, request)
@@ -84,7 +84,7 @@ class RepairClient:
             async for record in records:
                 yield to_json(record)
 
-    async def _repair(self, request: api.Fsck) -> AsyncGenerator[api.FsckRecord, None]:
+    async def _repair(self, request: api.Fsck) -> AsyncGenerator[api.FsckRecord]:
         if not await self._is_known_to_be_damaged():
             async for record in api.Fsck("full", request.blobs).stream(self.peer):
                 if found_damage(record):

@@ -129,7 +129,7 @@ async def check(
     *,
     saves_audit: bool = False,
     is_throttled: bool = False,
-) -> AsyncGenerator[Progress | api.Checked, None]:
+) -> AsyncGenerator[Progress | api.Checked]:
     """Check a directory, and repair it if the request says so.
 
     ``saves_audit`` records in the log which signatures were checked; the caller must hold its lock.
@@ -162,7 +162,7 @@ async def check(
 
 async def back_up(
     directory: Path, request: api.BackUp, *, is_throttled: bool = False
-) -> AsyncGenerator[Progress | api.BackedUp, None]:
+) -> AsyncGenerator[Progress | api.BackedUp]:
     """Write a backup of a directory."""
     path = Path(request.path)
     if not path.is_absolute():

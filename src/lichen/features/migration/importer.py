@@ -59,7 +59,7 @@ class FolderImport:
         self._logs = LogImport(service.predecessors, self._before, request.verify == "all")
         self.counts = self._logs.counts
 
-    async def run(self) -> AsyncGenerator[None, None]:
+    async def run(self) -> AsyncGenerator[None]:
         """Import, yielding whenever the counts change. Raises ApiError or ``StoreError``."""
         async with self._service.lock(SETTING):
             with without_server(self._path):

@@ -80,7 +80,7 @@ async def import_file(
 
 async def _read_and_ingest(
     service: Service, path: Path, counts: ImportCounts, verifies_all: bool
-) -> AsyncGenerator[None, None]:
+) -> AsyncGenerator[None]:
     service.store.chainer.start()
     with open_lines(path) as file:
         batches = chain_blocks(service.context, read_blocks(file), counts)

@@ -135,7 +135,7 @@ class BundleWriter:
         self._blobs: dict[BlobId, None] = {}
         self._report = WriteReport(str(path), friend.id)
 
-    def run(self, *, has_blobs: bool, is_replacing: bool) -> Generator[WriteReport, None, None]:
+    def run(self, *, has_blobs: bool, is_replacing: bool) -> Generator[WriteReport]:
         """Write the file, yielding progress. Blocks. Raises ApiError, ``StoreError``."""
         with new_file(self._path, is_replacing=is_replacing) as file:
             clock = own_clock(self._service.context, self._shared)
@@ -231,7 +231,7 @@ class BundleReader:
         self._has_blobs = False
         self.report = ReadReport(str(path), head.clock.id, head.recipient, blobs_too_large=0)
 
-    async def run(self) -> AsyncGenerator[ReadReport, None]:
+    async def run(self) -> AsyncGenerator[ReadReport]:
         """Import what is valid and wanted, yielding progress. Raises ApiError, ``StoreError``."""
         service = self._service
         replicated = frozenset(await replicated_feeds(service))
@@ -254,13 +254,13 @@ class BundleReader:
         self.report.done = True
         yield self.report
 
-    def _pieces(self) -> Generator[bytes | Blob, None, None]:
+    def _pieces(self) -> Generator[bytes | Blob]:
         try:
             yield from read_pieces(self._path)
         except BrokenBundleError:
             self.report.is_broken = True
 
-    def _batches(self, feeds: frozenset[FeedId]) -> Generator[list[RawMessage], None, None]:
+    def _batches(self, feeds: frozenset[FeedId]) -> Generator[list[RawMessage]]:
         """Yield the messages of some feeds, unless earlier ones are missing."""
         report = self.report
         log = self._service.store.log
@@ -300,9 +300,7 @@ class BundleReader:
                 self._rejected.add(each.author)
                 report.rejected.append(Rejection(each.author, each.sequence, each.reason.value))
 
-    def _store_blobs(
-        self, replicated: frozenset[FeedId]
-    ) -> Generator[events.BlobStored, None, None]:
+    def _store_blobs(self, replicated: frozenset[FeedId]) -> Generator[events.BlobStored]:
         """Store the linked blobs, searching the log only as far back as needed."""
         blobs = self._service.store.blobs
         bytes_max = self._service.blobs.bytes_max

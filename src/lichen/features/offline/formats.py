@@ -113,7 +113,7 @@ def read_clock(path: Path) -> Clock:
         data = file.read(CLOCK_BYTES_MAX)
     try:
         clock = msgspec.json.decode(decode_text(data), type=Clock)
-    except (TextError, msgspec.DecodeError, RecursionError):
+    except TextError, msgspec.DecodeError, RecursionError:
         clock = None
     if clock is None or not is_feed_id(str(clock.id)):
         raise ApiError(
@@ -126,7 +126,7 @@ def read_clock(path: Path) -> Clock:
 
 def write_bundle(
     file: IO[bytes], head: Head, pieces: Iterable[list[bytes] | Blob]
-) -> Generator[None, None, None]:
+) -> Generator[None]:
     """Write runs of messages, then blobs; yields after each."""
     with gzip.GzipFile("", "wb", compresslevel=1, fileobj=file, mtime=0) as packed:
         packed.write(_FIRST_LINE + msgspec.json.encode(head) + b"\n")
@@ -161,7 +161,7 @@ def read_head(path: Path) -> Head:
     return head
 
 
-def read_pieces(path: Path) -> Generator[bytes | Blob, None, None]:
+def read_pieces(path: Path) -> Generator[bytes | Blob]:
     """Yield each message and blob after the head. Raises ``BrokenBundleError``, ApiError."""
     with _opened(path) as file, gzip.open(file) as packed:
         try:

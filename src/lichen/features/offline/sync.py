@@ -77,7 +77,7 @@ class SyncRun:
         log = self._service.store.log
         return log.count() - log.received(self._service.keyring.id)
 
-    async def run(self) -> AsyncGenerator[SyncReport, None]:
+    async def run(self) -> AsyncGenerator[SyncReport]:
         """Yield a report whenever the progress changes, and a final one."""
         self._service.shell.deliver(events.LinksChanged(dials_all=True))
         try:

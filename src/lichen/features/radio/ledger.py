@@ -38,7 +38,7 @@ class Ledger:
         clocks = read_clocks()
         try:
             saved = msgspec.json.decode(self._path.read_bytes(), type=_File)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             saved = _File(clocks.boot, {}, clocks.boot)
         has_rebooted = saved.saved_at > clocks.boot
         shift = clocks.loop - clocks.boot - (saved.saved_at if has_rebooted else 0)

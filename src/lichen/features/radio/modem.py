@@ -17,7 +17,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from importlib.util import find_spec
 from ipaddress import ip_address
-from typing import TypeVar
 
 from lichen.feed.addresses import is_host, is_ip, is_onion_host, join_host
 from lichen.node.errors import ApiError
@@ -45,8 +44,6 @@ _ERRORS_IN_WORDS = {
     "Could not configure port": errno.ENOTTY,
 }
 """The failures that pyserial tells apart only in its text."""
-
-Result = TypeVar("Result")
 
 
 def parse_device(text: str) -> str:
@@ -151,7 +148,7 @@ class Modem:
                 raise
             await asyncio.sleep(RETRY_S)
 
-    async def _use(self, line: "Line") -> None:
+    async def _use(self, line: Line) -> None:
         """Open a line, and read and write until one of them raises."""
         tasks = []
         try:
@@ -171,7 +168,7 @@ class Modem:
     def _receive_reply(self, reply: bytes) -> None:
         """Ignore a hardware frame."""
 
-    async def _read(self, line: "Line") -> None:
+    async def _read(self, line: Line) -> None:
         reader = kiss.KissReader()
         while True:
             for command, frame in reader.receive_frames(await line.read()):
@@ -182,7 +179,7 @@ class Modem:
                 await asyncio.sleep(PAUSE_S)
             await asyncio.sleep(PAUSE_S)
 
-    async def _write(self, line: "Line") -> None:
+    async def _write(self, line: Line) -> None:
         while self._next is not None:
             await line.write(await self._next)
             self._next = asyncio.get_running_loop().create_future()
@@ -219,7 +216,7 @@ class Modem:
         return causes.get(number) or N_("The modem cannot be opened: {words}.", words=words)
 
 
-async def _release(line: "Line", tasks: list[asyncio.Task[None]]) -> None:
+async def _release(line: Line, tasks: list[asyncio.Task[None]]) -> None:
     for task in tasks:
         task.cancel()
     await asyncio.gather(*tasks, return_exceptions=True)
@@ -310,7 +307,7 @@ class _Serial:
             with suppress(Exception):  # the device may be gone
                 await asyncio.to_thread(step)
 
-    async def _run(self, work: Callable[[], Result]) -> Result:
+    async def _run[Result](self, work: Callable[[], Result]) -> Result:
         try:
             return await asyncio.wrap_future(self._threads.submit(work))
         except Exception as error:  # pyserial lets termios.error and others through

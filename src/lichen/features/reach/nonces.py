@@ -30,7 +30,7 @@ class Epoch(msgspec.Struct, frozen=True):
     asked_s: float
     answered_s: float
 
-    def continues(self, earlier: "Epoch") -> bool:
+    def continues(self, earlier: Epoch) -> bool:
         """Return whether this is the same router, and has not restarted."""
         least_s = (self.asked_s - earlier.answered_s) * (1 - EPOCH_DRIFT) - EPOCH_ERROR_S
         most_s = (self.answered_s - earlier.asked_s) * (1 + EPOCH_DRIFT) + EPOCH_ERROR_S

@@ -118,7 +118,7 @@ class _OnionListener:
         return link
 
 
-async def _serve(context: Context, listener: _OnionListener) -> AsyncGenerator[WayState, None]:
+async def _serve(context: Context, listener: _OnionListener) -> AsyncGenerator[WayState]:
     """Add the service and yield its states, until ``TorError`` or OSError is raised."""
     if isinstance(context.store.pause, DataDirCopied):
         words = N_(

@@ -9,7 +9,7 @@ import socket
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from lichen.feed.addresses import is_ip, is_public
 from lichen.system.local_network import MaybeDeniedError, may_be_denial
@@ -27,8 +27,6 @@ SECOND_NAT = "second-nat"
 REFUSED = "refused"
 FAULT = "router-fault"
 NO_ANSWER = "no-answer"
-
-Parsed = TypeVar("Parsed")
 
 
 class RefusalError(OSError):
@@ -65,7 +63,7 @@ class Client(ABC):
     async def unmap(self) -> None:
         """Remove the mapping."""
 
-    def alternative(self) -> "Client | None":
+    def alternative(self) -> Client | None:
         """Return another client to try, after this one was answered but got no mapping."""
         return None
 
@@ -81,7 +79,7 @@ def require_public(host: str) -> None:
         raise RefusalError(SECOND_NAT)
 
 
-async def repeat(
+async def repeat[Parsed](
     target: Target,
     rounds: Sequence[Sequence[tuple[bytes, str]]],
     port: int,

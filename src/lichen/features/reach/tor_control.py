@@ -141,7 +141,7 @@ def _read_cookie(offer: bytes) -> bytes:
         if path.stat().st_size != COOKIE_BYTES:  # also a pipe or a device, which could block
             raise not_tor()
         return path.read_bytes()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return b""
 
 

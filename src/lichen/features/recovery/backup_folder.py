@@ -147,7 +147,7 @@ def back_up(
     into: Path | None = None,
     room_bytes: int = 0,
     kind: BackupKind = EncryptedBackup,
-) -> Generator[Progress, None, None]:
+) -> Generator[Progress]:
     """Make and verify a backup, and then prune. Raises ApiError or ``StoreError``.
 
     ``into`` is a subfolder for it. Pruning also tries to leave room for a backup of ``room_bytes``.

@@ -44,7 +44,7 @@ class Decisions:
         self.allows_radio = False
         self._public: dict[FeedId, int] = {}
 
-    def read(self, context: Context, last: int, until_ms: float = math.inf) -> "Decisions":
+    def read(self, context: Context, last: int, until_ms: float = math.inf) -> Decisions:
         """Read up to a sequence, and stop at the first message after a time. Blocks."""
         keyring = context.keyring
         has_key = self.feed in (keyring.id, *keyring.earlier)

@@ -119,7 +119,7 @@ class ShareRequest(msgspec.Struct, frozen=True):
     key: bytes
 
     @classmethod
-    def parse(cls, pasted: str) -> "ShareRequest":
+    def parse(cls, pasted: str) -> ShareRequest:
         """Find a request in a pasted message. Raises ApiError."""
         request = cls(_find(_REQUEST, pasted))
         try:

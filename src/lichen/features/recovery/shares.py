@@ -8,7 +8,7 @@ import asyncio
 import time
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager, suppress
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -58,10 +58,9 @@ STATES: Final = {
     "moved": N_("Seems to have moved to a new identity. Give new shares."),
     "blocked": N_("One of you blocks the other. Give new shares."),
 }
-Content = TypeVar("Content", Share, Drill, Proof)
 
 
-class _Letter(msgspec.Struct, Generic[Content], frozen=True):
+class _Letter[Content: (Share, Drill, Proof)](msgspec.Struct, frozen=True):
     stored: Stored
     content: Content
 
@@ -71,7 +70,7 @@ class _Letter(msgspec.Struct, Generic[Content], frozen=True):
         return max(0, min(decode_row(self.stored).timestamp, self.stored.received_ms)) / 1000
 
 
-def _newest(
+def _newest[Content: (Share, Drill, Proof)](
     peer: Peer, kind: type[Content], author: FeedId, reader: FeedId, count: int = 1
 ) -> list[_Letter[Content]]:
     """Return the well-formed ones among the newest messages of a kind, newest first."""

@@ -48,7 +48,7 @@ def unused_identity(home: Home) -> Identity | None:
             return None
         is_used = names != {SECRET_FILE} and read_facts(directory / LOG_FILE).own_sequence > 0
         return None if is_used else load_identity(home)
-    except (OSError, ApiError, StoreError, apsw.Error):
+    except OSError, ApiError, StoreError, apsw.Error:
         return None
 
 

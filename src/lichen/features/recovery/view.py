@@ -35,7 +35,7 @@ class SharesView:
             recps = read_recps(row.content.get("recps")) if isinstance(row.content, dict) else ()
             readers = [feed_mark(each) for each in recps if each != row.author]
             if row.type in self.types and row.group is None and len(readers) == 1:
-                values = row.received_no, row.type, feed_mark(row.author), *readers, row.sequence
+                values = row.received_no, row.type, feed_mark(row.author), readers[0], row.sequence
                 db.execute("INSERT OR IGNORE INTO private_shares VALUES(?,?,?,?,?)", values)
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:

@@ -96,7 +96,7 @@ class ClassicFormat:
         """Read author and sequence, without looking into the content."""
         try:
             header = _read_header(data)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return _parse_exactly(data)
         if CONTENT_MARK not in data:
             return _parse_exactly(data)
@@ -144,7 +144,7 @@ class ClassicFormat:
         try:
             signature = a2b_base64(data[SIGNATURE_FROM:SIGNATURE_TO])
             quick = self._sign_part(msgspec.json.format(data, indent=2))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             pass
         else:
             if verify_signature(public, signature, quick):
@@ -161,7 +161,7 @@ class ClassicFormat:
         try:
             if measure(msgspec.json.format(data, indent=2))[1] == key:
                 return True
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             pass  # rare but valid: msgspec cannot format it as V8 does
         try:
             return measure(canonicalize(data).indented)[1] == key

@@ -75,7 +75,7 @@ def chain_quickly(data: bytes) -> ChainedMessage | None:
         value = _read_content(content)
         if _write_content(value) != content:
             return None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     if find_content_error(value) is not None or has_index_keys(content):
         return None

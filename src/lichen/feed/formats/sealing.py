@@ -7,7 +7,7 @@ the holder of the keys makes a ``Letter``, which is encrypted once the previous 
 import math
 import re
 from collections.abc import Callable, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from lichen.feed.boxes.curves import KEY_BYTES
 from lichen.feed.boxes.envelope import box2
@@ -41,8 +41,7 @@ class Letter(Hidden, frozen=True):
     recipients: Sequence[Recipient]
 
 
-Made = TypeVar("Made")
-Sequel = Callable[[Sequence[Message]], Made]
+type Sequel[Made] = Callable[[Sequence[Message]], Made]
 """Makes a content from the messages that were signed before it in the same transaction."""
 OwnContent = bytes | Letter | Sequel[bytes | Letter]
 """What the store signs: a JSON text, a letter, or what makes one."""

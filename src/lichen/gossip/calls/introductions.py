@@ -159,7 +159,7 @@ def _parse_profile(peer: FeedId, item: bytes) -> dict[str, str]:
     """Return the name and picture that a message sets for its author; "" removes one."""
     try:
         message = _decode(item)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         return {}
     about = message.content
     if (message.author, about.type, _link(about.about)) != (peer, "about", peer):

@@ -96,7 +96,7 @@ class Attendance(CallPart):
                 break
             try:
                 notice = _decode_notice(item)
-            except (ValueError, RecursionError):
+            except ValueError, RecursionError:
                 continue
             match notice:
                 case _Change("joined", peer):

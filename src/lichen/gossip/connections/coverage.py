@@ -23,12 +23,12 @@ class Cover(NamedTuple):
     twice: int = 0
     thrice: int = 0
 
-    def plus(self, feeds: int) -> "Cover":
+    def plus(self, feeds: int) -> Cover:
         """Return the cover with one more peer."""
         once, twice, thrice = self
         return Cover(once | feeds, twice | once & feeds, thrice | twice & feeds)
 
-    def minus(self, feeds: int) -> "Cover":
+    def minus(self, feeds: int) -> Cover:
         """Return ``once`` and ``twice`` without one of the peers."""
         once, twice, thrice = self
         return Cover(once & ~feeds | twice, twice & ~feeds | thrice)

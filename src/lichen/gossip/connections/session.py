@@ -63,16 +63,16 @@ class PeerStatus(msgspec.Struct, frozen=True):
     last_error: str | None
 
 
-def _ignore(_session: "Session", _event: object, _now: float) -> None:
+def _ignore(_session: Session, _event: object, _now: float) -> None:
     """Do nothing."""
 
 
 class Listener(NamedTuple):
     """The callbacks for the items, the answer and the end of an open call."""
 
-    items: Callable[["Session", ItemsReceived, float], None] = _ignore
-    answer: Callable[["Session", AnswerReceived, float], None] = _ignore
-    end: Callable[["Session", CallEnded, float], None] = _ignore
+    items: Callable[[Session, ItemsReceived, float], None] = _ignore
+    answer: Callable[[Session, AnswerReceived, float], None] = _ignore
+    end: Callable[[Session, CallEnded, float], None] = _ignore
     expects_error: bool = False
     """An error is a normal answer and is not shown to the user."""
 

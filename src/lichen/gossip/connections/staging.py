@@ -150,7 +150,7 @@ def local_address(text: str, peer: FeedId) -> str | None:
     try:
         address = parse_net_address(text)
         host = ip_address(address.host)
-    except (AddressError, ValueError):
+    except AddressError, ValueError:
         return None
     if address.key != peer or address.transport != "net" or not address.port:
         return None

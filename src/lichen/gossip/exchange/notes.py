@@ -82,7 +82,7 @@ def parse_notes(item: bytes) -> Mapping[str, object] | None:
         return None
     try:
         return _decode_numbers(item)
-    except (msgspec.DecodeError, UnicodeDecodeError):
+    except msgspec.DecodeError, UnicodeDecodeError:
         pass
     value = parse_json(item)
     if isinstance(value, dict) and isinstance(value.get("clock"), dict):

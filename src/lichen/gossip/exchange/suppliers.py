@@ -33,7 +33,7 @@ class Download(msgspec.Struct, eq=False):
     received: int = 0
     is_finishing: bool = False
     """All bytes have arrived, and the store is checking the hash."""
-    rival: "Download | None" = None
+    rival: Download | None = None
     """A second download of the blob, from a peer that may be faster (``rivals.py``)."""
     rival_count: int = 0
     """The number of rivals so far."""
@@ -45,7 +45,7 @@ class Download(msgspec.Struct, eq=False):
             return 0
         return BLOB_BYTES_MAX if self.expected is None else self.expected - self.received
 
-    def with_rival(self) -> tuple["Download", ...]:
+    def with_rival(self) -> tuple[Download, ...]:
         """Return this download, and its rival if it has one."""
         return (self,) if self.rival is None else (self, self.rival)
 

@@ -17,7 +17,7 @@ class Uptime(msgspec.Struct, frozen=True):
     until_s: float
     absences: tuple[Absence, ...] = ()
 
-    def extended_to(self, now_s: float) -> "Uptime":
+    def extended_to(self, now_s: float) -> Uptime:
         """Return the uptime of a host that serves its members now, even if the clock went back."""
         found = [(left, min(back, now_s)) for left, back in self.absences if left < now_s]
         if now_s - self.until_s > GAP_S_MAX:

@@ -95,7 +95,7 @@ class Tally:
         if not claim:
             raise InvariantError(check, message)
 
-    def add(self, other: "Tally") -> None:
+    def add(self, other: Tally) -> None:
         """Add the counts of another run."""
         self.counts.update(other.counts)
 

@@ -8,7 +8,7 @@ The format is one JSON line per step, with bytes in base64 and times at full pre
 """
 
 from collections.abc import Callable
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -29,9 +29,6 @@ Plain = dict[str, object]
 """A value as JSON, with the name of its type under ``is``."""
 Lookup = tuple[str, str, int | float | None]
 """One read of a port by the core: method, argument and result."""
-
-
-_Seen = TypeVar("_Seen", bound=float | None)
 
 
 class Step(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -108,7 +105,7 @@ class _RecordedPorts:
     def random(self) -> float:
         return self._note("random", "", self._rng.random())
 
-    def _note(self, question: str, of: str, seen: _Seen) -> _Seen:
+    def _note[Seen: float | None](self, question: str, of: str, seen: Seen) -> Seen:
         if self.is_handling:
             self.sights.append((question, of, seen))
         return seen

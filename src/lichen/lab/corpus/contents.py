@@ -52,7 +52,7 @@ class People:
         names = [write_words(rng, rng.between(1, 2)) for _ in range(count)]
         lags_ms = [0, *(rng.small(LAG_MS_MAX) for _ in names[1:])]
         identities = (generate_identity(rng.key_seed(number)) for number in range(count))
-        self.authors = list(map(Author, identities, names, lags_ms))
+        self.authors = list(map(Author, identities, names, lags_ms, strict=False))
         self.graph: Graph = {}
         self._ties: set[frozenset[FeedId]] = set()
         self.weights = list(accumulate(1 / (rank + 3) for rank in range(count)))

@@ -6,7 +6,7 @@ from bisect import bisect
 from collections.abc import Sequence
 from random import Random
 
-from lichen.lab.world.rng import Item, Rng
+from lichen.lab.world.rng import Rng
 
 
 class CorpusRng(Rng):
@@ -29,7 +29,7 @@ class CorpusRng(Rng):
         drawn = self.random()
         return int(drawn * drawn * drawn * end)
 
-    def recent(self, items: Sequence[Item]) -> Item:
+    def recent[Item](self, items: Sequence[Item]) -> Item:
         """Return one of the items, strongly biased towards the last ones."""
         return items[len(items) - 1 - self.small(len(items))]
 

@@ -66,7 +66,7 @@ class Account(LabPeer):
         text: Any = f"{b64encode(boxed).decode()}.box"
         self.publish(text)
 
-    def push(self, accounts: Sequence["Account"], claimed: Sequence[FeedId]) -> None:
+    def push(self, accounts: Sequence[Account], claimed: Sequence[FeedId]) -> None:
         """Dial the target, send the feeds of ``accounts``, and lie about those in ``claimed``.
 
         Each lie is greater than the earlier ones, so that the latest caller seems the best source.

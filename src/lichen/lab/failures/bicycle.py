@@ -104,12 +104,12 @@ class Person:
             )
         return self._rows[data]
 
-    def wait_for(self, other: "Person") -> float:
+    def wait_for(self, other: Person) -> float:
         """Run the world until another person's messages have arrived; return the seconds."""
         count = other.peer.has(other.peer)
         return time_until(self.peer.world, lambda: self.peer.has(other.peer) == count, WAIT_S)
 
-    def balance_of(self, payer: "Person") -> Decimal:
+    def balance_of(self, payer: Person) -> Decimal:
         """Return a payer's balance, by their messages and one's own."""
         view = AccountsView()
         db = apsw.Connection(":memory:")

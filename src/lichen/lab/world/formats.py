@@ -167,7 +167,7 @@ def parse_message(data: bytes) -> RawMessage | Rejected:
     """Parse the author and sequence of a stand-in message."""
     try:
         message = _decode(data)
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return Rejected(Reason.NOT_JSON)
     if message.sequence < 1:
         return Rejected(Reason.SEQUENCE, message.author)

@@ -46,7 +46,7 @@ class _Signatures:
 
     __slots__ = ("_found",)
 
-    def begin(self) -> "_Signatures":
+    def begin(self) -> _Signatures:
         self._found: dict[int, Message | Rejected] = {}
         return self
 

@@ -9,9 +9,6 @@ differ between machines. Distributions come from tables.
 from collections.abc import MutableSequence, Sequence
 from hashlib import blake2b
 from random import Random
-from typing import TypeVar
-
-Item = TypeVar("Item")
 
 _STEPS = 64
 
@@ -64,17 +61,17 @@ class Rng:
         """Return True with the given probability."""
         return self.random() < probability
 
-    def pick(self, items: Sequence[Item]) -> Item:
+    def pick[Item](self, items: Sequence[Item]) -> Item:
         """Return one of the items."""
         return items[self.below(len(items))]
 
-    def shuffle(self, items: MutableSequence[Item]) -> None:
+    def shuffle[Item](self, items: MutableSequence[Item]) -> None:
         """Shuffle items in place."""
         for last in range(len(items) - 1, 0, -1):
             other = self.below(last + 1)
             items[last], items[other] = items[other], items[last]
 
-    def sample(self, items: Sequence[Item], count: int) -> list[Item]:
+    def sample[Item](self, items: Sequence[Item], count: int) -> list[Item]:
         """Return ``count`` of the items, without replacement."""
         rest = list(items)
         for place in range(count):

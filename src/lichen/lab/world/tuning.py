@@ -67,7 +67,7 @@ def use_huge_pages() -> int:
         regions = find_regions(_MAPS.read_text())
         libc = ctypes.CDLL(None)
         madvise = libc.madvise
-    except (OSError, AttributeError, TypeError):  # not Linux, or another C library
+    except OSError, AttributeError, TypeError:  # not Linux, or another C library
         return 0
     madvise.argtypes = [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int]
     return sum(length for start, length in regions if madvise(start, length, _MADV_COLLAPSE) == 0)

@@ -311,7 +311,7 @@ def _main() -> int:
     make = shrink if sys.argv[1:] == ["face"] else shrink_whole
     try:
         small = make(sys.stdin.buffer.read())
-    except (PictureTooLargeError, MemoryError):
+    except PictureTooLargeError, MemoryError:
         return TOO_LARGE
     sys.stdout.buffer.write(small)
     return 0

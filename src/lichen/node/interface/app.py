@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
 import msgspec
 
@@ -76,7 +76,6 @@ class Call:
         return first if isinstance(first, dict) else {}
 
 
-AnyCall = TypeVar("AnyCall", bound=Call)
 Reads = Literal["never", "always", "without arguments"]
 
 
@@ -88,7 +87,7 @@ class Method(msgspec.Struct, frozen=True):
     """
 
     kind: str
-    run: Callable[[Any], AsyncGenerator[Item, None]]
+    run: Callable[[Any], AsyncGenerator[Item]]
     reads: Reads = "never"
     request: type | None = None
     """The class of its request, if it is typed."""
@@ -100,7 +99,7 @@ class Method(msgspec.Struct, frozen=True):
         return self.reads == "always" or (self.reads == "without arguments" and not args)
 
 
-def answer(
+def answer[AnyCall: Call](
     handler: Callable[[AnyCall], Awaitable[Item]],
     *,
     reads: Reads = "never",
@@ -115,7 +114,7 @@ def answer(
     """
     lock = lock or alone
 
-    async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
+    async def run(call: AnyCall) -> AsyncGenerator[Item]:
         check = ReaderCheck.for_call(call.peer, call.args)
         async with call.peer.lock(lock) if lock else nullcontext():
             with track_writes() as writes, checking(check):
@@ -127,7 +126,7 @@ def answer(
     return Method("async", run, reads, doc=handler.__doc__)
 
 
-def source(
+def source[AnyCall: Call](
     handler: Callable[[AnyCall], AsyncIterator[Item]],
     *,
     reads: Reads = "never",
@@ -135,7 +134,7 @@ def source(
 ) -> Method:
     """Return an untyped method that streams the items that the handler yields."""
 
-    async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
+    async def run(call: AnyCall) -> AsyncGenerator[Item]:
         items = handler(call)
         check = ReaderCheck.for_call(call.peer, call.args)
         try:
@@ -158,15 +157,15 @@ async def _checked(items: AsyncIterator[Item], check: ReaderCheck) -> AsyncItera
         yield item if isinstance(item, bytes) else check.with_warning(item)
 
 
-def duplex(handler: Callable[[AnyCall], AsyncIterator[Item]]) -> Method:
+def duplex[AnyCall: Call](handler: Callable[[AnyCall], AsyncIterator[Item]]) -> Method:
     """Return a method whose handler reads ``call.items`` and yields items."""
     return source(handler, kind="duplex")
 
 
-def sink(handler: Callable[[AnyCall], Awaitable[None]]) -> Method:
+def sink[AnyCall: Call](handler: Callable[[AnyCall], Awaitable[None]]) -> Method:
     """Return a method whose handler reads ``call.items``. The call ends when it returns."""
 
-    async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
+    async def run(call: AnyCall) -> AsyncGenerator[Item]:
         await handler(call)
         async for item in _nothing():
             yield item
@@ -174,13 +173,13 @@ def sink(handler: Callable[[AnyCall], Awaitable[None]]) -> Method:
     return Method("sink", run, doc=handler.__doc__)
 
 
-def views_of(apps: "Sequence[App]") -> list[View]:
+def views_of(apps: Sequence[App]) -> list[View]:
     """Return all public views of a peer: the base views, then those of each app."""
     base = [*base_views(), NamesView(), RevisionsView(), CIRCLES.public]
     return [*base, *(view for app in apps for view in app.views)]
 
 
-def private_views_of(owners: "Sequence[App | Feature]") -> list[View]:
+def private_views_of(owners: Sequence[App | Feature]) -> list[View]:
     """Return all views of decrypted messages: the base views, then those of features and apps."""
     base = [*private_base_views(), PrivateFilesView(), PrivateNamesView(), ReferencesView()]
     return [*base, CIRCLES.private, *(view for owner in owners for view in owner.private_views)]

@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import islice
 from operator import attrgetter
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -63,8 +63,6 @@ LOCK: Final = "circles"
 """Serialises the steps that read the minutes and then publish."""
 DECLINED: Final = "declined-requests"
 """The setting that lists the requests of posters that the owner has declined, as keyed hashes."""
-
-Value = TypeVar("Value")
 
 
 class _ShortForm(Hidden, frozen=True):
@@ -776,7 +774,7 @@ def declined_marks(context: Context) -> list[str]:
     return [*map(str, marks)] if isinstance(marks, list) else []
 
 
-def _passed_on(
+def _passed_on[Value](
     values: Mapping[FeedId, Value], moves: Iterable[tuple[FeedId, FeedId]]
 ) -> dict[FeedId, Value]:
     """Give each new key that has no value that of the old key."""

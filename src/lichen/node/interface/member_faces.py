@@ -11,7 +11,7 @@ names, it shows that of the owner's oldest circle. Whoever was removed keeps onl
 
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from msgspec.structs import replace
 
@@ -29,8 +29,6 @@ from lichen.people.rules import Name, believable_ms
 from lichen.people.view import NamesView
 from lichen.store.errors import StoreError
 from lichen.text.lines import clean_line
-
-Made = TypeVar("Made")
 
 
 class Viewer(Records, Acquainted, Protocol):
@@ -51,7 +49,7 @@ class Viewer(Records, Acquainted, Protocol):
     def has_public_network(self) -> bool:
         """Return whether the owner uses the public network."""
 
-    def shared(self, make: Callable[[object], Made]) -> Made:
+    def shared[Made](self, make: Callable[[object], Made]) -> Made:
         """Return a value that is made once in a run."""
 
 

@@ -60,7 +60,7 @@ def _method(
     async def one(call: Call) -> JsonValue:
         return to_json(await handler(receiver_of(call), request.parse(call.args)))
 
-    async def many(call: Call) -> AsyncGenerator[JsonValue | Encoded, None]:
+    async def many(call: Call) -> AsyncGenerator[JsonValue | Encoded]:
         async with aclosing(handler(receiver_of(call), request.parse(call.args))) as results:
             async for result in results:
                 yield result if isinstance(result, Encoded) else to_json(result)

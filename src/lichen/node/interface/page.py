@@ -6,7 +6,7 @@ Before that it checks host, origin, and the owner's session or a read-only token
 
 import hashlib
 from collections.abc import Awaitable, Callable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
 
@@ -34,8 +34,8 @@ class Upload(msgspec.Struct, frozen=True):
 class Visit(msgspec.Struct, frozen=True):
     """One request for a page. ``path`` has the values of the braces in the page's path."""
 
-    peer: "Peer"
-    words: "Words"
+    peer: Peer
+    words: Words
     now: float
     """The time of the request, in seconds since 1970."""
     path: Mapping[str, str] = {}
@@ -64,8 +64,8 @@ class Visit(msgspec.Struct, frozen=True):
 class OwnVisit(Visit, frozen=True, kw_only=True):
     """The visit that Lichen's own pages get."""
 
-    service: "Service"
-    site_notices: Callable[["OwnVisit", str], Awaitable[list["Notice"]]] | None = None
+    service: Service
+    site_notices: Callable[[OwnVisit, str], Awaitable[list[Notice]]] | None = None
     """Returns the notices that a host's site has for its member on the page at a path."""
 
     def for_app(self, app: str) -> Visit:
@@ -160,10 +160,7 @@ class Watch(msgspec.Struct, frozen=True):
     """Whether it rests while ``peer.circles.is_catching_up``, so that its page stays as it is."""
 
 
-Route = TypeVar("Route", Page, Watch)
-
-
-def everyday(*routes: Route) -> tuple[Route, ...]:
+def everyday[Route: (Page, Watch)](*routes: Route) -> tuple[Route, ...]:
     """Open pages or watches to paired devices. All others work only on the peer's computer.
 
     Leave out whatever shows a secret or a token, touches files of the computer, or runs a program.

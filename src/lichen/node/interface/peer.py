@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Mapping, 
 from concurrent.futures import Future
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 import msgspec
 
@@ -57,7 +57,6 @@ if TYPE_CHECKING:
     from lichen.node.interface.app import App
     from lichen.node.runtime.service import Service
 
-Made = TypeVar("Made")
 
 APPS_FOLDER = "apps"
 BASE_VIEWS = frozenset(
@@ -116,7 +115,7 @@ class Peer:
 
     def __init__(
         self,
-        service: "Service",
+        service: Service,
         app: str,
         views: Collection[str] = (),
         private_views: Collection[str] = (),
@@ -308,7 +307,7 @@ class Peer:
         offered = (each for app in self._service.apps for each in app.composers)
         return [each for each in offered if not set(places).isdisjoint(each.places)]
 
-    def apps(self) -> "list[tuple[App, Peer]]":
+    def apps(self) -> list[tuple[App, Peer]]:
         """Return each app with the peer that its hooks get; for the functions of the SDK."""
         return [(app, self._service.peer_for(app.name)) for app in self._service.apps]
 
@@ -481,7 +480,7 @@ class Peer:
         memberships = service.groups.memberships
         return Storage(service.context, service.feed_limit, memberships, service.blob_quota)
 
-    def shared(self, make: "Callable[[Peer], Made]") -> Made:
+    def shared[Made](self, make: Callable[[Peer], Made]) -> Made:
         """Return ``make(peer)``, called once in a run, for the app's work, methods and pages.
 
         ``make`` gets the owner's peer, even if a JSON twin asks first.

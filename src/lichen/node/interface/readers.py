@@ -149,7 +149,7 @@ class ReaderCheck:
         """Kept here, because a page may catch the error."""
 
     @classmethod
-    def for_call(cls, peer: _Peer, args: Sequence[JsonValue]) -> "ReaderCheck":
+    def for_call(cls, peer: _Peer, args: Sequence[JsonValue]) -> ReaderCheck:
         """Return the check for a call. Every method takes ``anyway`` without declaring it."""
         return cls(peer, anyway=any(isinstance(a, dict) and a.get(ANYWAY) == 1 for a in args))
 

@@ -19,7 +19,6 @@ from typing import (
     Annotated,
     Any,
     ClassVar,
-    Generic,
     Literal,
     Protocol,
     Self,
@@ -35,8 +34,6 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.words import N_
-
-Result = TypeVar("Result")
 
 if TYPE_CHECKING:
     Json = JsonValue
@@ -74,7 +71,7 @@ class _Streamer(Protocol):
     def source(self, name: str, /, *args: JsonValue) -> AsyncIterator[JsonValue]: ...
 
 
-class BaseRequest(msgspec.Struct, Generic[Result], rename="camel", omit_defaults=True):
+class BaseRequest[Result](msgspec.Struct, rename="camel", omit_defaults=True):
     """What ``Request`` and ``StreamRequest`` share. Members are camelCase in JSON."""
 
     METHOD: ClassVar[str]
@@ -123,7 +120,7 @@ class BaseRequest(msgspec.Struct, Generic[Result], rename="camel", omit_defaults
         return result
 
 
-class Request(BaseRequest[Result]):
+class Request[Result](BaseRequest[Result]):
     """The request of a method that returns one ``Result``."""
 
     async def call(self, client: Caller) -> Result:
@@ -132,7 +129,7 @@ class Request(BaseRequest[Result]):
         return self._parse_result(await client.call(self.METHOD, *self.to_args()))
 
 
-class StreamRequest(BaseRequest[Result]):
+class StreamRequest[Result](BaseRequest[Result]):
     """The request of a method that yields any number of ``Result``."""
 
     async def stream(self, client: _Streamer) -> AsyncIterator[Result]:

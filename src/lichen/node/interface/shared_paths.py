@@ -31,7 +31,7 @@ class Place(msgspec.Struct, frozen=True, rename="camel"):
     is_read_only: bool
     """The place is mounted read-only."""
 
-    def is_same_as(self, other: "Place") -> bool:
+    def is_same_as(self, other: Place) -> bool:
         """Return whether both are one file or folder, or would be once it is created."""
         return (self.file_id, self.missing_names) == (other.file_id, other.missing_names)
 

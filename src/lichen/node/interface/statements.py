@@ -8,7 +8,7 @@ had not arrived yet.
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from threading import RLock
-from typing import NamedTuple, Protocol, TypeVar, cast
+from typing import NamedTuple, Protocol, cast
 
 from lichen.feed.boxes.later_keys import FIRST_KEY
 from lichen.feed.circles import MEMBER
@@ -23,7 +23,6 @@ from lichen.store.views.groups import groups_read
 from lichen.store.views.queries import Views
 from lichen.store.views.statements import StatementsView, SubjectsOf
 
-Parsed = TypeVar("Parsed")
 SUBJECTS_CACHED_MAX = 20_000
 """Subjects whose parsed messages stay in memory."""
 
@@ -114,7 +113,9 @@ class Statements:
         """Return a value that changes when the result of ``read`` may have changed."""
         return [_version(views, view.name) for view, views in self._files()]
 
-    def read(self, subject: str, parse: Callable[[str, Sequence[Statement]], Parsed]) -> Parsed:
+    def read[Parsed](
+        self, subject: str, parse: Callable[[str, Sequence[Statement]], Parsed]
+    ) -> Parsed:
         """Return ``parse(subject, statements)`` for the messages that are filed under a subject.
 
         The same object is returned until these messages change, so ``parse`` must be a pure

@@ -177,7 +177,7 @@ def _read_members(path: Path) -> dict[str, Any]:
         if bare.lstrip()[:1] in ("{", ""):
             return _checked(json.loads(bare.rstrip() or "{}", parse_constant=int), path)  # no NaN
         return _checked(_parse_ini(text), path)
-    except (FileNotFoundError, IsADirectoryError, NotADirectoryError):
+    except FileNotFoundError, IsADirectoryError, NotADirectoryError:
         return {}
     except OSError as error:
         raise cannot_read(path, error) from error

@@ -30,7 +30,7 @@ _VAGUE = (MAYBE_DENIED, NO_ANSWER, "unknown-host", NO_WAY)
 class _Candidate(Link):
     """A link to one endpoint, which notifies its dial when the first data arrives."""
 
-    def __init__(self, dial: "Dial", address: str, peer: FeedId, keyring: Keyring) -> None:
+    def __init__(self, dial: Dial, address: str, peer: FeedId, keyring: Keyring) -> None:
         super().__init__(dial, keyring.open_connection(peer), is_client=True)
         self.address = address
         self.peer = peer
@@ -48,7 +48,7 @@ class _Candidate(Link):
 class Dial(LinkOwner):
     """One dial of one address. It owns its links until one of them is ready."""
 
-    def __init__(self, address: str, peer: FeedId, dialer: "Dialer") -> None:
+    def __init__(self, address: str, peer: FeedId, dialer: Dialer) -> None:
         self.address = address
         self.peer = peer
         self.task: asyncio.Task[None]

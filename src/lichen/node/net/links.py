@@ -29,26 +29,26 @@ from lichen.wire.events import (
 class LinkOwner(Protocol):
     """Receives the events of a link. A subclass can omit the methods that have a default."""
 
-    def identified(self, link: "Link", peer: FeedId) -> bool:
+    def identified(self, link: Link, peer: FeedId) -> bool:
         """Return whether this peer may connect; called before a server's last handshake message.
 
         The owner may call ``allow_calls`` here. A plain link has no handshake, and does not ask.
         """
         return False
 
-    def ready(self, link: "Link") -> None:
+    def ready(self, link: Link) -> None:
         """Handle the end of the handshake."""
         return
 
-    def received(self, link: "Link", event: MuxrpcEvent) -> None:
+    def received(self, link: Link, event: MuxrpcEvent) -> None:
         """Handle one event of the session."""
         return
 
-    def drained(self, link: "Link") -> None:
+    def drained(self, link: Link) -> None:
         """Handle a drained send queue, or the end of a batch of received events."""
         return
 
-    def lost(self, link: "Link", reason: str) -> None:
+    def lost(self, link: Link, reason: str) -> None:
         """Handle the loss of the link. Called exactly once."""
         return
 

@@ -96,7 +96,7 @@ class Deadline:
         self._set_timer()
 
     @classmethod
-    def after(cls, seconds: float, callback: Callable[[], object]) -> "Deadline":
+    def after(cls, seconds: float, callback: Callable[[], object]) -> Deadline:
         """Return a deadline that is so many seconds from now."""
         return cls(listening_time() + seconds, callback)
 

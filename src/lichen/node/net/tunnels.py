@@ -7,7 +7,7 @@ reconnect.
 """
 
 from math import inf
-from typing import Generic, Protocol, Self, TypeVar
+from typing import Protocol, Self
 
 from lichen.node.net.listening import listening_time
 from lichen.wire.events import BodyType, ItemsReceived, SendItems
@@ -19,7 +19,7 @@ JOINED_BYTES_MAX = 64 << 10  # frames that arrived together are forwarded as one
 class Party(Protocol):
     """The connection at an end of tunnels."""
 
-    ends: dict[int, "End[Self]"]
+    ends: dict[int, End[Self]]
 
     @property
     def is_full(self) -> bool:
@@ -35,17 +35,14 @@ class Party(Protocol):
     def end_tunnel(self, call: int, error: str | None) -> None:
         """End the call of a tunnel."""
 
-    def hold(self, reason: "End[Self]") -> None:
+    def hold(self, reason: End[Self]) -> None:
         """Pause reading until this reason is released."""
 
-    def release(self, reason: "End[Self]") -> None:
+    def release(self, reason: End[Self]) -> None:
         """Resume reading unless another reason remains."""
 
 
-P = TypeVar("P", bound=Party)
-
-
-class End(Generic[P]):
+class End[P: Party]:
     """One end of a tunnel. Its call is negative at the origin and positive at the target."""
 
     __slots__ = ("call", "excess_bytes", "other", "party")
@@ -59,7 +56,7 @@ class End(Generic[P]):
         party.ends[call] = self
 
 
-class Tunnels(Generic[P]):
+class Tunnels[P: Party]:
     """All tunnels of a room or an introducer."""
 
     def __init__(self, queue_bytes_max: int, trickle_bytes_max: float = inf) -> None:

@@ -93,7 +93,7 @@ class PrivateContacts:
     def _saved(self) -> _Checkpoint | None:
         try:
             plain = self._box.decrypt(bytes.fromhex(str(self._store.local.setting(SETTING))))
-        except (ValueError, CryptoError):  # none, damaged, or of an earlier identity
+        except ValueError, CryptoError:  # none, damaged, or of an earlier identity
             return None
         return msgspec.json.decode(plain, type=_Checkpoint)
 

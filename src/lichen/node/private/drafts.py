@@ -113,7 +113,7 @@ def _open(key: bytes, text: str, saved_ms: float) -> PrivateDraft | None:
     try:
         box = a2b_base64(text)
         plain = crypto_secretbox_open_easy(box[_NONCE_BYTES:], box[:_NONCE_BYTES], key)
-    except (ValueError, CryptoError):
+    except ValueError, CryptoError:
         return None  # of another identity, or damaged
     saved = decode_value(plain)
     return PrivateDraft(str(saved["place"]), saved["value"], saved_ms)

@@ -102,7 +102,7 @@ class Facts:
         """Return a counter that grows when facts may have changed; None if they are unreadable."""
         try:
             return self._tables().changes(FactsView.name)
-        except (ApiError, KeyError):  # no private data for this caller, or no app brings the view
+        except ApiError, KeyError:  # no private data for this caller, or no app brings the view
             return None
 
     async def set(self, kind: str, name: str, value: JsonValue) -> bool:

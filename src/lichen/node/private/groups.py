@@ -361,7 +361,7 @@ class Groups:
         await self.memberships.caught_up()
         return self._info(Membership(offer.group, offer.creator, offer.stored.author))
 
-    async def _accept_ahead(self, group: str, host: "Groups") -> None:
+    async def _accept_ahead(self, group: str, host: Groups) -> None:
         """Let a new identity accept an invitation that only its host has yet. Raises ApiError.
 
         The group's messages are then decrypted as they arrive. Without the key, each is first tried

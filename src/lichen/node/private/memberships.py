@@ -327,7 +327,7 @@ class Memberships:
                 creators.add(content.creator)
         return creators
 
-    def offer_held_by(self, other: "Memberships", group: str) -> Offer | None:
+    def offer_held_by(self, other: Memberships, group: str) -> Offer | None:
         """Return the owner's newest invitation to a group from the log of another peer."""
         held = other._context.store.log
         numbers = tables.additions_of(other.private.views, group, self._context.keyring.id, 1)

@@ -51,7 +51,7 @@ def read_earlier_ids(directory: Path) -> list[FeedId]:
         with closing(open_to_read(directory / LOCAL_FILE)) as db:
             for (value,) in db.execute("SELECT value FROM settings WHERE name = ?", (SETTING,)):
                 keyring.add_earlier(msgspec.json.decode(value))
-    except (OSError, SecretError, StoreError, apsw.Error, ValueError):
+    except OSError, SecretError, StoreError, apsw.Error, ValueError:
         return []
     return [*keyring.earlier]
 

@@ -82,7 +82,7 @@ class Progress(msgspec.Struct, frozen=True):
         """The work that is left. A missing message has to be stored, and then indexed."""
         return 2 * self.missing + self.unindexed
 
-    def advanced(self, stored: int, missing: int, unindexed: int) -> "Progress":
+    def advanced(self, stored: int, missing: int, unindexed: int) -> Progress:
         """Return the next state. Work that turns up late has to fit into the remaining share."""
         left = Progress(stored, missing, unindexed).steps
         # The last step can reveal members or a key, so it must not use that share up.

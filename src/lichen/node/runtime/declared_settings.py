@@ -6,17 +6,15 @@ peer.
 """
 
 from collections.abc import Collection
-from typing import TYPE_CHECKING, Generic, Literal, NamedTuple, TypeVar, cast
+from typing import TYPE_CHECKING, Literal, NamedTuple, cast
 
 from lichen.words import LANGUAGES
 
 if TYPE_CHECKING:
     from lichen.store.local import Local
 
-Value = TypeVar("Value")
 
-
-class Setting(NamedTuple, Generic[Value]):
+class Setting[Value](NamedTuple):
     """The declaration of a setting."""
 
     name: str
@@ -31,11 +29,11 @@ class Setting(NamedTuple, Generic[Value]):
         # isinstance() would accept True as a number.
         return type(value) is self.kind and (self.allowed is None or value in self.allowed)
 
-    def is_saved(self, local: "Local") -> bool:
+    def is_saved(self, local: Local) -> bool:
         """Return whether ``local.db`` holds a valid value."""
         return self.is_valid(local.setting(self.name))
 
-    def read(self, local: "Local") -> Value:
+    def read(self, local: Local) -> Value:
         """Return the value in ``local.db``, or the default if that is missing or invalid."""
         value = local.setting(self.name)
         return cast("Value", value) if self.is_valid(value) else self.default

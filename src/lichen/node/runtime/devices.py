@@ -148,5 +148,5 @@ def _read(file: Path) -> Device | None:
     try:
         stored = msgspec.json.decode(file.read_bytes(), type=_Stored)
         return Device(file.name[:ID_CHARACTERS], stored.name, stored.paired_s, file.stat().st_mtime)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None

@@ -84,7 +84,7 @@ class Hub:
             while not condition():
                 await anext(notices)
 
-    async def notices(self) -> AsyncGenerator[Notice, None]:
+    async def notices(self) -> AsyncGenerator[Notice]:
         """Yield every notice from now on."""
         waiting: deque[Notice] = deque(maxlen=limits.NOTICES_WAITING_MAX)
         event = asyncio.Event()

@@ -108,7 +108,7 @@ class Keyring:
             return False
         try:
             plain = box_for(self._identity, _EARLIER).decrypt(a2b_base64(sealed))
-        except (ValueError, CryptoError):
+        except ValueError, CryptoError:
             return False
         found = [(generate_identity(seed), last) for seed, last in _RECORD.iter_unpack(plain)]
         self.earlier = {each.id: last for each, last in found}
@@ -136,7 +136,7 @@ class Keyring:
             remote=remote,
         )
 
-    def for_invite(self, seed: bytes) -> "Keyring":
+    def for_invite(self, seed: bytes) -> Keyring:
         """Return the keys of an invite, for the same network."""
         return Keyring(generate_identity(seed), self._network_key)
 

@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextvars import Context, ContextVar
 from time import monotonic
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
@@ -30,8 +30,7 @@ END_S_MAX = 5.0
 """How long an app may take to end its work, and again after it is cancelled."""
 
 Function = Callable[[], Awaitable[object]]
-Got = TypeVar("Got")
-_CURRENT: ContextVar["Loop | None"] = ContextVar("loop", default=None)
+_CURRENT: ContextVar[Loop | None] = ContextVar("loop", default=None)
 
 
 class Failure(NamedTuple):
@@ -73,7 +72,7 @@ class Loop:
     """One supervised function, and its recent failures."""
 
     def __init__(
-        self, group: "Loops", name: str, title: str, function: Function, *, is_repeatable: bool
+        self, group: Loops, name: str, title: str, function: Function, *, is_repeatable: bool
     ) -> None:
         self.group = group
         self.name = name
@@ -166,12 +165,12 @@ class Loop:
 class Loops:
     """A group of loops that end together. Those of a group also belong to its ``parent``."""
 
-    def __init__(self, parent: "Loops | None" = None, *, member: str = "") -> None:
+    def __init__(self, parent: Loops | None = None, *, member: str = "") -> None:
         self._parent = parent
         self._member = member
         self._loops: dict[asyncio.Task[None], Loop] = {}
 
-    def report_to(self, host: "Loops", member: str) -> None:
+    def report_to(self, host: Loops, member: str) -> None:
         """Make the loops of a hosted member part of the host's. Call it before any has started."""
         self._parent = host
         self._member = member
@@ -260,7 +259,7 @@ def note_signing(written: asyncio.Future[Any]) -> None:
         loop.last_write = written
 
 
-def start_job(
+def start_job[Got](
     name: str, work: Coroutine[object, object, Got], *, context: Context | None = None
 ) -> asyncio.Task[Got]:
     """Run work once in the background, and log its failure. The caller keeps the task."""

@@ -34,7 +34,7 @@ def unmetered() -> Iterator[None]:
 
 
 class _Service(Protocol):
-    quota: "Quota"
+    quota: Quota
 
 
 def used_bytes(service: _Service) -> int:

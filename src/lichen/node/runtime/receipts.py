@@ -167,7 +167,7 @@ class Copies:
             try:
                 if await relays.ask(peer, ("blobs", "has"), [*some]) != [True] * len(some):
                     return False
-            except (RefusalError, OSError):
+            except RefusalError, OSError:
                 return False
         return self.held_by(peer) >= sequence
 
@@ -178,7 +178,7 @@ class Copies:
             batch = blobs[start : start + BLOBS_ASKED_MAX]
             try:
                 answers = await relays.ask(peer, OFFERED_BLOBS, [*batch])
-            except (RefusalError, OSError):
+            except RefusalError, OSError:
                 break
             if isinstance(answers, list):
                 pairs = zip(batch, answers, strict=False)
@@ -217,6 +217,6 @@ class Copies:
 def _is_message(data: bytes, author: FeedId, sequence: int) -> bool:
     try:
         place = msgspec.json.decode(data, type=_Place)
-    except (msgspec.DecodeError, UnicodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeError, RecursionError:
         return False
     return place == _Place(author, sequence)

@@ -109,7 +109,7 @@ class LocalApi(msgspec.Struct, frozen=True):
 
     methods: Callable[[Sequence[App]], MutableMapping[str, Method]]
     """Returns the methods of a peer with these apps."""
-    session: Callable[["Service"], LinkOwner]
+    session: Callable[[Service], LinkOwner]
     """Returns the handler for the connection of one local program."""
     features: Sequence[Feature]
 

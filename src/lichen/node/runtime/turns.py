@@ -9,13 +9,10 @@ from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
 from functools import partial
 from pathlib import Path
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 from weakref import WeakValueDictionary
 
 from lichen.node.runtime import limits
-
-Arguments = ParamSpec("Arguments")
-Got = TypeVar("Got")
 
 _MEMBER: ContextVar[Path | None] = ContextVar("member", default=None)
 _locks: WeakValueDictionary[Hashable, asyncio.Semaphore] = WeakValueDictionary()
@@ -55,7 +52,7 @@ class FairThreads(ThreadPoolExecutor):
         self._running = Counter[Path]()
         self._waiting: dict[Path, deque[tuple[Future[Any], Callable[[], Any]]]] = {}
 
-    def submit(
+    def submit[**Arguments, Got](
         self, work: Callable[Arguments, Got], /, *args: Arguments.args, **named: Arguments.kwargs
     ) -> Future[Got]:
         """Queue a call for the member that the running task works for."""
@@ -74,7 +71,7 @@ class FairThreads(ThreadPoolExecutor):
         super().submit(self._run, member, future, work)
         self._running[member] += 1
 
-    def _run(self, member: Path, future: Future[Got], work: Callable[[], Got]) -> None:
+    def _run[Got](self, member: Path, future: Future[Got], work: Callable[[], Got]) -> None:
         try:
             if future.set_running_or_notify_cancel():
                 future.set_result(work())

@@ -109,7 +109,8 @@ def _slots(starts: Ints, rows: Ints) -> Ints:
     """Return the indexes of all entries of some rows."""
     counts = starts[rows + 1] - starts[rows]
     offsets = np.cumsum(counts) - counts
-    return np.repeat(starts[rows] - offsets, counts) + np.arange(int(counts.sum()))
+    slots: Ints = np.repeat(starts[rows] - offsets, counts) + np.arange(int(counts.sum()))
+    return slots
 
 
 def _spread_loop(starts: Any, ends: Any, is_heard: Any, source: int) -> Any:

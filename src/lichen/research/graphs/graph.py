@@ -63,7 +63,7 @@ class Graph:
             (np.ones(len(self.ends)), self.ends, self.starts), shape=(self.peers, self.peers)
         )
 
-    def without(self, is_gone: Flags) -> "Graph":
+    def without(self, is_gone: Flags) -> Graph:
         """Return the graph without the links of the peers that are gone; the numbers stay."""
         keep = ~(is_gone[self.first] | is_gone[self.second])
         return Graph(self.peers, self.first[keep], self.second[keep])

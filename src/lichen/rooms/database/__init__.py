@@ -9,7 +9,6 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import ParamSpec, TypeVar
 
 import platformdirs
 
@@ -29,9 +28,6 @@ from lichen.rooms.site import ROOM
 from lichen.store.lock import is_locked
 from lichen.store.maintenance.files import refuse_unfinished_restore
 from lichen.words import N_
-
-_Given = ParamSpec("_Given")
-_Result = TypeVar("_Result")
 
 
 class ServerDatabase:
@@ -60,9 +56,9 @@ class ServerDatabase:
         """Run a block that changes several tables in one transaction."""
         return self._db.transaction()
 
-    async def write(
-        self, change: Callable[_Given, _Result], *args: _Given.args, **named: _Given.kwargs
-    ) -> _Result:
+    async def write[**Given, Result](
+        self, change: Callable[Given, Result], *args: Given.args, **named: Given.kwargs
+    ) -> Result:
         """Run a function in the writer thread, and return its result."""
         return await asyncio.wrap_future(self._writer.submit(change, *args, **named))
 

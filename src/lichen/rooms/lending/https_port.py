@@ -51,7 +51,7 @@ class HttpsPort:
             with self._greeting.joined(pipe.network):
                 label = room.site.label_of((await peek_greeting(pipe.browser)).name)
             owner = room.db.names.owner(label) if label else None
-        except (ValueError, OSError, ApiError):
+        except ValueError, OSError, ApiError:
             return
         with suppress(OSError):  # the browser has left
             if owner is None:

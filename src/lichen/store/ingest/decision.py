@@ -195,7 +195,7 @@ class BatchAnswer(msgspec.Struct, eq=False):
     """Collects the result of one batch."""
 
     source: FeedId | None
-    grown: list[tuple["_FeedTip", int]] = []
+    grown: list[tuple[_FeedTip, int]] = []
     """Feeds that grew, each with its first new sequence."""
     rejected: list[Rejected] = []
     forks: list[ForkProof] = []

@@ -60,7 +60,7 @@ class Stored(msgspec.Struct, frozen=True):
             """The feed that published the message."""
 
     @property
-    def signed(self) -> "Stored":
+    def signed(self) -> Stored:
         """The message as it was signed, before any edit or deletion."""
         return self
 
@@ -444,7 +444,7 @@ class Log:
         try:
             low = a2b_base64(base64.ljust(43, "A") + "=")
             high = a2b_base64(base64.ljust(43, "/") + "=")
-        except (Base64Error, ValueError):
+        except Base64Error, ValueError:
             return []
         with self._readers.lend() as db:
             found = [
@@ -487,7 +487,7 @@ class Log:
             for number, feed, name in db.execute(sql, (known,)):
                 self._feeds[number] = (FeedId(feed), name)
 
-    def _select(self, where: str, bindings: tuple[object, ...]) -> list[Stored]:
+    def _select(self, where: str, bindings: tuple[int | str | bytes, ...]) -> list[Stored]:
         with self._readers.lend() as db:
             rows = db.execute(f"SELECT {_COLUMNS} FROM messages m {where}", bindings)
             return list(self._stored(rows))

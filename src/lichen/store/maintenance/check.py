@@ -143,7 +143,7 @@ class Check:
         try:
             secret = (self._directory / SECRET_FILE).read_bytes()
             return parse_secret_file(secret).id in feeds
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return False
 
     def _gaps(self, db: apsw.Connection) -> None:

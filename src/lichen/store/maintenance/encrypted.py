@@ -269,7 +269,7 @@ class EncryptedBackup(Backup):
                 yield kib_progress("encrypt", done, total)
         flush_folder(self._unfinished)
 
-    def _pack(self, manifest: Manifest) -> Generator[bytes, None, None]:
+    def _pack(self, manifest: Manifest) -> Generator[bytes]:
         """Yield the plain text: the databases, the blobs, and the manifest that counts them."""
         for name, file in manifest.files.items():
             if file.bytes:  # a log may lie in shared files

@@ -10,7 +10,7 @@ import struct
 from collections.abc import Generator, Iterable, Iterator
 from itertools import count
 from pathlib import Path
-from typing import BinaryIO, TypeAlias
+from typing import BinaryIO
 
 import msgspec
 from nacl import bindings as sodium
@@ -45,7 +45,7 @@ _START_BYTES = _HEADER.size + _CHECKSUM_BYTES + _STREAM_HEADER_BYTES
 _DATA = sodium.crypto_secretstream_xchacha20poly1305_TAG_MESSAGE
 _END_OF_PART = sodium.crypto_secretstream_xchacha20poly1305_TAG_PUSH
 _END_OF_BACKUP = sodium.crypto_secretstream_xchacha20poly1305_TAG_FINAL
-_State: TypeAlias = sodium.crypto_secretstream_xchacha20poly1305_state
+_State = sodium.crypto_secretstream_xchacha20poly1305_state
 _hash = sodium.crypto_generichash_blake2b_salt_personal
 
 

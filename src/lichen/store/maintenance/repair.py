@@ -83,7 +83,7 @@ class Repair:
         try:
             with copying_to(self._directory):
                 yield from self._repair(damages)
-        except (StoreError, GeneratorExit):
+        except StoreError, GeneratorExit:
             self._give_up()
             raise
 

@@ -183,7 +183,7 @@ class Rescue:
 
         Without an own feed, the next start binds the log to the feed of the secret file.
         """
-        facts: dict[object, object] = {}
+        facts: dict[apsw.SQLiteValue, apsw.SQLiteValue] = {}
         with suppress(*UNREADABLE):
             facts.update(old.execute("SELECT name, value FROM meta"))
         own = facts.pop("own", None)
@@ -225,7 +225,7 @@ def _line(key: bytes, data: bytes, received_ms: float, reason: str) -> bytes:
     }
     try:
         msgspec.json.decode(data)
-    except (msgspec.DecodeError, UnicodeDecodeError):
+    except msgspec.DecodeError, UnicodeDecodeError:
         return encode_compact({**head, "bytes": b64encode(data).decode()}).encode() + b"\n"
     return encode_compact(head).encode()[:-1] + b',"value":' + data + b"}\n"
 

@@ -102,7 +102,7 @@ class SharedFiles:
         for backup in backups:
             try:
                 names = self._box.decrypt((backup / self._needs_file).read_bytes())
-            except (CryptoError, ValueError):
+            except CryptoError, ValueError:
                 return
             needed.update(names[at : at + _NAME_BYTES] for at in range(0, len(names), _NAME_BYTES))
         kept = {name.hex() for name in needed}

@@ -127,4 +127,4 @@ def _next_readable(db: apsw.Connection, first: int, last: int) -> int:
 
 def _is_row(row: tuple[object, ...]) -> bool:
     """Return whether the columns have the right types; a damaged page may hold anything."""
-    return len(row) == len(_KINDS) and all(map(isinstance, row, _KINDS))
+    return len(row) == len(_KINDS) and all(map(isinstance, row, _KINDS, strict=False))

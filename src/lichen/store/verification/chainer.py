@@ -7,7 +7,6 @@ does that half, while this process verifies signatures and writes.
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from functools import partial
-from typing import TypeVar
 
 import msgspec
 
@@ -31,7 +30,6 @@ WORTH_MESSAGES = 64
 VERIFYING_MAX = 2
 """Pending requests that keep the process busy. With more, the writer would end up waiting."""
 
-Got = TypeVar("Got")
 
 _write_texts = msgspec.msgpack.Encoder().encode
 _read_chained = msgspec.msgpack.Decoder(Chained).decode
@@ -69,7 +67,7 @@ class Chainer(WorkerProcess):
         do_here = partial(verify_texts, texts, self._feed_format)
         return self.ask(VERIFY, _write_texts(texts), _read_chained, do_here)
 
-    def pass_on(
+    def pass_on[Got](
         self,
         batch: Sequence[Candidate],
         onward: Callable[[Sequence[Candidate]], Future[Got]],
@@ -133,7 +131,7 @@ class Chainer(WorkerProcess):
         return self._queue(TEXTS, _write_texts(texts), _read_chained, do_here)
 
 
-def _copy(done: Future[Got], answer: Future[Got]) -> None:
+def _copy[Got](done: Future[Got], answer: Future[Got]) -> None:
     error = done.exception()
     if error is None:
         answer.set_result(done.result())

@@ -13,7 +13,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
-from typing import Any, BinaryIO, Generic, TypeVar
+from typing import Any, BinaryIO
 
 from lichen.store.verification.signatures import cores
 from lichen.store.verification.worker import BEGIN, LENGTH_BYTES
@@ -27,10 +27,8 @@ PIPE_BYTES = 1 << 20
 """Pipe capacity, where it can be set, so that a block passes without blocking."""
 COMMAND = (sys.executable, "-P", "-m", "lichen.store.verification.worker")
 
-Got = TypeVar("Got")
 
-
-class _Request(Generic[Got]):
+class _Request[Got]:
     """A request, how to read its answer, and how to do the same work in this process."""
 
     __slots__ = ("body", "do_here", "future", "kind", "read")
@@ -78,7 +76,7 @@ class WorkerProcess:
         with self._changed:
             self._start()
 
-    def ask(
+    def ask[Got](
         self, kind: bytes, body: bytes, read: Callable[[bytes], Got], do_here: Callable[[], Got]
     ) -> Future[Got] | None:
         """Submit a request; None if the process is not ready."""
@@ -97,7 +95,7 @@ class WorkerProcess:
 
     # Under the lock
 
-    def _queue(
+    def _queue[Got](
         self, kind: bytes, body: bytes, read: Callable[[bytes], Got], do_here: Callable[[], Got]
     ) -> Future[Got]:
         request = _Request(kind, body, read, do_here)
@@ -145,7 +143,7 @@ class WorkerProcess:
 
     # In the sending thread
 
-    def _send(self, process: "subprocess.Popen[bytes]", pipe: BinaryIO) -> None:
+    def _send(self, process: subprocess.Popen[bytes], pipe: BinaryIO) -> None:
         with suppress(OSError), pipe:
             _write_request(pipe, BEGIN, self._first_body)
             while (request := self._next(process)) is not None:
@@ -156,7 +154,7 @@ class WorkerProcess:
             # It may still be starting; do not wait for that.
             kill_child(process)
 
-    def _next(self, process: "subprocess.Popen[bytes]") -> _Request[Any] | None:
+    def _next(self, process: subprocess.Popen[bytes]) -> _Request[Any] | None:
         """Return the next request to send; None if the process may exit."""
         with self._changed:
             while process is self._process and not self._is_lost:
@@ -174,7 +172,7 @@ class WorkerProcess:
 
     # In the receiving thread
 
-    def _receive(self, process: "subprocess.Popen[bytes]", pipe: BinaryIO) -> None:
+    def _receive(self, process: subprocess.Popen[bytes], pipe: BinaryIO) -> None:
         with pipe:
             has_started = _read_answer(pipe) is not None
             with self._changed:
@@ -184,7 +182,7 @@ class WorkerProcess:
                 request = self._owed[0]
                 try:
                     request.future.set_result(request.read(body))
-                except (ValueError, EOFError):
+                except ValueError, EOFError:
                     _do_here(request)
                 with self._changed:
                     self._owed.popleft()

@@ -31,7 +31,7 @@ class SignaturePass:
 
     __slots__ = ("_jobs", "_kept", "_outstanding", "_verdicts")
 
-    def __init__(self, jobs: "SimpleQueue[_Job | None]") -> None:
+    def __init__(self, jobs: SimpleQueue[_Job | None]) -> None:
         self._jobs = jobs
         self._kept: list[_Job] = []
         self._verdicts: SimpleQueue[_Verdict] = SimpleQueue()
@@ -117,7 +117,7 @@ def cores() -> int:
     return os.cpu_count() or 1
 
 
-def _work(jobs: "SimpleQueue[_Job | None]") -> None:
+def _work(jobs: SimpleQueue[_Job | None]) -> None:
     while (job := jobs.get()) is not None:
         _perform(job)
 

@@ -48,7 +48,7 @@ class _Asked(msgspec.Struct, frozen=True):
 
 
 def prepare(
-    worker: "WorkerProcess", log: Log, interval: Interval, views: Sequence[View]
+    worker: WorkerProcess, log: Log, interval: Interval, views: Sequence[View]
 ) -> Future[Prepared] | None:
     """Have the worker prepare an interval for some views; None if it cannot do that now."""
     import pickle  # noqa: PLC0415 (most runs have no backlog)
@@ -61,7 +61,7 @@ def prepare(
     asked = _Asked(log._readers.path, log._ahead, interval, theirs, others, log._readers.is_small)
     try:
         body = pickle.dumps(asked)
-    except (pickle.PicklingError, AttributeError, TypeError):
+    except pickle.PicklingError, AttributeError, TypeError:
         return None
     numbers = range(interval[0], interval[1] + 1)
     return worker.ask(PREPARE, body, _read, lambda: Prepared(len(numbers), {}, [*numbers]))

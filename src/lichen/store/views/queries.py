@@ -7,7 +7,7 @@ Results are paged in order of receipt. A page continues after (or, newest first,
 # ruff: noqa: S608 (only fixed texts and question marks are put into SQL)
 from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import islice
-from typing import TypeVar
+from typing import cast
 
 import apsw
 import msgspec
@@ -24,7 +24,6 @@ from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.engine import FoldEngine, SetAside
 from lichen.store.views.tables import table_owners
 
-Found = TypeVar("Found")
 SqlValue = None | int | float | str | bytes
 """A value in an SQLite column."""
 EVERYTHING = 2**62
@@ -104,7 +103,8 @@ class Views:
             self._on_read(names)
         try:
             with self._readers.lend() as db:
-                return db.execute(sql, bindings).fetchall()
+                # apsw's types allow any buffer, but it returns blobs as bytes.
+                return cast("list[tuple[SqlValue, ...]]", db.execute(sql, bindings).fetchall())
         except UnicodeEncodeError:
             return []  # a binding has a lone surrogate, which no table holds
         except StoreReadFailed as error:
@@ -181,7 +181,7 @@ class Views:
             start = gap[1] + 1
         return last
 
-    def if_shown(self, name: str, last_no: int, read: Callable[[], Found]) -> Found | None:
+    def if_shown[Found](self, name: str, last_no: int, read: Callable[[], Found]) -> Found | None:
         """Return ``read()`` if the view covered the log up to ``last_no`` throughout.
 
         Returns None if rows may be missing, as during a rebuild.

@@ -54,7 +54,7 @@ class FoldRow(msgspec.Struct, frozen=True, gc=False):
     content: dict[str, JsonValue] | str
     type: str | None
     group: str | None = None
-    original: "FoldRow | None" = None
+    original: FoldRow | None = None
     """For a valid edit or deletion, the same author's message that it revises, as signed."""
     is_envelope: bool = False
     """Whether the content was decrypted from a ``.box2``."""

@@ -52,7 +52,7 @@ def write_text(path: Path, text: str) -> None:
         raise
 
 
-def start_detached(command: Sequence[str]) -> "subprocess.Popen[bytes]":
+def start_detached(command: Sequence[str]) -> subprocess.Popen[bytes]:
     """Start a program that outlives this process and its terminal."""
     flags = 0
     if sys.platform == "win32":

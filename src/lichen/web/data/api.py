@@ -166,7 +166,7 @@ class _MethodResponse(Response):
 
     def __init__(
         self,
-        items: AsyncGenerator[Item, None],
+        items: AsyncGenerator[Item],
         visit: OwnVisit,
         is_valid: Callable[[float], bool],
         *,

@@ -59,7 +59,7 @@ class Member:
         AccountsView().fold(self._db, self.feed[-1:])
         return self.feed[-1]
 
-    def receive(self, other: "Member", most: int | None = None) -> None:
+    def receive(self, other: Member, most: int | None = None) -> None:
         new = other.feed[self._heard :][:most]
         self._heard += len(new)
         AccountsView().fold(self._db, new)

@@ -341,7 +341,7 @@ class Lane:
         self.ada = ada
         self.group = self.id = self.last = ""
 
-    async def found(self, bo: Neighbour, cy: Neighbour) -> "Lane":
+    async def found(self, bo: Neighbour, cy: Neighbour) -> Lane:
         self.group = (await self.ada.service.groups.create(feeds=[bo.id, cy.id])).id
         self.id = self.last = await self.say(self.ada, type="circle", name="Mill <Lane>")
         await meet(self.ada, bo, cy)

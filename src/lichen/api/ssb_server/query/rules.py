@@ -167,7 +167,9 @@ def _comparison(holds: Callable[[Any, Any], bool], bound: JsonValue) -> Rule:
 def _prefix(start: JsonValue) -> Rule:
     if isinstance(start, list):
         return lambda value: (
-            isinstance(value, list) and len(value) > len(start) and all(map(is_same, start, value))
+            isinstance(value, list)
+            and len(value) > len(start)
+            and all(map(is_same, start, value, strict=False))
         )
     if isinstance(start, str):
         return lambda value: isinstance(value, str) and value.startswith(start)

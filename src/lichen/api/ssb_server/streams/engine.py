@@ -58,7 +58,7 @@ async def stream(
     old: Read,
     new: Read,
     ready: Callable[[Store, int], Awaitable[None]] | None = None,
-) -> AsyncGenerator[Item, None]:
+) -> AsyncGenerator[Item]:
     """Yield the items of a stream. ``new`` reads only the log.
 
     ``ready`` waits for the index of ``old``, again after an empty page: it may have been emptied.

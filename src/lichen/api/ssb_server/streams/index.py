@@ -88,7 +88,7 @@ class Index:
                 yield page
                 at = page[-1]
 
-    def _sides(self, store: Store) -> list[tuple[Views, "_IndexView"]]:
+    def _sides(self, store: Store) -> list[tuple[Views, _IndexView]]:
         private = store.extra_views.get(PRIVATE_FILE) if self._opens else None
         return [(store.views, self._public), *([(private, self._private)] if private else [])]
 

@@ -1,7 +1,7 @@
 """``--in-place-of``, which the commands that admit or invite somebody share."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -20,7 +20,6 @@ from lichen.sdk.cli import FEED, WORDS, Output, _, safe_line, usage_error
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
-Command = TypeVar("Command", bound=Callable[..., Any])
 
 new_option = click.option(
     "--new", is_flag=True, help=_("Admit them as new, although they may have been here before.")
@@ -46,7 +45,7 @@ _OPTIONS = (
 )
 
 
-def replacement_options(function: Command) -> Command:
+def replacement_options[Command: Callable[..., Any]](function: Command) -> Command:
     """Add the options that a command passes on to this module by name."""
     for option in reversed(_OPTIONS):
         function = option(function)
@@ -63,7 +62,7 @@ def check_options(people: int, *, old: str | None, for_good: bool, **_others: bo
 
 async def admit_in_place(
     out: Output,
-    client: "Client",
+    client: Client,
     circle: str,
     person: str,
     *,
@@ -79,7 +78,7 @@ async def admit_in_place(
     return done
 
 
-async def _changes(client: "Client", done: api.Done, *, for_good: bool) -> list[str]:
+async def _changes(client: Client, done: api.Done, *, for_good: bool) -> list[str]:
     """Return the new entries of the minutes as sentences, and how far a removal has come."""
     minutes = api.Minutes(done.id).stream(client)
     rows = [row async for row in minutes if row.message in done.messages]
@@ -89,7 +88,7 @@ async def _changes(client: "Client", done: api.Done, *, for_good: bool) -> list[
 
 
 async def prepare_link(
-    out: Output, client: "Client", circle: str, *, old: str, for_good: bool, anyway: bool, yes: bool
+    out: Output, client: Client, circle: str, *, old: str, for_good: bool, anyway: bool, yes: bool
 ) -> str:
     """Return the id of the member whom a link replaces. A stolen key is removed at once."""
     plan, for_good = await _confirm(out, client, circle, old, None, for_good=for_good, yes=yes)
@@ -102,7 +101,7 @@ async def prepare_link(
 
 async def _confirm(
     out: Output,
-    client: "Client",
+    client: Client,
     circle: str,
     old: str,
     new: str | None,

@@ -7,7 +7,6 @@ import shutil
 import sysconfig
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TypeVar
 
 import click
 
@@ -47,7 +46,6 @@ from lichen.sdk.cli import (
     usage_error,
 )
 
-Item = TypeVar("Item", bound=Repo | api.LoggedPush)
 _REMOTE_HELP = _("Name of the remote that is added to the current folder.")
 _no_remote = click.option("--no-remote", is_flag=True, help=_("Add no remote."))
 
@@ -219,7 +217,7 @@ async def default_branch_command(session: Session, words: tuple[str, ...]) -> No
     session.out.value(done, name or _("This repository has no branch yet"))
 
 
-async def _read_list(
+async def _read_list[Item: Repo | api.LoggedPush](
     session: Session, request: StreamRequest[Item], since: Since
 ) -> tuple[list[Item], Names]:
     """Return a page of a list with the names of its people; with ``--json``, print it instead."""

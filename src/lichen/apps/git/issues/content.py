@@ -6,7 +6,7 @@ Parsing is lenient: a member of the wrong type is treated as absent.
 import re
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Annotated, Literal, TypeVar
+from typing import Annotated, Literal
 
 import msgspec
 
@@ -33,7 +33,6 @@ CLOSING = re.compile(
 """Matches a closing keyword in a commit or a description, and captures the prefix of an id."""
 
 _Sha = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{40}\Z")]
-_Value = TypeVar("_Value")
 
 
 class LinePosition(msgspec.Struct, frozen=True):
@@ -72,7 +71,7 @@ class IssueChange(msgspec.Struct, frozen=True, omit_defaults=True):
     """The pull request whose merge closes the issue."""
 
 
-def parse_as(kind: type[_Value], value: object) -> _Value | None:
+def parse_as[Value](kind: type[Value], value: object) -> Value | None:
     """Return a member as the given type; None if it has another."""
     with suppress(msgspec.ValidationError):
         return msgspec.convert(value, kind)

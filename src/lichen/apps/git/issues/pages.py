@@ -143,7 +143,8 @@ async def show_files(visit: Visit) -> Shown:
     """Show commits and changes of a revision; with ``?since`` the range-diff."""
     peer, issue, query = visit.peer, await issue_at(visit), visit.query
     pulls.pull_of(issue)
-    data = await describe(peer, issue) | dict.fromkeys(("fault", "revision", "since"))
+    data = await describe(peer, issue)
+    data |= dict.fromkeys(("fault", "revision", "since"))
     try:
         data["revision"] = revision = pulls.pick(data["revisions"], query.get("revision", ""))
         async with pulls.compare(peer, issue, revision) as one:

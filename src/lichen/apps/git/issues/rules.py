@@ -9,7 +9,7 @@ One that names none is for the first base, which is the only one that older prog
 
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import takewhile
-from typing import Literal, TypeVar
+from typing import Literal
 
 import msgspec
 
@@ -21,7 +21,6 @@ from lichen.apps.git.team.rules import Trust
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 
-_Name = TypeVar("_Name", bound=str)
 CheckResult = Literal["failed", "waiting", "passed"]
 _WORST_FIRST: tuple[CheckResult, ...] = ("failed", "waiting", "passed")
 
@@ -270,7 +269,7 @@ def _apply_base(issue: Issue, pull: Pull, change: IssueChange) -> None:
             event.is_void = event.review is not None
 
 
-def _changed(names: Iterable[_Name], changes: Mapping[_Name, bool]) -> list[_Name]:
+def _changed[Name: str](names: Iterable[Name], changes: Mapping[Name, bool]) -> list[Name]:
     return sorted(name for name in {*names, *changes} if changes.get(name, True))
 
 

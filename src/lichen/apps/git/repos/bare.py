@@ -98,7 +98,7 @@ def read_record(path: Path) -> Record:
     """Return the record of a bare repository; an empty one if it is missing or damaged."""
     try:
         return msgspec.json.decode((path / RECORD).read_bytes(), type=Record)
-    except (FileNotFoundError, msgspec.DecodeError):
+    except FileNotFoundError, msgspec.DecodeError:
         return Record()
 
 

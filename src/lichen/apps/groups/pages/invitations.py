@@ -47,7 +47,7 @@ class Row(Hidden, frozen=True):
 
 def rows_of(peer: Peer, invitations: Sequence[Invitation]) -> list[Row]:
     """Return the rows of these invitations. Call it in a thread."""
-    return [*map(Row, invitations, invited_circles(peer, invitations))]
+    return [*map(Row, invitations, invited_circles(peer, invitations), strict=False)]
 
 
 def _accepted(peer: Peer) -> list[Row]:

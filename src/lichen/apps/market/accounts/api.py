@@ -6,7 +6,6 @@ refused with all of them.
 
 from collections.abc import Sequence
 from decimal import Decimal
-from typing import TypeVar
 
 from msgspec import Struct, field
 
@@ -14,7 +13,6 @@ from lichen.apps.market.accounts.rules import Account, Gap, ReplacedCreditor, St
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Request
 
-Result = TypeVar("Result")
 PAGE_MAX = 200
 """The most entries that one call returns, so that they fit into a packet of the local socket."""
 
@@ -71,11 +69,11 @@ class Rejection(Published, frozen=True):
     """``disputed``, or ``withdrawn`` if it is the owner's entry. Older peers omit it."""
 
 
-class _Private(Request[Result]):
+class _Private[Result](Request[Result]):
     IS_PRIVATE = True
 
 
-class Change(_Private[Result]):
+class Change[Result](_Private[Result]):
     """A request that publishes a message about an account or an entry."""
 
     id: MsgId

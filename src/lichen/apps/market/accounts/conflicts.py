@@ -45,25 +45,25 @@ class Signed(Struct, frozen=True):
         """Return whether it is confirmed."""
         return self.entry.state == "confirmed"
 
-    def knows(self, other: "Signed") -> bool:
+    def knows(self, other: Signed) -> bool:
         """Return whether its author had answered, withdrawn or built on the other entry."""
         if self.entry.author == other.entry.author:
             return other.withdrawn < self.sequence or self.follows(other)
         return min(other.confirmed, other.disputed) < self.sequence
 
-    def follows(self, other: "Signed") -> bool:
+    def follows(self, other: Signed) -> bool:
         """Return whether the other entry is confirmed, and this one's author signed it earlier."""
         is_own = self.entry.author == other.entry.author
         return (
             other.is_confirmed and (other.sequence if is_own else other.confirmed) < self.sequence
         )
 
-    def is_concurrent(self, other: "Signed") -> bool:
+    def is_concurrent(self, other: Signed) -> bool:
         """Return whether the other entry is confirmed, and neither builds on the other."""
         is_other = other.is_confirmed and other.entry.id != self.entry.id
         return is_other and not (self.follows(other) or other.follows(self))
 
-    def beats(self, other: "Signed") -> bool:
+    def beats(self, other: Signed) -> bool:
         """Return whether it replaces the other entry, or is its rival with the lower id."""
         return self.knows(other) or (not other.knows(self) and self.entry.id < other.entry.id)
 

@@ -79,7 +79,7 @@ class Account(Struct, frozen=True, rename="camel"):
         keys = (feed, *self.carried)
         return [key for key in keys if self.holder_of(key) == feed]
 
-    def change_by(self, entry: "Entry", feed: FeedId) -> Decimal:
+    def change_by(self, entry: Entry, feed: FeedId) -> Decimal:
         """Return what an entry adds to somebody's balance, also through their earlier keys."""
         return sum(map(entry.change_for, self.keys_of(feed)), ZERO)
 
@@ -93,7 +93,7 @@ class Account(Struct, frozen=True, rename="camel"):
             return ZERO
         return self.total_of(old for old, new in self.to_carry.items() if new == feed)
 
-    def gaps_to_show(self, gaps: Iterable["Gap"]) -> list["Gap"]:
+    def gaps_to_show(self, gaps: Iterable[Gap]) -> list[Gap]:
         """Return gaps without the absence of any key whose balance a member can take over."""
         return [
             gap
@@ -101,7 +101,7 @@ class Account(Struct, frozen=True, rename="camel"):
             if not (gap.is_absence and self.to_carry.get(gap.person) in self.people)
         ]
 
-    def hindrance(self, entry: "Entry", viewer: FeedId) -> "Hindrance | None":
+    def hindrance(self, entry: Entry, viewer: FeedId) -> Hindrance | None:
         """Return why a change in the circle keeps an open entry from being confirmed."""
         if not entry.is_open or self.lacks_minutes:
             return None

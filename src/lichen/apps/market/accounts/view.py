@@ -15,6 +15,7 @@ from collections.abc import Sequence
 from functools import lru_cache
 from hashlib import blake2b
 from itertools import chain
+from typing import Any
 
 import apsw
 import orjson
@@ -216,7 +217,7 @@ def _insert(db: apsw.Connection, sql: str, rows: list[_Values]) -> None:
 
 
 def _readers(content: Content, author: str) -> str:
-    recps = content.get("recps")
+    recps: Any = content.get("recps")
     try:
         return _people(tuple(recps), author) if isinstance(recps, list) else ""
     except TypeError:  # objects are not hashable, so the cache cannot take them

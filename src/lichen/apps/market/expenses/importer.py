@@ -114,7 +114,7 @@ def _read_file(request: api.ImportBills) -> Export:
     try:
         packed = base64.b64decode(request.gzip)
         data = zlib.decompressobj(_GZIP_FORMAT).decompress(packed, SIZE_MAX + 1)
-    except (ValueError, zlib.error):
+    except ValueError, zlib.error:
         raise ApiError("usage", reason) from None
     return read_export(decode_export(data))
 

@@ -40,7 +40,7 @@ class Ledger:
         """The bills that are not deleted. They stay sorted, so that sorting in one more is fast."""
         self._plans: dict[str, Plan] = {}
 
-    def with_messages(self, messages: Iterable[Message]) -> "Ledger":
+    def with_messages(self, messages: Iterable[Message]) -> Ledger:
         """Return this ledger after some more messages, in any order. None may be in it already."""
         new_messages: dict[BillName, list[Message]] = {}
         for message in messages:

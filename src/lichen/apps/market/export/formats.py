@@ -165,7 +165,7 @@ def _uris(*ids: str | None) -> list[Cell]:
 def _day(claimed_ms: float) -> date | None:
     try:
         return moment_at(claimed_ms / 1000).date()
-    except (ValueError, OverflowError, OSError):
+    except ValueError, OverflowError, OSError:
         return None
 
 

@@ -56,7 +56,7 @@ class Term(msgspec.Struct, frozen=True):
     other_texts: tuple[str, ...] = ()
     """Further spellings, of which any one is enough."""
 
-    def spellings(self) -> Iterator["Term"]:
+    def spellings(self) -> Iterator[Term]:
         """Yield a term for each spelling."""
         yield Term(self.text, self.is_beginning)
         for text in self.other_texts:

@@ -91,7 +91,7 @@ async def _resolves(name: str) -> bool:
     try:
         async with asyncio.timeout(LOOKUP_S_MAX):
             return bool(await asyncio.get_running_loop().getaddrinfo(name, None))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 

@@ -32,7 +32,7 @@ def read_facts(file: Path) -> CertificateFacts | None:
     """Return the facts of the first certificate in a PEM file, or None if it cannot be read."""
     try:
         found = x509.load_pem_x509_certificate(file.read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     fingerprint = found.fingerprint(hashes.SHA256()).hex(" ").upper()
     return CertificateFacts(fingerprint, found.not_valid_after_utc.timestamp())

@@ -76,7 +76,7 @@ class Computers:
         body = await limit_body(request, limits.FORM_BYTES_MAX).body()
         try:
             call = msgspec.json.decode(body, type=SiteCall)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             raise HTTPException(HTTPStatus.BAD_REQUEST) from None
         feed = call.feed
         if not (is_feed_id(feed) and is_signed(sites.caller_claim(origin, feed), feed, call.proof)):

@@ -80,7 +80,7 @@ def _read_offer(answer: bytes) -> tuple[str, LinkedCircle]:
     """Return the steward's nonce and the circle. Raises ApiError for a refusal or a bad answer."""
     try:
         offer = msgspec.json.decode(answer, type=Offer)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         offer = Offer()
     if offer.refusal:
         raise refusal_error(offer.refusal, is_nearby=True)

@@ -4,7 +4,7 @@ import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import click
 from msgspec import Struct
@@ -24,7 +24,6 @@ from lichen.words import parse_phrase
 if TYPE_CHECKING:
     from lichen.features.maintenance.client import MaintenanceClient
 
-Last = TypeVar("Last", bound=Struct)
 
 RATE_S_MIN = 1.0
 """A rate is shown once it has been measured for this long."""
@@ -61,7 +60,7 @@ _PLACES = {
 @asynccontextmanager
 async def _maintenance_client(
     session: Session, *, repairs: bool = False, backs_up: bool = False
-) -> AsyncIterator["MaintenanceClient"]:
+) -> AsyncIterator[MaintenanceClient]:
     """Yield a client for maintenance methods, which work without opening the stores."""
     from lichen.features.maintenance.client import (  # noqa: PLC0415 (not for --help)
         RepairClient,
@@ -78,7 +77,7 @@ async def _maintenance_client(
         yield client
 
 
-async def watch_progress(
+async def watch_progress[Last: Struct](
     out: Output, records: AsyncIterator[Progress | api.SteppingAside | Last]
 ) -> Last:
     """Show the progress of a task, or its records with ``--json``, and return its result."""
@@ -87,7 +86,7 @@ async def watch_progress(
     return result
 
 
-async def show_progress(
+async def show_progress[Last: Struct](
     out: Output, records: AsyncIterator[Progress | api.SteppingAside | Last]
 ) -> Last | None:
     """Like ``watch_progress``, for a task that may end without a result.

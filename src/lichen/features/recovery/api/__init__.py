@@ -1,15 +1,13 @@
 """The requests and results of recovery. No result has a key, its words or a share in clear."""
 
 from collections.abc import Sequence
-from typing import Self, TypeVar
+from typing import Self
 
 import msgspec
 
 from lichen.api.requests import OwnRequest
 from lichen.feed.canonical import JsonValue
-from lichen.node.interface.requests import Result, members_in, wrong_call
-
-Parsed = TypeVar("Parsed")
+from lichen.node.interface.requests import members_in, wrong_call
 
 
 def first_object(args: Sequence[JsonValue]) -> dict[str, JsonValue]:
@@ -17,7 +15,7 @@ def first_object(args: Sequence[JsonValue]) -> dict[str, JsonValue]:
     return members_in(args[:1], ())
 
 
-def parse_members(members: dict[str, JsonValue], kind: type[Parsed], method: str) -> Parsed:
+def parse_members[Parsed](members: dict[str, JsonValue], kind: type[Parsed], method: str) -> Parsed:
     """Return a request in which null does not stand for a default. Raises ApiError.
 
     A change of identity cannot be undone, and ``claim: null`` must not publish the claim of a move.
@@ -28,7 +26,7 @@ def parse_members(members: dict[str, JsonValue], kind: type[Parsed], method: str
         raise wrong_call(method, error) from error
 
 
-class PrivateRequest(OwnRequest[Result], kw_only=True):
+class PrivateRequest[Result](OwnRequest[Result], kw_only=True):
     """A request whose result has private parts if the caller asks for them."""
 
     private: bool = False

@@ -10,7 +10,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
-from lichen.node.interface.requests import Json, Result
+from lichen.node.interface.requests import Json
 from lichen.words import N_, Phrase, parse_phrase
 
 
@@ -153,7 +153,7 @@ def other_tasks(move: MovePreview | MoveResult) -> list[MoveTask]:
     return [each for each in move.tasks if each.path not in paths]
 
 
-class _MoveChoices(PrivateRequest[Result], kw_only=True):
+class _MoveChoices[Result](PrivateRequest[Result], kw_only=True):
     lost: str = ""
     """The id of an identity without a key here, whose feed is fetched from then on. If it is
     empty, the present identity is the old one."""

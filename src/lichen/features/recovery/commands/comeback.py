@@ -83,8 +83,8 @@ async def import_command(
     await finish_import(session, feed, is_exposed=is_exposed)
 
 
-def _read_arrival(session: Session, path: Path | None, file: Path | None) -> "comeback.Arrival":
-    def ask() -> "comeback.Arrival":
+def _read_arrival(session: Session, path: Path | None, file: Path | None) -> comeback.Arrival:
+    def ask() -> comeback.Arrival:
         return comeback.Arrival(ask_identity(session, file), has_words=True)
 
     if path is None:
@@ -127,7 +127,7 @@ async def confirm_identity(
 
 
 async def take_identity(
-    session: Session, arrival: "comeback.Arrival", *, replaces_guarded: bool = False
+    session: Session, arrival: comeback.Arrival, *, replaces_guarded: bool = False
 ) -> None:
     """Make an identity that of the data folder, whether or not a peer runs. Raises ApiError."""
     from lichen.features.maintenance.commands.maintenance import (  # noqa: PLC0415

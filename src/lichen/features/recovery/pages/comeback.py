@@ -55,7 +55,7 @@ class _Pending:
     def is_working(self) -> bool:
         return self.task is not None and not self.task.done()
 
-    def keep(self, arrival: "comeback.Arrival | None") -> None:
+    def keep(self, arrival: comeback.Arrival | None) -> None:
         if self._expiry is not None:
             self._expiry.cancel()
         self.arrival = arrival
@@ -63,7 +63,7 @@ class _Pending:
         if arrival is not None:
             self._expiry = asyncio.get_running_loop().call_later(KEPT_S_MAX, self.keep, None)
 
-    async def take_in(self, service: Service, arrival: "comeback.Arrival") -> None:
+    async def take_in(self, service: Service, arrival: comeback.Arrival) -> None:
         self.keep(arrival)
         try:
             async for progress in comeback.take_in(service, arrival):
@@ -109,7 +109,7 @@ def ask_to_confirm(visit: OwnVisit, identity: Identity) -> Answer:
     return _ask(visit, comeback.Arrival(identity))
 
 
-def _ask(visit: OwnVisit, arrival: "comeback.Arrival") -> Answer:
+def _ask(visit: OwnVisit, arrival: comeback.Arrival) -> Answer:
     refuse_if_used(visit.service, replaces_guarded=True)
     if not (pending := visit.peer.shared(_Pending)).is_working:
         pending.keep(arrival)

@@ -58,7 +58,7 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
         try:
             self._web.receive_data(bytes(self._buffer[:nbytes]))
             continues = all(self._handle(event, data) for event in self._web.events())
-        except (ProtocolError, ValueError):  # ValueError: a header in no known encoding
+        except ProtocolError, ValueError:  # ValueError: a header in no known encoding
             continues = False
             if not self._web.client:
                 self._socket.write(_ONLY_WEB_SOCKETS)
@@ -104,7 +104,7 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
         self._is_full = False
         self._protocol.resume_writing()
 
-    def write(self, data: "bytes | bytearray | memoryview[int]") -> None:
+    def write(self, data: bytes | bytearray | memoryview[int]) -> None:
         if self._is_open:
             starts = range(0, len(data), MESSAGE_BYTES_MAX)
             pieces = (bytes(data[start : start + MESSAGE_BYTES_MAX]) for start in starts)

@@ -15,7 +15,7 @@ from contextlib import suppress
 from functools import lru_cache
 from itertools import chain, zip_longest
 from threading import Thread
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 from weakref import WeakSet
 
 from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, join_host
@@ -39,13 +39,12 @@ FROM_ONION = "onion"
 """The address of a link that came in through the own onion service."""
 
 
-AnyProtocol = TypeVar("AnyProtocol", bound=asyncio.BaseProtocol)
-
-
 class Endpoint(Protocol):
     """Something that can be dialled; an address may resolve to several."""
 
-    async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
+    async def connect[AnyProtocol: asyncio.BaseProtocol](
+        self, begin: Callable[[], AnyProtocol | None]
+    ) -> AnyProtocol | None:
         """Connect, and attach the protocol that ``begin`` returns; hang up if that is None.
 
         Raises OSError.
@@ -78,7 +77,9 @@ class Route:
         for watcher in self.watchers:
             watcher()
 
-    def track(self, protocol: AnyProtocol | None) -> AnyProtocol | None:
+    def track[AnyProtocol: asyncio.BaseProtocol](
+        self, protocol: AnyProtocol | None
+    ) -> AnyProtocol | None:
         """Track the protocol of a connection that was opened here, and return it."""
         if isinstance(protocol, Link):
             self._links.add(protocol)
@@ -92,7 +93,7 @@ class Route:
         """Return whether an address can be dialled now."""
         return self.proxy_for(address.host) is not None or not address.is_onion
 
-    async def find(self, host: str, port: int) -> list["Socket"]:
+    async def find(self, host: str, port: int) -> list[Socket]:
         """Return the sockets that lead to a host. Raises OSError or ValueError."""
         if (proxy := self.proxy_for(host)) is not None:
             return [Socket(self, proxy, SocketAddress(socket.AF_UNSPEC, (host, port)))]
@@ -146,7 +147,9 @@ class Socket(NamedTuple):
             raise
         return sock
 
-    async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
+    async def connect[AnyProtocol: asyncio.BaseProtocol](
+        self, begin: Callable[[], AnyProtocol | None]
+    ) -> AnyProtocol | None:
         """Connect, and attach the protocol that ``begin`` returns; hang up if that is None."""
         try:
             sock = await self.open()

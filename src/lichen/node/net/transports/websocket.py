@@ -13,7 +13,7 @@ from lichen.feed.addresses import WEB_PORTS, NetAddress, join_host
 from lichen.feed.hosts import local_host
 from lichen.feed.sites import PATH as SITE_PATH
 from lichen.node.net.listening import peer_timeout
-from lichen.node.net.transports.route import AnyProtocol, Route, Socket, tls_context, unchecked_tls
+from lichen.node.net.transports.route import Route, Socket, tls_context, unchecked_tls
 from lichen.node.net.transports.transport import Listener, Transport, net_over
 from lichen.node.runtime import limits
 from lichen.words import N_
@@ -26,7 +26,9 @@ class WebSocket(NamedTuple):
     address: NetAddress
     headers: Mapping[str, str] = {}
 
-    async def connect(self, begin: Callable[[], AnyProtocol | None]) -> AnyProtocol | None:
+    async def connect[AnyProtocol: asyncio.BaseProtocol](
+        self, begin: Callable[[], AnyProtocol | None]
+    ) -> AnyProtocol | None:
         """Connect, and attach the protocol once the server has accepted the upgrade."""
         from lichen.node.net.transports.frames import ClientFrames  # noqa: PLC0415 (slow)
 

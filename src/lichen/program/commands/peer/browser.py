@@ -23,7 +23,7 @@ def open_file(file: Path) -> bool:
 
     try:
         return webbrowser.open(browser_address(file))
-    except (webbrowser.Error, OSError):
+    except webbrowser.Error, OSError:
         return False
 
 
