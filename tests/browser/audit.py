@@ -5,7 +5,6 @@ full test run, the contrasts of the other two combinations are checked too, and 
 measured separately.
 """
 
-import re
 from pathlib import Path
 
 import axe_playwright_python
@@ -16,10 +15,7 @@ from windows import NARROW, WIDE
 
 AXE = (Path(axe_playwright_python.__file__).parent / "axe.min.js").read_text("utf-8")
 SHARE_CONTRASTS = Path(__file__).with_name("contrasts.js").read_text("utf-8")
-MEMOIZE = Path(__file__).with_name("memoize.js").read_text("utf-8")
-(SLOW_MEMOIZE,) = re.findall(r"function\(e\)\{return [^{}]*axe\._memoizedFns\.push\(e\),e\}", AXE)
-LOADED_AXE = sized(AXE.replace(SLOW_MEMOIZE, MEMOIZE), AXE)
-DEFINE_AXE = f"void (window.loadAxe = function () {{ {LOADED_AXE}\n}})"
+DEFINE_AXE = f"void (window.loadAxe = function () {{ {AXE}\n}})"
 """As a script for each new document, axe is sent and compiled once for a window."""
 RUN_AXE = """async (rules) => {
   // A button under the mouse is still changing its colour after the light was changed.

@@ -127,6 +127,7 @@ class Laptop:
         script = Path(sys.executable).with_name("lichen").read_text().partition("\n")[2]
         program.write_text(f"#!{program.with_name('python')}\n{script}")
         program.chmod(0o700)
+        (self._venv / "created").touch()
         (self._venv / "ready").touch()
 
     def make_run(self, stack: ExitStack) -> str:
@@ -204,7 +205,7 @@ def admit(ana: Page, phone: Page) -> None:
 
 
 def vote(phone: Page, answer: int) -> None:
-    button = phone.locator(".poll-card", has_text=QUESTION).locator("[aria-pressed]").nth(answer)
+    button = phone.locator(".poll-card [aria-pressed]").nth(answer)
     with phone.expect_response(
         lambda each: each.request.method == "POST" and "/live" not in each.url, timeout=SLOW_MS
     ):
