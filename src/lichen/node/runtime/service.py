@@ -97,6 +97,7 @@ from lichen.store.pending_writes import note_published
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
 from lichen.store.views.rows import ViewsFile
+from lichen.system.imports import import_packages_first
 from lichen.words import Phrase
 
 WRITE_RETRY_S = 5.0
@@ -129,6 +130,7 @@ class Service:
     rooms: Rooms
 
     def __init__(self, home: Home, settings: Settings, apps: Sequence[App], api: LocalApi) -> None:
+        import_packages_first()  # before the peer starts its threads
         context = self.context = Context(home, settings, self)
         self.home = home
         self.settings = settings
