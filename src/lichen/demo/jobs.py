@@ -14,9 +14,6 @@ from lichen.node.logs import log
 from lichen.store.errors import StoreError
 from lichen.words import N_
 
-CANCEL_AGAIN_S = 1.0
-"""In Python 3.11, ``wait_for`` can lose a cancellation."""
-
 Work = Coroutine[None, None, object]
 
 
@@ -135,4 +132,4 @@ class Jobs:
         while self._tasks:
             for task in self._tasks:
                 task.cancel()
-            await asyncio.wait(self._tasks, timeout=CANCEL_AGAIN_S)
+            await asyncio.wait(self._tasks)

@@ -57,7 +57,7 @@ class State(StrEnum):
                 assert_never(self)
 
 
-# Python 3.11 reads a module's name several times as fast as the member of an enum.
+# States
 OPEN: Final = State.OPEN
 REPORTED: Final = State.REPORTED
 CHECKED: Final = State.CHECKED

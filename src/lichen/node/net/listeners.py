@@ -49,7 +49,7 @@ class Listeners:
             link.close("stopping")
         try:
             remove_file(self._context.home.socket)
-            # Python 3.11 leaks a connection if its server closes while it is being accepted. No new
+            # asyncio leaks a connection if its server closes while it is being accepted. No new
             # one arrives now, and accepting takes up to three turns of the event loop.
             for _ in range(3):
                 await asyncio.sleep(0)

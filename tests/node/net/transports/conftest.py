@@ -65,8 +65,7 @@ class World:
             with suppress(OSError):
                 while (data := await source.read(1 << 16)) and not sink.is_closing():
                     sink.write(data)
-            if not sink.is_closing():  # in Python 3.11.2, TLS cannot be aborted after two closes
-                sink.close()  # an abort would drop what Windows has not sent yet
+            sink.close()  # an abort would drop what Windows has not sent yet
 
         far_reader, far_writer = await asyncio.open_connection(HERE, port)
         await asyncio.gather(pour(reader, far_writer), pour(far_reader, writer))
