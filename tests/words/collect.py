@@ -16,6 +16,7 @@ import io
 import re
 import sys
 from collections.abc import Iterable, Iterator
+from contextlib import redirect_stderr
 from functools import cache
 from pathlib import Path
 
@@ -46,9 +47,16 @@ msgstr ""
 """
 PLURAL_FORMS = {
     "ar": "nplurals=6; plural=(n==0 ? 0 : n==1 ? 1 : n==2 ? 2 : n%100>=3 && n%100<=10 ? 3 : "
-    "n%100>=11 ? 4 : 5);"
+    "n%100>=11 ? 4 : 5);",
+    "es": "nplurals=2; plural=(n != 1);",
+    "fr": "nplurals=2; plural=(n > 1);",
+    "pt": "nplurals=2; plural=(n != 1);",
 }
-"""Gettext's rules where Babel's differ: it swaps the Arabic forms "many" and "other"."""
+"""Gettext's rules where Babel's differ.
+
+Babel swaps the Arabic forms "many" and "other". In the other languages it adds a form for whole
+millions, which digits do not need.
+"""
 KEYWORDS = {**DEFAULT_KEYWORDS, "N_many": (1, 2), "RefError": None, "SecretError": None}
 """Besides gettext's names: our own markers, and errors whose messages people read."""
 MARKED = re.compile(rf"\b(?:{'|'.join(KEYWORDS)})\(")
@@ -100,11 +108,12 @@ def _found() -> Iterator[Found]:
         yield "feed/message.py", reason.value, [], None
     for name in CLICK_MODULES:
         yield from _texts(CLICK / f"{name}.py", "click", "python")
+    yield "click", "required", [], None  # Click translates this word from a variable
 
 
 def _texts(path: Path, place: str, method: object) -> Iterator[Found]:
-    source = path.read_text("utf-8")
-    with io.BytesIO(source.encode()) as file:
+    # Babel warns of each error that is raised with an f-string, and so is meant to stay English.
+    with path.open("rb") as file, redirect_stderr(io.StringIO()):
         found = extract(
             method,
             file,
@@ -113,8 +122,8 @@ def _texts(path: Path, place: str, method: object) -> Iterator[Found]:
             options={} if method == "python" else TEMPLATE_OPTIONS,
             strip_comment_tags=True,
         )
-        for _line, text, comments, context in found:
-            yield place, text, comments, context
+        texts = [(place, text, comments, context) for _line, text, comments, context in found]
+    yield from texts
 
 
 def _help_texts(path: Path, place: str) -> Iterator[Found]:
@@ -165,14 +174,21 @@ def header_of(language: str) -> str:
     name = locale.display_name or language
     return HEADER.format(
         language=language,
-        plural_forms=PLURAL_FORMS.get(locale.language) or Catalog(locale).plural_forms,
+        plural_forms=_empty_catalog(language).plural_forms,
         name=name[0].title() + name[1:],
         direction=locale.text_direction,
     )
 
 
+def _empty_catalog(language: str) -> Catalog:
+    catalog = Catalog(locale=language)
+    if rule := PLURAL_FORMS.get(catalog.locale.language):
+        catalog.mime_headers = [("Plural-Forms", rule)]
+    return catalog
+
+
 def _translations(language: str, folders: Iterable[Path]) -> Catalog:
-    known = Catalog(locale=language)
+    known = _empty_catalog(language)
     for path in filter(Path.exists, (folder / f"{language}.po" for folder in folders)):
         with path.open("rb") as file:
             for message in read_po(file, locale=language):
@@ -182,7 +198,7 @@ def _translations(language: str, folders: Iterable[Path]) -> Catalog:
 
 
 def _updated(language: str, found: Catalog, known: Catalog) -> str:
-    made = Catalog(locale=language)
+    made = _empty_catalog(language)
     for message in found:
         if message.id and (old := known.get(message.id, message.context)):
             made[old.id] = old.clone()
