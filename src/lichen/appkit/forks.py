@@ -38,7 +38,7 @@ class Apart(NamedTuple):
     """They no longer get the owner's."""
 
 
-def apart_among(peer: Peer, people: Iterable[FeedId]) -> Apart:
+def apart_among(peer: "Peer", people: Iterable[FeedId]) -> Apart:
     """Return those among some people, unless the owner hides them or has accepted their move."""
     others = [feed for feed in people if feed != peer.id]
     forked = peer.replication.stopped_by_fork(others)
@@ -51,7 +51,7 @@ def apart_among(peer: Peer, people: Iterable[FeedId]) -> Apart:
     return Apart(sorted({*forked} - gone), sorted({*unreached} - gone))
 
 
-def apart_in_circles(peer: Peer, fellows: Collection[FeedId]) -> Apart:
+def apart_in_circles(peer: "Peer", fellows: Collection[FeedId]) -> Apart:
     """Return those of the fellows who are in a circle that has not been continued.
 
     The circles are read only if a fork concerns one of ``fellows``.
@@ -65,7 +65,7 @@ def apart_in_circles(peer: Peer, fellows: Collection[FeedId]) -> Apart:
 
 
 def fork_warnings(
-    peer: Peer, apart: Apart, words: Words, names: Callable[[Sequence[FeedId]], str]
+    peer: "Peer", apart: Apart, words: Words, names: Callable[[Sequence[FeedId]], str]
 ) -> list[str]:
     """Return whose messages no longer arrive and whom the owner's miss, each with its remedy."""
     found = []
@@ -87,7 +87,7 @@ def unreached_words(names: str) -> Phrase:
     )
 
 
-def receive_again(peer: Peer, forked: Iterable[FeedId]) -> str:
+def receive_again(peer: "Peer", forked: Iterable[FeedId]) -> str:
     """Return the remedy for a reader. A feed that hosted members need cannot be deleted."""
     is_carried = peer.host or any(map(peer.replication.hosted_contacts, forked))
     return _NEEDS_MOVE if is_carried else _FETCH_AGAIN

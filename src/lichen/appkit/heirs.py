@@ -18,7 +18,7 @@ MUST_UPDATE = "must-update"
 LACKS_KEY = "lacks-key"
 
 
-def obstacles_of(peer: Peer, circle: Circle, heirs: Iterable[FeedId]) -> dict[FeedId, str]:
+def obstacles_of(peer: "Peer", circle: "Circle", heirs: Iterable[FeedId]) -> dict[FeedId, str]:
     """Return the obstacle of each heir who could not read the whole minutes or finish a removal."""
     if circle.group is None:
         return {}

@@ -19,7 +19,7 @@ _POSTER_ENDS = N_(
 )
 
 
-def is_host_in(circle: Circle, feed: FeedId) -> bool:
+def is_host_in(circle: "Circle", feed: "FeedId") -> bool:
     """Return whether somebody hosts a member of a circle, or offers to."""
     return feed in circle.hosts or feed in circle.hosts_in_use()
 

@@ -33,7 +33,7 @@ def app_packages() -> Sequence[str]:
     return (*PACKAGES, *installed_packages())
 
 
-def load_apps() -> Apps:
+def load_apps() -> "Apps":
     """Import every app, ``PACKAGE.app.APP``; an installed one that cannot be is left out.
 
     Raises ApiError when two apps use one name.

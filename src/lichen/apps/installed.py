@@ -44,7 +44,7 @@ def folder_of(package: str) -> Path:
     return Path(next(iter(import_module(package).__path__)))
 
 
-def load(packages: Sequence[str]) -> Apps:
+def load(packages: Sequence[str]) -> "Apps":
     """Import the apps of these packages and the installed ones. Raises ApiError."""
     from lichen.node.runtime.apps import Apps, LeftOut, are_built_in, check_app, check_names  # noqa: PLC0415
 
@@ -85,7 +85,7 @@ def can_load(package: str) -> bool:
     return True
 
 
-def _import_app(package: str) -> App:
+def _import_app(package: str) -> "App":
     from lichen.node.interface.app import App  # noqa: PLC0415 (slow, and only for a peer)
 
     app = import_module(f"{package}.app").APP

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 class AttendedClient:
     """Shows the warning of a refused call, and repeats the call if the person accepts it."""
 
-    def __init__(self, out: Output, client: Client) -> None:
+    def __init__(self, out: Output, client: "Client") -> None:
         self.is_live = client.is_live
         self._out = out
         self._client = client

@@ -61,7 +61,7 @@ class _Identity(msgspec.Struct, frozen=True):
     id: str
 
 
-async def resolve_id(client: Client, text: str, kind: str) -> str:
+async def resolve_id(client: "Client", text: str, kind: str) -> str:
     """Return the full id for what a user typed: an id, a prefix, a name, a link or an address.
 
     ``kind`` is ``PERSON``, ``FEED``, ``MESSAGE`` or ``ANY``. Raises ApiError if nothing matches,
@@ -103,7 +103,7 @@ class Names:
 
     __slots__ = ("_client", "_known", "_others", "_place")
 
-    def __init__(self, client: Client, within: str | None = None) -> None:
+    def __init__(self, client: "Client", within: str | None = None) -> None:
         self._client = client
         self._known: dict[str, str | None] = {}
         self._place = {"within": within} if within else {}
@@ -182,7 +182,7 @@ def _id_in(text: str) -> str | None:
     return feed_in(text)
 
 
-async def _named(client: Client, text: str) -> dict[str, _Named]:
+async def _named(client: "Client", text: str) -> dict[str, _Named]:
     answer = await client.call("social.byName", text.removeprefix("@"), {"closest": True})
     return {named.id: named for named in msgspec.convert(answer, list[_Named])}
 
@@ -198,7 +198,7 @@ def _with_new_keys(named: Iterable[_Named]) -> dict[str, _Named]:
     return found
 
 
-async def _resolve_me(client: Client, named: Iterable[_Named]) -> str:
+async def _resolve_me(client: "Client", named: Iterable[_Named]) -> str:
     """Return the owner's id. Raises AmbiguousId if a contact is called "me"."""
     own = msgspec.convert(await client.call("whoami"), _Identity).id
     meant = {own: _Named(own, _("yourself"))}
@@ -226,7 +226,7 @@ def _first_of(lines: list[str]) -> list[str]:
     return shown
 
 
-async def _follows_with(client: Client, text: str) -> list[_Named]:
+async def _follows_with(client: "Client", text: str) -> list[_Named]:
     """Return the followed people whose name contains the words of a text."""
     try:
         answer = await client.call("social.followsByName", text.removeprefix("@"))
@@ -262,7 +262,7 @@ def _describe(named: _Named) -> str:
     return f"{name}  {_('you follow them')}" if named.is_followed else name
 
 
-async def _beginning_with(client: Client, text: str, kind: str) -> list[str]:
+async def _beginning_with(client: "Client", text: str, kind: str) -> list[str]:
     """Return the ids that start with a text. A part after an ellipsis must match their end."""
     from lichen.api.requests.messages import ResolvePrefix  # noqa: PLC0415 (not for --help)
 

@@ -25,7 +25,7 @@ mention_option = click.option(
 """Adds ``--mention`` to a command, which receives ``mentions`` for ``parse_mentions``."""
 
 
-async def parse_mentions(client: Client, given: Sequence[str]) -> dict[str, JsonValue]:
+async def parse_mentions(client: "Client", given: Sequence[str]) -> dict[str, JsonValue]:
     """Parse the values of ``--mention`` into an id or None for each name. Raises ApiError."""
     people: dict[str, JsonValue] = {}
     for each in given:

@@ -29,7 +29,7 @@ SILENT_S_MAX = 3.0
 
 
 @asynccontextmanager
-async def explaining_wait(out: Output, client: Client) -> AsyncIterator[None]:
+async def explaining_wait(out: Output, client: "Client") -> AsyncIterator[None]:
     """Say so once if a block takes long while the peer is catching up on its circles."""
     import asyncio  # noqa: PLC0415 (not for --help)
 
@@ -49,7 +49,7 @@ async def explaining_wait(out: Output, client: Client) -> AsyncIterator[None]:
         await asyncio.wait([task])
 
 
-async def warn_if_incomplete(out: Output, client: Client) -> None:
+async def warn_if_incomplete(out: Output, client: "Client") -> None:
     """Warn that results may be incomplete if the views are still being indexed."""
     from lichen.api.requests.health import GetFolding  # noqa: PLC0415 (not for --help)
 
@@ -58,13 +58,13 @@ async def warn_if_incomplete(out: Output, client: Client) -> None:
         out.warning(_("Still indexing: {progress}").format(progress=format_indexing(behind)))
 
 
-def format_indexing(behind: Folding | Behind) -> str:
+def format_indexing(behind: "Folding | Behind") -> str:
     """Format the progress of indexing."""
     have = behind.total - behind.messages
     return _format_progress(have, behind.total, behind.rate, behind.left_s)
 
 
-def format_backlog(backlog: Backlog) -> str:
+def format_backlog(backlog: "Backlog") -> str:
     """Format the progress of receiving or of the audit."""
     total = backlog.have + backlog.behind
     return _format_progress(backlog.have, total, backlog.rate, backlog.left_s)
@@ -96,7 +96,7 @@ class Explained(Protocol):
         """The remedy, in English."""
 
     @property
-    def phrases(self) -> Phrases:
+    def phrases(self) -> "Phrases":
         """Both in translatable form."""
 
 
@@ -106,12 +106,12 @@ def words_and_remedy(result: Explained) -> list[str]:
     return [translated(phrases.words, result.words), translated(phrases.remedy, result.remedy)]
 
 
-def pause_words(pause: Pause | UnsetType | None) -> list[str]:
+def pause_words(pause: "Pause | UnsetType | None") -> list[str]:
     """Return the cause and the remedy if publishing is paused."""
     return words_and_remedy(pause) if pause else []
 
 
-def warn_if_paused(out: Output, pause: Pause | UnsetType | None) -> None:
+def warn_if_paused(out: Output, pause: "Pause | UnsetType | None") -> None:
     """Warn if publishing is paused."""
     for words in pause_words(pause):
         out.warning(words)
@@ -121,11 +121,11 @@ class PublishingReport(Protocol):
     """A status, or the report of a sync."""
 
     @property
-    def publishing(self) -> PublishingState | UnsetType | None:
+    def publishing(self) -> "PublishingState | UnsetType | None":
         """The state of publishing, which an older peer omits."""
 
     @property
-    def paused(self) -> Pause | UnsetType | None:
+    def paused(self) -> "Pause | UnsetType | None":
         """The pause, if there is one."""
 
     @property

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 class WarningClient:
     """Wraps the client of every command, so that none has to look for the warning."""
 
-    def __init__(self, out: Output, client: Client) -> None:
+    def __init__(self, out: Output, client: "Client") -> None:
         self._out = out
         self._client = client
         self._warned: set[str] = set()

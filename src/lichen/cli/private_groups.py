@@ -8,7 +8,7 @@ if TYPE_CHECKING:
     from lichen.api.client import Client
 
 
-async def find_group(client: Client, text: str) -> JsonValue:
+async def find_group(client: "Client", text: str) -> JsonValue:
     """Return the group with this name or id prefix, from ``groups.list``. Raises ApiError."""
     from lichen.appkit.commands.groups import resolve_group  # noqa: PLC0415 (not for --help)
     from lichen.node.values import to_json  # noqa: PLC0415 (not for --help)

@@ -152,7 +152,7 @@ def report_published(out: Output, answer: JsonValue | msgspec.Struct, next_step:
 
 async def attach_files(
     out: Output,
-    client: Client,
+    client: "Client",
     text: str,
     files: Sequence[Path],
     descriptions: Sequence[str],
@@ -182,7 +182,7 @@ async def attach_files(
     return with_links(text, [each.markdown for each in attached])
 
 
-def _warn_about(out: Output, file: Path, attached: AttachedFile) -> None:
+def _warn_about(out: Output, file: Path, attached: "AttachedFile") -> None:
     """Warn if an attached file has a location or was converted to PDF."""
     name = attached.name
     if attached.has_location:

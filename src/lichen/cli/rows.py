@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 async def print_rows[Row: Struct](
     session: Session,
-    request: Request[list[Row]],
+    request: "Request[list[Row]]",
     *,
     header: Sequence[str],
     cells: Callable[[Row, Names], Sequence[str]],

@@ -45,7 +45,7 @@ class Session:
         self._has_told_retirement = False
 
     @property
-    def home(self) -> Home:
+    def home(self) -> "Home":
         """Return the data folder."""
         from lichen.node.runtime.home import find_home  # noqa: PLC0415 (slow, and not for --help)
 
@@ -63,12 +63,12 @@ class Session:
         self._values = {**self._values, "home": directory}
 
     @property
-    def settings(self) -> Settings:
+    def settings(self) -> "Settings":
         """Return the settings of this run. The peer chooses those that are unset."""
         return self.settings_in(self.home)
 
     def configured(
-        self, home: Home, warn: Callable[[str], None] | None = None
+        self, home: "Home", warn: Callable[[str], None] | None = None
     ) -> Mapping[str, object]:
         """Return the settings in a data folder's config file. Raises ApiError."""
         from lichen.cli.config import read_config  # noqa: PLC0415 (slow, and not for --help)
@@ -77,7 +77,7 @@ class Session:
             self._files[home] = read_config(home.directory, warn or self.out.alert)
         return self._files[home]
 
-    def given(self, home: Home | None = None) -> dict[str, object]:
+    def given(self, home: "Home | None" = None) -> dict[str, object]:
         """Return the settings from flags, variables and the config file. Raises ApiError."""
         values = {name: value for name, value in self._values.items() if value is not None}
         return {**self.configured(home or self.home), **values}
@@ -98,7 +98,7 @@ class Session:
                 words = _("The next start may undo this change of {name}.").format(name=name)
                 self.out.alert(f"{words} {error.translate(WORDS)[0]}")
 
-    def settings_in(self, home: Home) -> Settings:
+    def settings_in(self, home: "Home") -> "Settings":
         """Return the settings for a run in a data folder. Raises ApiError."""
         from lichen.node.runtime.home import Settings  # noqa: PLC0415
 
@@ -112,7 +112,7 @@ class Session:
         return msgspec.convert({key: given[key] for key in given.keys() & known}, Settings)
 
     @asynccontextmanager
-    async def client(self) -> AsyncIterator[Client]:
+    async def client(self) -> "AsyncIterator[Client]":
         """Yield a client of the running peer, or else of the opened data folder."""
         from lichen.cli.notices import explaining_wait  # noqa: PLC0415 (not for --help)
         from lichen.cli.old_keys import WarningClient  # noqa: PLC0415
@@ -129,7 +129,7 @@ class Session:
             self._has_told_retirement = True
             warn_if_retired(self.out, self.home)
 
-    def _attended(self, client: Client) -> Client:
+    def _attended(self, client: "Client") -> "Client":
         """Return a client that asks if a person is at the terminal, or else the same one."""
         if not is_attended(self.out):
             return client
@@ -142,7 +142,7 @@ class Session:
         async with self.client() as client:
             return await client.call(method, *args)
 
-    async def ask[Result](self, request: Request[Result], **kinds: str) -> Result:
+    async def ask[Result](self, request: "Request[Result]", **kinds: str) -> Result:
         """Connect, send one request, and return its result. Raises ApiError.
 
         ``kinds`` names the members that hold a typed name or a short id, as in ``id=FEED``. They
@@ -181,7 +181,7 @@ class Session:
 
 
 @asynccontextmanager
-async def connect(home: Home, settings: Settings) -> AsyncIterator[Client]:
+async def connect(home: "Home", settings: "Settings") -> "AsyncIterator[Client]":
     """Yield a client of the peer in ``home``. Raises ApiError."""
     from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
@@ -216,7 +216,7 @@ def explaining_silence(out: Output) -> Iterator[None]:
 log_to_stderr = log.to_stderr
 
 
-def warn_if_retired(out: Output, home: Home) -> None:
+def warn_if_retired(out: Output, home: "Home") -> None:
     """Say that the peer has moved to another computer, if it has."""
     from lichen.node.runtime.home import retirement_of  # noqa: PLC0415 (slow, and not for --help)
 
@@ -235,7 +235,7 @@ def not_running_words(session: Session) -> str:
     return _("The server is not running.") + " " + _("Next: {command}").format(command=start)
 
 
-def warn_of_new_identity(out: Output, home: Home) -> None:
+def warn_of_new_identity(out: Output, home: "Home") -> None:
     """Say that an identity was created, also to scripts: the folder may have been mistyped."""
     out.alert(_("Created a new identity in {path}").format(path=home.secret))
 

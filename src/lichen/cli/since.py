@@ -63,14 +63,14 @@ class Since(NamedTuple):
 
     @overload
     async def page[Item](
-        self, client: Client, method: StreamRequest[Item], *, field: str
+        self, client: "Client", method: "StreamRequest[Item]", *, field: str
     ) -> list[Item]: ...
     @overload
     async def page(
-        self, client: Client, method: str, asked: Mapping[str, JsonValue], field: str
+        self, client: "Client", method: str, asked: Mapping[str, JsonValue], field: str
     ) -> list[JsonValue]: ...
     async def page(
-        self, client: Client, method: Any, asked: Any = None, field: str = ""
+        self, client: "Client", method: Any, asked: Any = None, field: str = ""
     ) -> list[Any]:
         """Return a page of a request's results, or of a named source, as ``fill`` does."""
         if not isinstance(method, str):

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 @asynccontextmanager
-async def web_client(session: Session) -> AsyncIterator[Client]:
+async def web_client(session: Session) -> "AsyncIterator[Client]":
     """Connect to the running peer. Raises ApiError unless it has a web app."""
     async with session.client() as client:
         if session.home.server_kind == "pub" and not (client.is_live and await has_web_app(client)):
@@ -40,7 +40,7 @@ async def web_client(session: Session) -> AsyncIterator[Client]:
         yield client
 
 
-async def has_web_app(client: Client) -> bool:
+async def has_web_app(client: "Client") -> bool:
     """Return whether a peer serves the web app now. Raises ApiError."""
     manifest = await client.call("manifest")
     return isinstance(manifest, dict) and "web" in manifest

@@ -103,7 +103,7 @@ class Peer(Client):
                 await asyncio.shield(task)  # a cancelled close would keep the folder locked
 
     @asynccontextmanager
-    async def _serve(self, service: Service) -> AsyncIterator[None]:
+    async def _serve(self, service: "Service") -> AsyncIterator[None]:
         """Connect to the service as its client. A repair of the folder creates a new service."""
         channel = await open_socket(self._home.socket)
         self._service = service
@@ -114,7 +114,7 @@ class Peer(Client):
         finally:
             await channel.close()
 
-    def _started(self) -> Service:
+    def _started(self) -> "Service":
         if self._service is None:
             raise DisconnectedError(NOT_STARTED)
         return self._service

@@ -53,7 +53,7 @@ def unwarned(is_first: IsFirst | None) -> Iterator[Attempt]:
         _ATTEMPT.reset(token)
 
 
-def require_warning(store: Store) -> None:
+def require_warning(store: "Store") -> None:
     """Raise ``UnwarnedError`` if the running task must not sign, or arrange to sign later."""
     attempt = _ATTEMPT.get()
     if attempt and attempt.is_first and attempt.is_first(store):

@@ -29,7 +29,7 @@ _NUMBER = re.compile(r"\d+")
 _HOUSE_NUMBER = re.compile(r"\d+ ?[^\W\d]?(?:\W.*)?")
 
 
-def tell_apart(names: Mapping[FeedId, str], places: Mapping[FeedId, str]) -> dict[FeedId, ToldBy]:
+def tell_apart(names: Mapping[FeedId, str], places: Mapping[FeedId, str]) -> "dict[FeedId, ToldBy]":
     """Return what tells each person who has a namesake from the others."""
     bearers: dict[str, list[FeedId]] = {}
     for feed, name in names.items():
@@ -113,7 +113,7 @@ def telling_leaves(left_ms: Mapping[FeedId, float]) -> dict[FeedId, float]:
     return {feed: at_ms for feed, at_ms in left_ms.items() if uses[days[feed]] == 1}
 
 
-def distinct_name(feed: FeedId, face: Face | None, words: Words | None = None) -> str:
+def distinct_name(feed: FeedId, face: "Face | None", words: Words | None = None) -> str:
     """Return a name with what tells it from a namesake's, or else a short id. Never publish it."""
     if face is None or face.name is None:
         return short_id(feed)

@@ -178,7 +178,7 @@ def drop_from_cache(path: Path) -> None:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def enable_full_fsync(db: apsw.Connection) -> None:
+def enable_full_fsync(db: "apsw.Connection") -> None:
     """Make SQLite flush a database as ``flush`` does. This matters only on macOS."""
     db.pragma("fullfsync", 1)
     db.pragma("checkpoint_fullfsync", 1)

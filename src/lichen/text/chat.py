@@ -46,14 +46,14 @@ def chat_links(text: str) -> Iterator[Link]:
         yield from links_among(block.children or ())
 
 
-def _parse(text: str) -> Sequence[Token]:
+def _parse(text: str) -> "Sequence[Token]":
     from lichen.text.chat_parser import chat_parser  # noqa: PLC0415 (slow, and few texts need it)
     from lichen.text.parser import tables_fit  # noqa: PLC0415 (the same)
 
     return chat_parser(has_tables=tables_fit(text)).parse(text)
 
 
-def _blocks(tokens: Sequence[Token], with_targets: bool) -> Iterator[str]:
+def _blocks(tokens: "Sequence[Token]", with_targets: bool) -> Iterator[str]:
     margins: list[str] = []  # what each open item or quotation puts before its next line
     cells: list[str] = []
     for token in tokens:
@@ -73,7 +73,7 @@ def _blocks(tokens: Sequence[Token], with_targets: bool) -> Iterator[str]:
             yield "\n"
 
 
-def _words(tokens: Sequence[Token], with_targets: bool) -> Iterator[str]:
+def _words(tokens: "Sequence[Token]", with_targets: bool) -> Iterator[str]:
     href = ""
     is_bare_id = False
     for token in tokens:

@@ -41,7 +41,7 @@ def links_in(text: str) -> Iterator[Link]:
         yield from links_among(block.children or ())
 
 
-def links_among(tokens: Sequence[Token]) -> Iterator[Link]:
+def links_among(tokens: "Sequence[Token]") -> Iterator[Link]:
     """Yield the links and pictures among the tokens of one block."""
     for place, token in enumerate(tokens):
         if token.type not in {"link_open", "image"}:
@@ -52,7 +52,7 @@ def links_among(tokens: Sequence[Token]) -> Iterator[Link]:
             yield Link(target, href, _label(tokens, place))
 
 
-def _label(tokens: Sequence[Token], place: int) -> str:
+def _label(tokens: "Sequence[Token]", place: int) -> str:
     """Return the text between the brackets; empty for a bare reference."""
     token = tokens[place]
     if token.type == "image" or token.markup:
@@ -114,13 +114,15 @@ def parsed_blocks(text: str) -> Iterator[str]:
                 row.append(plain)
 
 
-def _words(tokens: Sequence[Token]) -> str:
+def _words(tokens: "Sequence[Token]") -> str:
     return "".join(
         "\n" if token.type in {"softbreak", "hardbreak"} else token.content for token in tokens
     )
 
 
-def parse_text(text: str, *, words_only: bool = False, is_inline: bool = False) -> Sequence[Token]:
+def parse_text(
+    text: str, *, words_only: bool = False, is_inline: bool = False
+) -> "Sequence[Token]":
     """Return the tokens of a text. ``words_only`` also accepts links with invalid targets."""
     from lichen.text.parser import parser_for  # noqa: PLC0415 (slow, and most commands need none)
 

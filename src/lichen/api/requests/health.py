@@ -42,7 +42,7 @@ class Pause(Record, frozen=True):
     phrases: Phrases
 
     @classmethod
-    def of(cls, pause: PublishPaused | None) -> Self | None:
+    def of(cls, pause: "PublishPaused | None") -> Self | None:
         """Return the pause of a store, or None if there is none."""
         if pause is None:
             return None
@@ -60,7 +60,7 @@ class PublishingState(Record, frozen=True):
     phrases: Phrases
 
     @classmethod
-    def of(cls, found: Publishing) -> Self:
+    def of(cls, found: "Publishing") -> Self:
         """Return the result for what ``publishing_of`` has found."""
         phrases = Phrases.of(found.words, found.remedy)
         return cls(found.state, str(found.words), str(found.remedy), phrases)

@@ -22,7 +22,7 @@ class _GroupIds(Protocol):
     def root(self) -> str: ...
 
 
-async def resolve_group(client: Client, text: str, *, takes_prefix: bool = False) -> GroupSummary:
+async def resolve_group(client: "Client", text: str, *, takes_prefix: bool = False) -> GroupSummary:
     """Return the owner's group with this name or id prefix. Raises ApiError.
 
     With ``takes_prefix``, the start of a name is enough. That is too little to choose readers.
@@ -33,7 +33,7 @@ async def resolve_group(client: Client, text: str, *, takes_prefix: bool = False
     return match_group(named, text, _("Your groups: lichen group list"), takes_prefix=takes_prefix)
 
 
-async def choose_group(out: Output, client: Client, text: str) -> GroupSummary:
+async def choose_group(out: Output, client: "Client", text: str) -> GroupSummary:
     """Like ``resolve_group``, but offer at a terminal the one group whose name starts so."""
     try:
         return await resolve_group(client, text)

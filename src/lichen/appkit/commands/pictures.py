@@ -7,7 +7,7 @@ if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
 
-async def attach_picture(client: Client, file: Path, *, is_private: bool) -> str:
+async def attach_picture(client: "Client", file: Path, *, is_private: bool) -> str:
     """Store a file as a blob, encrypted if ``is_private``, and return its link. Raises ApiError."""
     from lichen.api.requests.blobs import AttachFile  # noqa: PLC0415 (rarely needed)
 

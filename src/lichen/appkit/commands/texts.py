@@ -109,7 +109,7 @@ def read_text(
 
 
 async def publish_text[Result: "Published | PublishedPrivately"](
-    session: Session, client: Client, request: Request[Result], typed: TypedText
+    session: Session, client: "Client", request: Request[Result], typed: TypedText
 ) -> Result:
     """Send a request with a text, its attachments and its mentions filled in.
 
@@ -158,7 +158,9 @@ async def publish_text[Result: "Published | PublishedPrivately"](
     return answer
 
 
-async def _warn_if_deleted(out: Output, client: Client, request: object, typed: TypedText) -> None:
+async def _warn_if_deleted(
+    out: Output, client: "Client", request: object, typed: TypedText
+) -> None:
     """Warn of a reply to a deleted message. A terminal asks, and raises ApiError on a no."""
     keys = (getattr(request, name, None) for name in ("answers", "quote", "root"))
     key = next(filter(None, keys), None)
@@ -170,7 +172,7 @@ async def _warn_if_deleted(out: Output, client: Client, request: object, typed: 
         raise ApiError("refused", _("Nothing was published."))
 
 
-async def _is_deleted(client: Client, key: str) -> bool:
+async def _is_deleted(client: "Client", key: str) -> bool:
     try:
         found = await client.call("social.locate", {"id": key, "private": True})
     except ApiError:  # a thread whose first message is missing can have replies
@@ -178,7 +180,7 @@ async def _is_deleted(client: Client, key: str) -> bool:
     return isinstance(found, dict) and found.get("isDeleted") is True
 
 
-async def _whole_names(client: Client, parts: Sequence[str]) -> list[str]:
+async def _whole_names(client: "Client", parts: Sequence[str]) -> list[str]:
     """Return ``@Name`` for a few followed people whose name has one of these words."""
     from lichen.people.rules import plain_name  # noqa: PLC0415 (rarely needed)
 
@@ -191,7 +193,7 @@ async def _whole_names(client: Client, parts: Sequence[str]) -> list[str]:
     return found[:NAMES_OFFERED_MAX]
 
 
-def _open_names(preview: Published | PublishedPrivately) -> list[_WrittenName]:
+def _open_names(preview: "Published | PublishedPrivately") -> list[_WrittenName]:
     """Return the names for which the result of a dry run has several candidates and no choice."""
     named = preview.people if isinstance(preview, Published) else preview.named
     return [each for each in msgspec.convert(named or [], list[_WrittenName]) if each.is_open]

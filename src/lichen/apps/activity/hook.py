@@ -66,12 +66,12 @@ class HookOutlet(Outlet):
     def _is_on(self) -> bool:
         return bool(command_of(self._peer))
 
-    async def _notify(self, fresh: Fresh) -> None:
+    async def _notify(self, fresh: "Fresh") -> None:
         command = command_of(self._peer)
         await _run(self._peer, command, await _news.news_of(self._peer, _words(), fresh))
 
 
-async def _run(peer: Peer, command: Sequence[str], news: News) -> None:
+async def _run(peer: Peer, command: Sequence[str], news: "News") -> None:
     """Run the hook and record whether it failed."""
     try:
         ended = await run_limited(

@@ -66,7 +66,7 @@ class PushOutlet(Outlet):
     def _subscribed(self) -> dict[str, Subscription]:
         return {id_: each for id_, each in self._peer.push.subscriptions().items() if each.address}
 
-    async def _notify(self, fresh: Fresh) -> None:
+    async def _notify(self, fresh: "Fresh") -> None:
         now_s = time.monotonic()
         self._holds = {key: hold for key, hold in self._holds.items() if hold.until_s > now_s}
         due = [
@@ -84,14 +84,16 @@ class PushOutlet(Outlet):
             title = self._peer.push.words(subscription).translate(sentence)
             self._start(device_id, subscription, _texts.make_notification(title, "", path, tag))
 
-    def _start(self, device_id: str, to: Subscription, notification: Notification) -> None:
+    def _start(self, device_id: str, to: Subscription, notification: "Notification") -> None:
         self._sending = {key: task for key, task in self._sending.items() if not task.done()}
         key = device_id, notification.tag
         if earlier := self._sending.get(key):
             earlier.cancel()
         self._sending[key] = start_job("push", self._deliver(device_id, to, notification))
 
-    async def _deliver(self, device_id: str, to: Subscription, notification: Notification) -> None:
+    async def _deliver(
+        self, device_id: str, to: Subscription, notification: "Notification"
+    ) -> None:
         key = device_id, notification.tag
         post = notification.post
         with suppress(ApiError, StoreError):  # every page reports a full or damaged disk
@@ -102,7 +104,7 @@ class PushOutlet(Outlet):
             if is_sent and post and to.service.endswith(STACKING_SERVICE):
                 self._holds[key] = _Hold(post, time.monotonic() + HOLD_S)
 
-    async def _send(self, device_id: str, to: Subscription, notification: Notification) -> bool:
+    async def _send(self, device_id: str, to: Subscription, notification: "Notification") -> bool:
         """Try for as long as it is wanted, and return whether the push service accepted it."""
         push = self._peer.push
         for wait_s in WAITS_S:

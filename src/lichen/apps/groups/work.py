@@ -57,7 +57,7 @@ async def duties(peer: Peer) -> Sequence[Duty]:
     return await _duties(peer) if peer.note(JOINING) else []
 
 
-async def home_part(visit: Visit) -> Shown | None:
+async def home_part(visit: "Visit") -> "Shown | None":
     """Return the invitations of known people, if there are any."""
     peer = visit.peer
     await peer.groups.folded()

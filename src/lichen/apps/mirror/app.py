@@ -27,7 +27,7 @@ def first_choice(_peer: Peer) -> asyncio.Event:
     return asyncio.Event()
 
 
-def _replicator(peer: Peer) -> Replicator:
+def _replicator(peer: Peer) -> "Replicator":
     from lichen.apps.mirror.replicator import Replicator  # noqa: PLC0415 (see above)
 
     return peer.shared(Replicator)

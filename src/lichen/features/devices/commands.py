@@ -93,7 +93,7 @@ def _print_listener(out: Output, status: api.ListenerStatus) -> None:
         out.warning(WORDS.translate(status.site.error.message))
 
 
-async def _wait_for_device(client: Client, out: Output) -> tuple[str, str]:
+async def _wait_for_device(client: "Client", out: Output) -> tuple[str, str]:
     """Return the number and printable name of the device that uses the code. Raises ApiError."""
     out.info(_("Waiting for the device…"))
     while pairing := (await api.GetListener().call(client)).pairing:
@@ -103,7 +103,7 @@ async def _wait_for_device(client: Client, out: Output) -> tuple[str, str]:
     raise ApiError(Exit.NOT_FOUND.slug, _("The code no longer works."))
 
 
-async def _confirm(client: Client, out: Output, number: str) -> None:
+async def _confirm(client: "Client", out: Output, number: str) -> None:
     device = await api.ConfirmDevice(number).call(client)
     assert device is not None, "a wrong number is an error"
     out.value(device, _("Paired: {name}").format(name=safe_line(device.name)))

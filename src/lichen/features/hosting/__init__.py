@@ -19,7 +19,7 @@ _is_superseded = later("lichen.features.hosting.notices:is_superseded")
 _standby_notices = later("lichen.features.hosting.standby.notices:notices_at")
 
 
-def _page_notices(visit: OwnVisit, path: str) -> list[Notice]:
+def _page_notices(visit: "OwnVisit", path: str) -> "list[Notice]":
     """Return the notices of a host, and of the members of a circle that has one."""
     service = visit.service
     own_notices = _host_notices if service.home.is_host else _missing_notices

@@ -222,7 +222,7 @@ async def remove_member(service: Service, request: api.RemoveMember) -> api.Memb
     return await _row_of(service, member)
 
 
-async def _has_left(member: Member) -> None:
+async def _has_left(member: "Member") -> None:
     while member.record.state != "left":
         await member.next_change().wait()
 
@@ -293,7 +293,7 @@ def _short(name: str) -> str:
 
 
 async def _row_of(
-    service: Service, member: Member, places: Mapping[FeedId, str] | None = None
+    service: Service, member: "Member", places: Mapping[FeedId, str] | None = None
 ) -> api.MemberRow:
     """Return a member's row. A list passes ``_house_numbers`` as ``places``, to read them once."""
     record = member.record
@@ -318,7 +318,7 @@ async def _row_of(
     )
 
 
-def _circles_of(service: Service, member: Member) -> tuple[str, ...]:
+def _circles_of(service: Service, member: "Member") -> tuple[str, ...]:
     with suppress(ApiError), store_errors():
         circles = service.peer_for("").circles
         communities = map(circles.community, circles.of(service.keyring.id))
@@ -328,7 +328,7 @@ def _circles_of(service: Service, member: Member) -> tuple[str, ...]:
     return ()
 
 
-def _is_replaced(service: Service, member: Member) -> bool:
+def _is_replaced(service: Service, member: "Member") -> bool:
     with suppress(ApiError), store_errors():
         peer = service.peer_for("")
         return member.record.feed in replaced_keys(peer, peer.circles.of(peer.id))
@@ -348,7 +348,7 @@ def _house_numbers(service: Service) -> dict[FeedId, str]:
     return {}
 
 
-def _state_of(member: Member) -> str:
+def _state_of(member: "Member") -> str:
     record = member.record
     match record.state:
         case "asking" if record.ask and record.ask.is_refused:

@@ -72,7 +72,7 @@ class LentName(msgspec.Struct, frozen=True):
 class LentNames(Part):
     """Borrows names, and receives their connections. The caller saves the names."""
 
-    def __init__(self, service: Service) -> None:
+    def __init__(self, service: "Service") -> None:
         super().__init__(service)
         self._service = service
         self._listeners: dict[LentName, _Listener] = {}
@@ -150,7 +150,7 @@ def _parse_answer(room: FeedId, label: str, answer: object) -> LentName:
 class _Listener:
     """Keeps a stream of tickets open for one name, and dials the room for each ticket."""
 
-    def __init__(self, service: Service, name: LentName, accept: Accept) -> None:
+    def __init__(self, service: "Service", name: LentName, accept: Accept) -> None:
         self.accept = accept
         self.is_reachable = False
         self._service = service

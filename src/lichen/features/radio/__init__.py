@@ -14,12 +14,12 @@ SETTING = "radio"
 """The list of modems. It stays when the last one is removed, as the sign that one was used."""
 
 
-def has_radio(service: Service) -> bool:
+def has_radio(service: "Service") -> bool:
     """Return whether a modem is configured. Most peers have none, and import no radio code."""
     return bool(service.store.local.setting(SETTING))
 
 
-def radios_of(service: Service) -> Radios:
+def radios_of(service: "Service") -> "Radios":
     """Return the modems of a peer, for modules that every peer imports."""
     from lichen.features.radio.radios import Radios  # noqa: PLC0415 (most peers have no modem)
 

@@ -33,7 +33,7 @@ _TITLES = {
 _STATES = {"off": _("off"), "trying": _("trying"), "ready": _("ready"), "failed": _("failed")}
 
 
-async def reach_rows(client: Client, ways: Ways, *shown: str) -> list[tuple[str, str]]:
+async def reach_rows(client: "Client", ways: Ways, *shown: str) -> list[tuple[str, str]]:
     """Return labels and lines about the ways named in ``shown``, or else about the chosen ones."""
     names = Names(client)
     rows = []

@@ -78,7 +78,7 @@ class Status(msgspec.Struct, frozen=True):
     """The state of automatic backups. ``folder`` is empty while they are off."""
 
     problem: ApiError | None
-    progress: Progress | None = None
+    progress: "Progress | None" = None
     folder: str = ""
     every: str = ""
     last_s: float | None = None
@@ -274,7 +274,7 @@ class Backups(Part):
         """Make a backup due, unless one is being made."""
         self._is_required = self._task is None or self._task.done()
 
-    def _saver(self, part: BackupPart, folder: Path, schedule: Schedule) -> BackupSaver:
+    def _saver(self, part: BackupPart, folder: Path, schedule: Schedule) -> "BackupSaver":
         context = self._context
         return part.saver(context.home.directory, folder, schedule.marker, context.keyring)
 
@@ -380,13 +380,13 @@ class Backups(Part):
         written = asyncio.wrap_future(self._context.store.local.save_again())
         await asyncio.gather(written, return_exceptions=True)
 
-    def _savers(self, folder: Path, schedule: Schedule) -> list[BackupSaver]:
+    def _savers(self, folder: Path, schedule: Schedule) -> "list[BackupSaver]":
         directory = self._context.home.directory
         parts = [each for each in self._parts if os.path.exists(directory / each.folder)]  # noqa: PTH110 (never raises)
         return [self._saver(part, folder, schedule) for part in parts]
 
     async def _back_up_owner(
-        self, savers: list[BackupSaver], folder: Path, schedule: Schedule, began_s: float
+        self, savers: "list[BackupSaver]", folder: Path, schedule: Schedule, began_s: float
     ) -> None:
         directory = self._context.home.directory
         identity = self._context.keyring.identity
@@ -402,7 +402,7 @@ class Backups(Part):
             raise
 
     async def _back_up_parts(
-        self, savers: list[BackupSaver], schedule: Schedule, began_s: float
+        self, savers: "list[BackupSaver]", schedule: Schedule, began_s: float
     ) -> ApiError | None:
         """Return what was not saved. Hourly attempts for one part would push out all backups."""
         fault = None
@@ -414,7 +414,7 @@ class Backups(Part):
                 fault = error
         return fault
 
-    async def _run(self, work: Iterator[Progress], *, is_shown: bool = True) -> None:
+    async def _run(self, work: "Iterator[Progress]", *, is_shown: bool = True) -> None:
         with store_errors():
             async with aclosing(in_threads(work, is_throttled=self._loops.is_running)) as steps:
                 async for progress in steps:

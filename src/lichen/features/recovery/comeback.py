@@ -175,7 +175,7 @@ def restore_of(identity: Identity, backup: Path, directory: Path) -> Restore:
 
 
 async def take_in(
-    service: Service, arrival: Arrival, on_restored: Callable[[Restore], None] = lambda _: None
+    service: "Service", arrival: Arrival, on_restored: Callable[[Restore], None] = lambda _: None
 ) -> AsyncGenerator[Progress]:
     """Restore the backup if there is one, and restart as the identity. Raises ApiError.
 

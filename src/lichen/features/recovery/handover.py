@@ -52,7 +52,7 @@ def unused_secret_name(feed: FeedId) -> str:
     return f"secret.unused-{feed_key_bytes(feed).hex()[:8]}"
 
 
-def refuse_if_used(service: Service, *, replaces_guarded: bool = False) -> None:
+def refuse_if_used(service: "Service", *, replaces_guarded: bool = False) -> None:
     """Raise ApiError if the identity has published, or may have: it still waits for its feed."""
     is_unknown = service.shell.is_guarded and not replaces_guarded
     if is_unknown or service.store.log.received(service.keyring.id):
@@ -60,7 +60,7 @@ def refuse_if_used(service: Service, *, replaces_guarded: bool = False) -> None:
 
 
 async def hand_over(
-    service: Service,
+    service: "Service",
     identity: Identity,
     *,
     is_new: bool = False,

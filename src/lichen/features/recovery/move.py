@@ -82,7 +82,7 @@ _LATE_PLACE = FeedState(9_999_999, msg_id_from_bytes(bytes(32)))
 """A place in a feed at which a message is at least as long as at any real one."""
 
 
-async def preview_move(service: Service, request: PreviewMove | Move) -> MovePreview:
+async def preview_move(service: "Service", request: PreviewMove | Move) -> MovePreview:
     """Return what a move would take over, and start to fetch a lost feed. Raises ApiError."""
     refuse_retired(service.home)
     context = service.context
@@ -130,7 +130,7 @@ async def preview_move(service: Service, request: PreviewMove | Move) -> MovePre
     )
 
 
-def _hosting(service: Service) -> MoveHosting | None:
+def _hosting(service: "Service") -> MoveHosting | None:
     for feature in used_features(service):
         if feature.hosted_site is not None:
             site = feature.hosted_site(service)
@@ -143,7 +143,7 @@ def _is_cut(request: PreviewMove | Move, ignored: int) -> bool:
     return request.as_of_ms is not None and ignored > 0
 
 
-def _seek(service: Service, typed: str) -> FeedId:
+def _seek(service: "Service", typed: str) -> FeedId:
     text = clean_pasted(typed)
     lost = feed_in(text) or text
     if not is_feed_id(lost) or lost == service.keyring.id:
@@ -158,7 +158,7 @@ def _seek(service: Service, typed: str) -> FeedId:
     return lost
 
 
-def _own_tasks(service: Service, state: Decisions) -> Iterator[MoveTask]:
+def _own_tasks(service: "Service", state: Decisions) -> Iterator[MoveTask]:
     """Yield the tasks that belong to no app: servers, radio, rooms, devices and programs."""
     for pub, host in state.pubs.items():
         if (contact := state.entries.get(("contact", pub))) and contact.kind == "follow":
@@ -177,7 +177,7 @@ def _own_tasks(service: Service, state: Decisions) -> Iterator[MoveTask]:
         yield MoveTask("programs", str(N_("Access for programs")), name, "/settings/data")
 
 
-async def move(service: Service, request: Move) -> MoveResult:
+async def move(service: "Service", request: Move) -> MoveResult:
     """Do what a preview showed; the peer restarts if the old key is its own. Raises ApiError."""
     async with service.lock(RESULT):
         preview = await preview_move(service, request)
@@ -213,7 +213,7 @@ async def move(service: Service, request: Move) -> MoveResult:
                 return await step(service, request, replace(preview, circles=circles), entries)
 
 
-async def _check_entries(service: Service, entries: list[MoveEntry]) -> None:
+async def _check_entries(service: "Service", entries: list[MoveEntry]) -> None:
     """Raise ApiError if an entry would stop the move, before anything is handed over."""
     trial = generate_identity(os.urandom(32))
     contents = {each.id: each.content_for(trial.id) for each in entries}
@@ -221,7 +221,7 @@ async def _check_entries(service: Service, entries: list[MoveEntry]) -> None:
 
 
 async def _change_key(
-    new: Identity, service: Service, request: Move, preview: MovePreview, entries: list[MoveEntry]
+    new: Identity, service: "Service", request: Move, preview: MovePreview, entries: list[MoveEntry]
 ) -> MoveResult:
     keyring = service.keyring
     local = service.store.local
@@ -285,7 +285,7 @@ def _seal(
 
 
 async def _take_over(
-    service: Service, request: Move, preview: MovePreview, entries: list[MoveEntry]
+    service: "Service", request: Move, preview: MovePreview, entries: list[MoveEntry]
 ) -> MoveResult:
     if not preview.sequence:
         raise ApiError("not-found", texts.NOT_HERE, texts.HOW_TO_FETCH)
@@ -321,13 +321,13 @@ def saved_move(context: Context) -> MoveResult | None:
     return None
 
 
-async def last_move(service: Service) -> MoveResult | None:
+async def last_move(service: "Service") -> MoveResult | None:
     """Return the move that led to this identity, if any. Raises ApiError."""
     result = saved_move(service.context)
     return result and replace(result, is_claimed=await _is_claimed(service, result.old))
 
 
-async def publish_claim(service: Service) -> MoveResult:
+async def publish_claim(service: "Service") -> MoveResult:
     """Publish the claim of the last move, if it was left out or withdrawn. Raises ApiError."""
     async with service.lock(RESULT):
         if (result := await last_move(service)) is None:
@@ -337,7 +337,7 @@ async def publish_claim(service: Service) -> MoveResult:
         return replace(result, is_claimed=True)
 
 
-async def _is_claimed(service: Service, old: FeedId) -> bool:
+async def _is_claimed(service: "Service", old: FeedId) -> bool:
     peer = service.peer_for("")
     with store_errors():
         await peer.folded()

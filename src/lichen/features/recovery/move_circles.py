@@ -33,12 +33,12 @@ DELIVERY_S_MAX = 5.0
 POLL_S = 0.05
 
 
-def may_publish(service: Service) -> bool:
+def may_publish(service: "Service") -> bool:
     """Return whether the own feed is neither paused, forked nor waiting for its newest messages."""
     return service.gate.reason() not in CERTAIN
 
 
-async def stewarded(service: Service, old: FeedId, *, is_cut: bool) -> list[MoveCircle]:
+async def stewarded(service: "Service", old: FeedId, *, is_cut: bool) -> list[MoveCircle]:
     """Return the circles with other members that ``old`` keeps, or has just handed over.
 
     ``is_cut`` says that the new identity will not decrypt the end of the old feed.
@@ -93,7 +93,7 @@ def _candidates(peer: Peer, circle: Circle) -> list[FeedId]:
 
 
 async def hand_over_circles(
-    service: Service, circles: list[MoveCircle], heirs: Mapping[str, FeedId]
+    service: "Service", circles: list[MoveCircle], heirs: Mapping[str, FeedId]
 ) -> list[MoveCircle]:
     """Publish the hand-overs that are due; return the circles after them. Raises ApiError."""
     due = _due(circles, heirs)
@@ -123,7 +123,7 @@ def _due(circles: list[MoveCircle], heirs: Mapping[str, FeedId]) -> dict[str, Fe
     return {circle: heir for circle, heir in heirs.items() if (circle, heir) in offered}
 
 
-async def delivered(service: Service) -> None:
+async def delivered(service: "Service") -> None:
     """Wait until the connected peers that fetch the own feed have all of it."""
     shell = service.shell
     last = service.store.log.received(service.keyring.id)

@@ -42,7 +42,7 @@ class _Listed(msgspec.Struct, frozen=True):
     recps: list[str]
 
 
-async def owned(service: Service, old: FeedId, *, is_cut: bool) -> list[MoveRepository]:
+async def owned(service: "Service", old: FeedId, *, is_cut: bool) -> list[MoveRepository]:
     """Return the repositories that ``old`` owns, or has handed over in an interrupted move.
 
     A disowned message may be a thief's list, so nothing is offered if the feed ``is_cut``.
@@ -70,7 +70,7 @@ async def owned(service: Service, old: FeedId, *, is_cut: bool) -> list[MoveRepo
     ]
 
 
-async def _owned_by(service: Service, owner: FeedId) -> list[_Listed]:
+async def _owned_by(service: "Service", owner: FeedId) -> list[_Listed]:
     request: JsonValue = {"owner": owner, "limit": LISTED_MAX}
     found = [each async for each in OfflineClient(service).source("git.list", request)]
     return msgspec.convert(found, list[_Listed])
@@ -91,7 +91,7 @@ def due_hand_overs(
 
 
 async def interrupted_key(
-    service: Service, repositories: Sequence[MoveRepository]
+    service: "Service", repositories: Sequence[MoveRepository]
 ) -> Identity | None:
     """Return the key that owns repositories since an interrupted move, if there is one."""
     is_needed = any(each.is_handed_over for each in repositories)
@@ -99,7 +99,7 @@ async def interrupted_key(
 
 
 async def hand_over_repositories(
-    service: Service, repositories: Sequence[MoveRepository], due: Sequence[str], new: Identity
+    service: "Service", repositories: Sequence[MoveRepository], due: Sequence[str], new: Identity
 ) -> list[MoveRepository]:
     """Publish the hand-overs; return the repositories after them. Raises ApiError."""
     if due and not any(each.is_handed_over for each in repositories):
@@ -120,17 +120,17 @@ async def hand_over_repositories(
     ]
 
 
-def forget_next(service: Service) -> None:
+def forget_next(service: "Service") -> None:
     """Remove the saved key, once the change of identity is committed."""
     with suppress(OSError):  # ``_read_next`` ignores a key that has been used
         remove_file(_path(service))
 
 
-def _path(service: Service) -> Path:
+def _path(service: "Service") -> Path:
     return service.home.directory / NEXT_SECRET
 
 
-def _read_next(service: Service) -> Identity | None:
+def _read_next(service: "Service") -> Identity | None:
     with suppress(FileNotFoundError, ValueError):
         found = parse_secret_file(_path(service).read_text())
         return None if found.id in service.keyring.own_ids else found

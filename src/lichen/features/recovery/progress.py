@@ -61,7 +61,7 @@ class _OwnBlobs:
         self._named: list[BlobId] = []
         self._read_to = 0
 
-    def read(self, service: Service, last: int) -> list[BlobId]:
+    def read(self, service: "Service", last: int) -> list[BlobId]:
         keyring = service.keyring
         log = service.store.log
         while run := log.run(keyring.id, self._read_to + 1, last, limits.RUN_BYTES_MAX):
@@ -72,7 +72,7 @@ class _OwnBlobs:
         return self._named
 
 
-async def read_returned(service: Service, *, decrypts: bool = False) -> IdentityStatus:
+async def read_returned(service: "Service", *, decrypts: bool = False) -> IdentityStatus:
     """Return what has come back, and ask peers for the own blobs that have not.
 
     ``decrypts`` adds private facts about the newest message, while the owner has to judge it.

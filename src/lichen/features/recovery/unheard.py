@@ -30,7 +30,7 @@ _DUTY_TYPES: Final = ("poll", ADD, REQUEST, PROOF, "mirror")
 """The messages of a closer, an inviter, a poster's helper, a keeper of shares and a mirror."""
 
 
-async def read_unheard(service: Service) -> Unheard:
+async def read_unheard(service: "Service") -> Unheard:
     """Return the circles' computers that may have own messages, and whether duties made any."""
     peer = service.peer_for("")
     await peer.circles.folded()
@@ -68,7 +68,7 @@ async def read_unheard(service: Service) -> Unheard:
     )
 
 
-async def first_warning(service: Service) -> list[str]:
+async def first_warning(service: "Service") -> list[str]:
     """Return the warning of the page Publishing, and what the next message risks."""
     unheard = await read_unheard(service)
     risk = N_(
@@ -79,7 +79,7 @@ async def first_warning(service: Service) -> list[str]:
     return [risk, *phrases] if phrases else []
 
 
-def witnesses(service: Service) -> set[FeedId]:
+def witnesses(service: "Service") -> set[FeedId]:
     """Return the other computers that have shown some of the own feed, and nothing that is missing.
 
     A hosted member is connected only to their host, which hears from the others.
@@ -121,12 +121,12 @@ class _OwnDuties:
         self._unopened: list[int] = []
         """The ``received_no`` of the messages whose key has not arrived yet."""
 
-    async def has_any(self, service: Service) -> bool:
+    async def has_any(self, service: "Service") -> bool:
         async with service.lock("own-duties"):
             await asyncio.to_thread(self._read, service)
         return self._is_found
 
-    def _read(self, service: Service) -> None:
+    def _read(self, service: "Service") -> None:
         own = service.keyring.id
         log = service.store.log
         again = log.at_numbers(self._unopened)
@@ -139,7 +139,7 @@ class _OwnDuties:
             self._look(service, run)
             self._read_to = run[-1].sequence
 
-    def _look(self, service: Service, messages: Sequence[Stored]) -> None:
+    def _look(self, service: "Service", messages: Sequence[Stored]) -> None:
         for stored in messages:
             opened = decrypt(service.keyring, stored)
             content = opened.content.value if opened else content_of(stored)

@@ -31,7 +31,7 @@ UNKNOWN_NEWCOMER = N_(
 )
 
 
-def unheard_phrases(unheard: Unheard) -> list[str]:
+def unheard_phrases(unheard: "Unheard") -> list[str]:
     """Return phrases that say where messages may be that the owner does not know of."""
     about_newcomers: list[str] = [UNKNOWN_NEWCOMER] if unheard.may_have_admitted else []
     if not (unheard.computers or (unheard.has_duties and unheard.is_alone)):

@@ -63,7 +63,7 @@ class Mistyped(ApiError):  # noqa: N818 (the name states the problem)
 
 
 @cache
-def _english() -> Mnemonic:
+def _english() -> "Mnemonic":
     from mnemonic import Mnemonic  # noqa: PLC0415 (not at the peer's start)
 
     return Mnemonic("english")

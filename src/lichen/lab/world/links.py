@@ -69,7 +69,7 @@ def frame_bytes(command: Command) -> int:
 class Pipe:
     """One direction of a link: commands leave one after the other and arrive a delay later."""
 
-    _world: World
+    _world: "World"
     _end: End
     _deliver: Callable[[End, Command, int], None]
     delay_s: float
@@ -229,7 +229,7 @@ class CallTable:
 class End:
     """One peer's end of a link."""
 
-    owner: LabPeer
+    owner: "LabPeer"
     connection: ConnectionId
     is_client: bool
     address: str

@@ -45,7 +45,7 @@ class Core(Protocol):
 class Behaviour(Protocol):
     """Alters the outgoing commands of an honest core, to make its peer Byzantine."""
 
-    def say(self, end: End, command: Command) -> Command | None:
+    def say(self, end: "End", command: "Command") -> "Command | None":
         """Return the command to send instead, or None to drop it."""
         ...
 
@@ -93,7 +93,7 @@ class LabPeer:
 
     def __init__(
         self,
-        world: World,
+        world: "World",
         number: int,
         *,
         hops_max: int = 2,
@@ -239,7 +239,7 @@ class LabPeer:
         self.vanish()
         self.world.after(for_s, self._wake, for_s, list(self.ends.values()) if is_reset else [])
 
-    def _wake(self, slept_s: float, reset: list[End]) -> None:
+    def _wake(self, slept_s: float, reset: "list[End]") -> None:
         world = self.world
         self.is_up = True
         self.is_silent = False
@@ -250,7 +250,7 @@ class LabPeer:
         for end in reset:
             world.after(NOTICE_S + end.pipe.delay_s + end.other.pipe.delay_s, self._reset, end)
 
-    def _reset(self, end: End) -> None:
+    def _reset(self, end: "End") -> None:
         if end.is_alive:
             self.world.break_link(end, "reset")
         else:  # the other side closed it during the sleep
@@ -321,7 +321,7 @@ class LabPeer:
             self.world.dispatch(self, ingested)
         return message.sequence
 
-    def read(self, feed: FeedId, first: int, last: int, end: End) -> tuple[bytes, ...]:
+    def read(self, feed: FeedId, first: int, last: int, end: "End") -> tuple[bytes, ...]:
         """Return messages to be sent over a link."""
         return tuple(self.log.feeds.get(feed, [])[first - 1 : last])
 
@@ -330,7 +330,7 @@ class LabPeer:
         is_reached = self.is_up and not self.world.is_cut(caller, self)
         return is_reached and self.core.may_connect(caller.id)
 
-    def open_end(self, connection: ConnectionId) -> End | None:
+    def open_end(self, connection: ConnectionId) -> "End | None":
         """Return our end of a link if it is open."""
         end = self.ends.get(connection)
         return end if end is not None and end.is_open else None

@@ -34,8 +34,8 @@ class Upload(msgspec.Struct, frozen=True):
 class Visit(msgspec.Struct, frozen=True):
     """One request for a page. ``path`` has the values of the braces in the page's path."""
 
-    peer: Peer
-    words: Words
+    peer: "Peer"
+    words: "Words"
     now: float
     """The time of the request, in seconds since 1970."""
     path: Mapping[str, str] = {}
@@ -64,8 +64,8 @@ class Visit(msgspec.Struct, frozen=True):
 class OwnVisit(Visit, frozen=True, kw_only=True):
     """The visit that Lichen's own pages get."""
 
-    service: Service
-    site_notices: Callable[[OwnVisit, str], Awaitable[list[Notice]]] | None = None
+    service: "Service"
+    site_notices: "Callable[[OwnVisit, str], Awaitable[list[Notice]]] | None" = None
     """Returns the notices that a host's site has for its member on the page at a path."""
 
     def for_app(self, app: str) -> Visit:

@@ -115,7 +115,7 @@ class Peer:
 
     def __init__(
         self,
-        service: Service,
+        service: "Service",
         app: str,
         views: Collection[str] = (),
         private_views: Collection[str] = (),
@@ -307,7 +307,7 @@ class Peer:
         offered = (each for app in self._service.apps for each in app.composers)
         return [each for each in offered if not set(places).isdisjoint(each.places)]
 
-    def apps(self) -> list[tuple[App, Peer]]:
+    def apps(self) -> "list[tuple[App, Peer]]":
         """Return each app with the peer that its hooks get; for the functions of the SDK."""
         return [(app, self._service.peer_for(app.name)) for app in self._service.apps]
 

@@ -103,12 +103,12 @@ def describe_slots(choices: Choices) -> str:
     )
 
 
-def count_hosted(service: Service) -> int:
+def count_hosted(service: "Service") -> int:
     """Return how many neighbours' accounts run on this computer. None of them is a connection."""
     return len(service.shell.core.hosting.running - {service.keyring.id})
 
 
-def advice_for(service: Service, choices: Choices) -> str:
+def advice_for(service: "Service", choices: Choices) -> str:
     """Return the advice for a peer as it is now."""
     core = service.shell.core
     about_circles = circle_advice(

@@ -141,7 +141,7 @@ class BlobQuota:
             return self.review_hosted is not None and await self.review_hosted()
         return True
 
-    async def review_uploads(self) -> Naming | None:
+    async def review_uploads(self) -> "Naming | None":
         """Release a member's uploads that nothing names, and apply the quota to them.
 
         Returns what names which file, or None if that is unknown at the moment.

@@ -65,7 +65,7 @@ async def _next_answer(
 class RelayedCall:
     """One open call on the link ``carrier``."""
 
-    def __init__(self, shell: Shell, connection: ConnectionId, number: int) -> None:
+    def __init__(self, shell: "Shell", connection: ConnectionId, number: int) -> None:
         self.number = number
         self.carrier = shell.link_of(connection)
         self.on_event: Callable[[MuxrpcEvent | None], None] = lambda _event: None
@@ -112,7 +112,7 @@ class RelayedCall:
 class Relays:
     """The relayed calls of one shell."""
 
-    def __init__(self, shell: Shell) -> None:
+    def __init__(self, shell: "Shell") -> None:
         self.calls: dict[ConnectionId, dict[int, RelayedCall]] = {}
         self.solve: Callable[[FeedId, bytes], str | None] = lambda _room, _args: None
         """Answers a room's ``httpAuth.requestSolution``; None refuses."""

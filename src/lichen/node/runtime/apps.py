@@ -57,12 +57,12 @@ class Apps(tuple[App, ...]):  # noqa: SLOT001 (a tuple subclass cannot have slot
         return instance
 
 
-def left_out_of(service: Service) -> tuple[LeftOut, ...]:
+def left_out_of(service: "Service") -> tuple[LeftOut, ...]:
     """Return the apps that failed to load."""
     return service.apps.left_out if isinstance(service.apps, Apps) else ()
 
 
-def failed_folds(service: Service) -> Iterator[tuple[str, str]]:
+def failed_folds(service: "Service") -> Iterator[tuple[str, str]]:
     """Yield a problem and a remedy, as phrases, for each view that failed on some messages."""
     owners = {
         view.name: app.name for app in service.apps for view in (*app.views, *app.private_views)
@@ -167,7 +167,7 @@ def _clash(name: Name, first: str, second: str) -> ApiError:
 
 
 @asynccontextmanager
-async def run_app_work(service: Service) -> AsyncIterator[None]:
+async def run_app_work(service: "Service") -> AsyncIterator[None]:
     """Run the background work of apps and features. A failure affects only that work."""
     is_over = asyncio.Event()
     loops = Loops(service.context.loops)
@@ -190,7 +190,7 @@ async def run_app_work(service: Service) -> AsyncIterator[None]:
             await loops.close(END_S_MAX)
 
 
-async def due_duties(service: Service) -> list[Duty]:
+async def due_duties(service: "Service") -> list[Duty]:
     """Return what the background work would sign now, leaving out apps that fail."""
     hooks = [
         (app.name, partial(app.duties, service.peer_for(app.name)))

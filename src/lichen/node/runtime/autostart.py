@@ -110,7 +110,7 @@ def unit_for(directory: Path, *, as_ssb_server: bool = False) -> Unit:
     return unit_of(job_for(directory, as_ssb_server=as_ssb_server))
 
 
-def entry_for(directory: Path) -> Entry:
+def entry_for(directory: Path) -> "Entry":
     """Return the menu entry of a data folder."""
     from lichen.system.desktop.menu import MenuEntry  # noqa: PLC0415 (rarely needed)
 

@@ -101,7 +101,7 @@ class Context:
         self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     @cached_property
-    def zone(self) -> PeerZone:
+    def zone(self) -> "PeerZone":
         """The owner's time zone."""
         from lichen.node.runtime.zone import PeerZone  # noqa: PLC0415 (only members need it)
 

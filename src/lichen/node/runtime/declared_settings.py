@@ -29,11 +29,11 @@ class Setting[Value](NamedTuple):
         # isinstance() would accept True as a number.
         return type(value) is self.kind and (self.allowed is None or value in self.allowed)
 
-    def is_saved(self, local: Local) -> bool:
+    def is_saved(self, local: "Local") -> bool:
         """Return whether ``local.db`` holds a valid value."""
         return self.is_valid(local.setting(self.name))
 
-    def read(self, local: Local) -> Value:
+    def read(self, local: "Local") -> Value:
         """Return the value in ``local.db``, or the default if that is missing or invalid."""
         value = local.setting(self.name)
         return cast("Value", value) if self.is_valid(value) else self.default

@@ -27,14 +27,14 @@ if TYPE_CHECKING:
 class Part:
     """State or background tasks of a feature. An open peer has one instance of each subclass."""
 
-    def __init__(self, service: Service) -> None:
+    def __init__(self, service: "Service") -> None:
         from lichen.node.runtime.loops import Loops  # noqa: PLC0415 (not for --help)
 
         self._context = service.context
         self._loops = Loops(self._context.loops)
 
     @classmethod
-    def of(cls, service: Service) -> Self:
+    def of(cls, service: "Service") -> Self:
         """Return the instance of a peer, which is created on first use."""
         if cls not in service.parts:
             service.parts[cls] = cls(service)
@@ -66,7 +66,7 @@ class Check(NamedTuple):
     title: str
     topic: Literal["data", "network"]
     """The findings are listed after Lichen's own on this topic."""
-    run: Callable[[Service], Iterable[hooks.Finding]]
+    run: "Callable[[Service], Iterable[hooks.Finding]]"
 
 
 class BackupPart(NamedTuple):
@@ -76,11 +76,11 @@ class BackupPart(NamedTuple):
     """Its name in the data folder. Without it, nothing is saved."""
     setting: str
     """Says whether the feature was in use, so that a restore can tell if this part is missing."""
-    saver: Callable[[Path, Path, str, Keyring], hooks.BackupSaver]
+    saver: "Callable[[Path, Path, str, Keyring], hooks.BackupSaver]"
     """Takes the data folder, the folder of the backups, its marker, and the owner's keys."""
-    restore: Callable[
-        [Path, Path, Identity | None], Generator[Progress, None, RestoredMembers | None]
-    ]
+    restore: (
+        "Callable[[Path, Path, Identity | None], Generator[Progress, None, RestoredMembers | None]]"
+    )
     """The last step of every restore, while no peer runs on the restored files.
 
     It takes the backup, the folder with those files, and the owner's key if that is not in it.
@@ -98,41 +98,41 @@ class Feature(NamedTuple):
     """The name of its folder. Its templates are ``web/NAME/FILE``."""
     title: str
     """The heading of its methods in the reference, and the title of its ``work``."""
-    methods: Mapping[str, Method]
-    commands: Mapping[Phrase, Mapping[str, tuple[str, Phrase]]]
+    methods: "Mapping[str, Method]"
+    commands: "Mapping[Phrase, Mapping[str, tuple[str, Phrase]]]"
     """Maps the title of a help section to ``{command name: (module, line of help)}``."""
-    pages: Sequence[Page] = ()
+    pages: "Sequence[Page]" = ()
     private_pages: Sequence[str] = ()
     """Paths of the pages that browsers must not cache."""
-    watches: Sequence[Watch] = ()
+    watches: "Sequence[Watch]" = ()
     parts: Sequence[type[Part]] = ()
     """Created when the peer opens, or offline on first use. Closed in the reverse order."""
-    is_used: Callable[[Service], bool] | None = None
+    is_used: "Callable[[Service], bool] | None" = None
     """While it returns False, the feature is not asked for reports, and its parts are not
     imported until something needs them."""
-    private_views: Sequence[View] = ()
+    private_views: "Sequence[View]" = ()
     """Views of decrypted messages, as ``App.private_views``. Every app may read them."""
-    work: Callable[[Service], AbstractAsyncContextManager[object]] | None = None
+    work: "Callable[[Service], AbstractAsyncContextManager[object]] | None" = None
     """Background work that publishes, as ``App.work``."""
-    duties: Callable[[Service], Awaitable[Sequence[Duty]]] | None = None
+    duties: "Callable[[Service], Awaitable[Sequence[Duty]]] | None" = None
     """Returns what the feature would publish by itself now, as ``App.duties``."""
-    on_poster: Callable[[Service, MsgId], Awaitable[None]] | None = None
+    on_poster: "Callable[[Service, MsgId], Awaitable[None]] | None" = None
     """Called with a private circle for which the owner has just made a poster."""
-    status: Callable[[Service], Mapping[str, object]] | None = None
+    status: "Callable[[Service], Mapping[str, object]] | None" = None
     """Returns the feature's members of the result of ``status``."""
-    health: Callable[[Service], Sequence[hooks.HealthProblem]] | None = None
+    health: "Callable[[Service], Sequence[hooks.HealthProblem]] | None" = None
     """Returns the member of the result of ``lichen.health`` that has the feature's name."""
     checks: Sequence[Check] = ()
-    notices: Callable[[OwnVisit, str], Iterable[Notice]] | None = None
+    notices: "Callable[[OwnVisit, str], Iterable[Notice]] | None" = None
     """Returns the notices of the page at a path: all on Home, elsewhere only what belongs there."""
-    broadcast: Callable[[Service], hooks.Broadcast] | None = None
+    broadcast: "Callable[[Service], hooks.Broadcast] | None" = None
     backup: BackupPart | None = None
-    hosted_site: Callable[[Service], hooks.HostedSite] | None = None
-    before_move: Callable[[Service], Awaitable[None]] | None = None
+    hosted_site: "Callable[[Service], hooks.HostedSite] | None" = None
+    before_move: "Callable[[Service], Awaitable[None]] | None" = None
     """Publishes what only the present key can say, before the owner moves to a new one."""
-    check_hold: Callable[[Service], Awaitable[None]] | None = None
+    check_hold: "Callable[[Service], Awaitable[None]] | None" = None
     """Decides whether to hold publishing and backups back; see ``Service.check_holds``."""
-    first_warning: Callable[[Service], Awaitable[Sequence[str]]] | None = None
+    first_warning: "Callable[[Service], Awaitable[Sequence[str]]] | None" = None
     """Returns the phrases that a person must read before their first message after a return."""
     health_checks: Sequence[Check] = ()
     """Checks whose findings ``health`` reports too. They run whatever ``is_used`` says, and before
@@ -143,12 +143,12 @@ class Feature(NamedTuple):
         return Feature(self.name, self.title, {}, {}, private_views=self.private_views)
 
 
-def used_features(service: Service) -> Iterator[Feature]:
+def used_features(service: "Service") -> Iterator[Feature]:
     """Yield the features that are in use. The others have nothing to report or to do."""
     return (each for each in service.features if each.is_used is None or each.is_used(service))
 
 
-async def read_first_warning(service: Service) -> list[str]:
+async def read_first_warning(service: "Service") -> list[str]:
     """Return the phrases of the warning before a first message; there may be none."""
     phrases: list[str] = []
     for feature in used_features(service):

@@ -57,13 +57,13 @@ class HostedSite(NamedTuple):
 class BackupSaver(Protocol):
     """Writes a feature's part into the folder of the automatic backups. Everything blocks."""
 
-    def own_backup(self) -> BackupKind:
+    def own_backup(self) -> "BackupKind":
         """Return the kind of the owner's backup, which is made first and may share files."""
 
-    def run(self, now_ms: float) -> Iterator[Progress]:
+    def run(self, now_ms: float) -> "Iterator[Progress]":
         """Save everything. Raises ApiError if something was not saved."""
 
-    def run_additions(self, now_ms: float) -> Iterator[Progress]:
+    def run_additions(self, now_ms: float) -> "Iterator[Progress]":
         """Save what has no backup at all yet, such as a new member. Raises ApiError."""
 
     def save_keys(self) -> None:

@@ -333,7 +333,7 @@ def draw_identity() -> Identity:
 
 
 def open_identity(
-    home: Home, store: Store, draw: Callable[[], Identity] = draw_identity
+    home: Home, store: "Store", draw: Callable[[], Identity] = draw_identity
 ) -> tuple[Identity, bool]:
     """Load or create the identity and bind the log to it; also return whether it is new.
 

@@ -44,7 +44,9 @@ SCAN_BYTES = 1 << 16
 class PublicNetwork:
     """Whether one person uses the public network. Reading is allowed from any thread."""
 
-    def __init__(self, context: Context, facts: Facts, circles: Circles, groups: Groups) -> None:
+    def __init__(
+        self, context: Context, facts: "Facts", circles: "Circles", groups: "Groups"
+    ) -> None:
         self._context = context
         self._facts = facts
         self._circles = circles

@@ -37,7 +37,7 @@ DUTY_REFUSED = N_("Lichen publishes nothing by itself until you confirm: lichen 
 class Gate:
     """Signs for one peer, or says why not."""
 
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: "Context") -> None:
         self.is_handing_over = False
         """The directory is about to get another identity, so this one must publish no more."""
         self._context = context

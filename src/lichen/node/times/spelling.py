@@ -58,7 +58,7 @@ def _numbers(kind: str) -> dict[str, int]:
     }
 
 
-def _locales() -> list[Locale]:
+def _locales() -> "list[Locale]":
     from babel import Locale  # noqa: PLC0415 (slow to import)
 
     return [Locale.parse(language) for language in LANGUAGES if language != PSEUDO]

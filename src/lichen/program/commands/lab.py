@@ -218,8 +218,8 @@ def _sweep_command(experiment: Experiment) -> LichenCommand:
 
 def _sweep(
     out: Output,
-    tasks: Sequence[Task],
-    results: Results,
+    tasks: "Sequence[Task]",
+    results: "Results",
     folder: Path,
     jobs: int,
     *,
@@ -476,7 +476,7 @@ def replay_command(session: Session, path: Path | None, shrinks: bool, seeds: st
     return _judge_checks(session.out, tally, tally.idle(CHECKS), len(plans))
 
 
-def _plans(path: Path | None, seeds: str | None) -> list[Plan]:
+def _plans(path: Path | None, seeds: str | None) -> "list[Plan]":
     """Return the plans that a file or the seeds select. Raises ApiError."""
     from lichen.lab.faults.plan import draw_plan, read_plan  # noqa: PLC0415 (not for --help)
 
@@ -500,7 +500,7 @@ def _plans(path: Path | None, seeds: str | None) -> list[Plan]:
         ) from error
 
 
-def _show_outcome(out: Output, plan: Plan, outcome: Outcome, *, is_long: bool) -> None:
+def _show_outcome(out: Output, plan: "Plan", outcome: "Outcome", *, is_long: bool) -> None:
     if out.is_json:
         out.line_of_json({"plan": _plain(plan), **_plain(outcome)})
         return
@@ -528,7 +528,7 @@ def _show_outcome(out: Output, plan: Plan, outcome: Outcome, *, is_long: bool) -
     )
 
 
-def _show_faults(out: Output, plan: Plan) -> None:
+def _show_faults(out: Output, plan: "Plan") -> None:
     """Print the faults under the names that a plan has for them, each with what it does."""
     from lichen.lab.faults import injector  # noqa: PLC0415 (slow)
 
@@ -553,7 +553,7 @@ def _plain(value: msgspec.Struct) -> dict[str, JsonValue]:
     return made
 
 
-def _show_small(out: Output, plan: Plan) -> None:
+def _show_small(out: Output, plan: "Plan") -> None:
     if out.is_json:
         out.line_of_json({"smaller": _plain(plan)})
         return
@@ -561,7 +561,7 @@ def _show_small(out: Output, plan: Plan) -> None:
     out.text(msgspec.json.format(msgspec.json.encode(plan), indent=1).decode())
 
 
-def _judge_checks(out: Output, tally: Tally, idle: list[str], count: int) -> int:
+def _judge_checks(out: Output, tally: "Tally", idle: list[str], count: int) -> int:
     """Report what was checked. A check that had no case in several runs proves nothing."""
     if out.is_json:
         out.line_of_json({"looks": dict(sorted(tally.counts.items())), "idle": [*idle]})

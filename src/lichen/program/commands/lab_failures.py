@@ -79,7 +79,7 @@ def failures_command(
     return Exit.DONE if all(row.passes for row in rows) else Exit.FAILED
 
 
-def _compute(out: Output, groups: Sequence[Sequence[Task]], jobs: int) -> Iterator[Row]:
+def _compute(out: Output, groups: "Sequence[Sequence[Task]]", jobs: int) -> "Iterator[Row]":
     """Yield a row for each group of tasks, in order, as soon as it is complete."""
     from lichen.lab.failures.board import make_row, perform  # noqa: PLC0415 (slow)
     from lichen.research.parallel import perform_here  # noqa: PLC0415
@@ -98,7 +98,7 @@ def _compute(out: Output, groups: Sequence[Sequence[Task]], jobs: int) -> Iterat
                 yield make_row(group, [done[task] for task in group])
 
 
-def _show(out: Output, row: Row) -> None:
+def _show(out: Output, row: "Row") -> None:
     from lichen.lab.failures.board import parts_in_words  # noqa: PLC0415 (slow)
 
     if out.is_json:
@@ -119,7 +119,7 @@ def _show(out: Output, row: Row) -> None:
     out.flush()
 
 
-def _verdict(figure: BoardFigure) -> str:
+def _verdict(figure: "BoardFigure") -> str:
     if not figure.is_applicable:
         return _("not applicable")
     if figure.passes and figure.known_miss:
@@ -127,7 +127,7 @@ def _verdict(figure: BoardFigure) -> str:
     return {True: _("pass"), False: _("FAIL"), None: "-"}[figure.passes]
 
 
-def _notes(figures: Sequence[BoardFigure]) -> Iterator[str]:
+def _notes(figures: "Sequence[BoardFigure]") -> Iterator[str]:
     for figure in figures:
         words = _("note: {words}")
         if not figure.is_applicable:
@@ -140,7 +140,7 @@ def _notes(figures: Sequence[BoardFigure]) -> Iterator[str]:
             yield words.format(figure=figure.description)
 
 
-def _save(folder: Path, rows: Sequence[Row]) -> None:
+def _save(folder: Path, rows: "Sequence[Row]") -> None:
     """Write the board so far, and the picture of its last row. Raises ApiError."""
     from lichen.lab.failures.board import parts_in_words  # noqa: PLC0415 (slow)
     from lichen.research.report.plots import draw_row  # noqa: PLC0415 (slow)

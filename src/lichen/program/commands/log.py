@@ -105,7 +105,7 @@ async def log_command(
 
 async def _follow(
     out: Output,
-    client: Client,
+    client: "Client",
     names: Names,
     selection: LogStream,
     limit: int,
@@ -133,7 +133,7 @@ async def _follow(
 
 
 async def _newest(
-    client: Client, selection: LogStream, limit: int, since: Since
+    client: "Client", selection: LogStream, limit: int, since: Since
 ) -> list[JsonValue]:
     """Return the newest messages, oldest first."""
     request = replace(selection, reverse=True, limit=limit)
@@ -149,7 +149,9 @@ async def _newest(
     return found[::-1]
 
 
-async def _listen(client: Client, selection: LogStream, arrivals: asyncio.Queue[JsonValue]) -> None:
+async def _listen(
+    client: "Client", selection: LogStream, arrivals: asyncio.Queue[JsonValue]
+) -> None:
     request = replace(selection, live=True, old=False)
     async for item in request.stream(client):
         if member(item, "key") is not None:

@@ -81,7 +81,7 @@ def current_kind() -> str:
     return str(parent.command.name)
 
 
-def home_of(session: Session) -> Home:
+def home_of(session: Session) -> "Home":
     """Return the folder of the server."""
     from lichen.rooms.database import default_home  # noqa: PLC0415 (slow, and not for --help)
 
@@ -89,7 +89,7 @@ def home_of(session: Session) -> Home:
 
 
 @contextmanager
-def open_server_database(session: Session, *, seeks_id: bool = False) -> Iterator[ServerDatabase]:
+def open_server_database(session: Session, *, seeks_id: bool = False) -> "Iterator[ServerDatabase]":
     """Open the server's database, whether or not the server is running. Say if a pub waits.
 
     ``seeks_id`` is for a command that needs a member or a ban, which may only be in the feed yet.
@@ -209,7 +209,7 @@ def start_command(
 
     is_new = not home_of(session).has_secret
 
-    def on_ready(db: ServerDatabase, listening: str, wait_notice: str) -> None:
+    def on_ready(db: "ServerDatabase", listening: str, wait_notice: str) -> None:
         nonlocal is_new  # a pub is ready again after a repair
         _introduce(session, db, listening, is_new=is_new)
         _describe_lending(session, db, is_lending=options["lend_names"])
@@ -280,7 +280,7 @@ def _given(**values: object) -> dict[str, object]:
     return {name: value for name, value in values.items() if value is not None}
 
 
-def _introduce(session: Session, db: ServerDatabase, listening: str, *, is_new: bool) -> None:
+def _introduce(session: Session, db: "ServerDatabase", listening: str, *, is_new: bool) -> None:
     out = session.out
     site = db.settings.site
     if is_new and not out.is_json:  # with --json, standard error is the log
@@ -297,7 +297,7 @@ def _introduce(session: Session, db: ServerDatabase, listening: str, *, is_new: 
     out.info(_("Open the admin page: {command}").format(command=f"{start} admin"))
 
 
-def _warn_if_private(session: Session, site: Site) -> None:
+def _warn_if_private(session: Session, site: "Site") -> None:
     if site.kind == "room" and not is_public(site.host, set(), allows_loopback=True):
         words = _(
             "Lichen refuses this room's invites, because {host} is not a public address. Within "
@@ -306,7 +306,7 @@ def _warn_if_private(session: Session, site: Site) -> None:
         session.out.warning(words.format(host=site.host))
 
 
-def _describe_lending(session: Session, db: ServerDatabase, *, is_lending: bool) -> None:
+def _describe_lending(session: Session, db: "ServerDatabase", *, is_lending: bool) -> None:
     if is_lending:
         words = _("Members can borrow names. In DNS, {names} must lead to this server.")
         session.out.info(words.format(names=db.settings.site.loan("*").host))
@@ -314,7 +314,7 @@ def _describe_lending(session: Session, db: ServerDatabase, *, is_lending: bool)
         session.out.info(_("The names that this room has lent do not work without --lend-names."))
 
 
-def _describe(session: Session, db: ServerDatabase, **more: str | bool) -> None:
+def _describe(session: Session, db: "ServerDatabase", **more: str | bool) -> None:
     site = db.settings.site
     directory = home_of(session).directory
     facts: dict[str, Any] = {

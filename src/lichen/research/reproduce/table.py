@@ -126,7 +126,7 @@ class Effort(msgspec.Struct, frozen=True):
         """Return how many repeats to make."""
         return max(least, round(stated * self.share))
 
-    def rng(self, *names: str | int) -> ArrayRng:
+    def rng(self, *names: str | int) -> "ArrayRng":
         """Return the random stream for one purpose."""
         from lichen.research.rng import ArrayRng  # noqa: PLC0415 (tables are listed without numpy)
 

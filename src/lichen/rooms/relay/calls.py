@@ -32,7 +32,7 @@ class Method(NamedTuple):
 
     type: str
     """As the manifest names it."""
-    serve: Callable[[Room, Visitor, CallReceived], object]
+    serve: "Callable[[Room, Visitor, CallReceived], object]"
     is_costly: bool = False
 
     @property
@@ -63,7 +63,7 @@ def _manifest(*_call: object) -> object:
     return manifest
 
 
-def _metadata(room: Room, visitor: Visitor, _event: CallReceived) -> object:
+def _metadata(room: "Room", visitor: Visitor, _event: CallReceived) -> object:
     room.review(visitor.id)
     policy = room.db.settings.policy
     features = ["tunnel", "room2", "httpAuth", "httpInvite"]
@@ -78,26 +78,26 @@ def _metadata(room: Room, visitor: Visitor, _event: CallReceived) -> object:
     return {"name": room.db.settings.name, "membership": visitor.is_member, "features": features}
 
 
-def _is_room(room: Room, *_call: object) -> object:
+def _is_room(room: "Room", *_call: object) -> object:
     return {"name": room.db.settings.name, "description": room.db.settings.policy.description}
 
 
-def _use_open_code(room: Room, *_call: object) -> bool:
+def _use_open_code(room: "Room", *_call: object) -> bool:
     if room.db.settings.policy.mode is not Mode.OPEN:
         raise ApiError("refused", N_("this room is not open: ask a member for an invite"))
     return True
 
 
-def _announce(room: Room, visitor: Visitor, event: CallReceived) -> bool:
+def _announce(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
     room.attendants.announce(visitor, is_here=event.name[-1] == "announce")
     return True
 
 
-def _subscribe(room: Room, visitor: Visitor, event: CallReceived) -> None:
+def _subscribe(room: "Room", visitor: Visitor, event: CallReceived) -> None:
     room.attendants.subscribe(visitor, event)
 
 
-def _connect(room: Room, visitor: Visitor, event: CallReceived) -> None:
+def _connect(room: "Room", visitor: Visitor, event: CallReceived) -> None:
     feed = first_option(event.args).get("target")
     if not is_feed_id(feed):
         raise ApiError("usage", N_("the target is not a feed id"))
@@ -125,36 +125,36 @@ def _has_too_many(origin: Visitor, target: Visitor, tunnels_max: int) -> bool:
     return strangers >= limits.STRANGER_TUNNELS_MAX
 
 
-def _ping(_room: Room, visitor: Visitor, event: CallReceived) -> None:
+def _ping(_room: "Room", visitor: Visitor, event: CallReceived) -> None:
     if visitor.ball is not None:
         visitor.perform(EndCall(visitor.ball.call))
     visitor.ball = PingCall(event.call, first_option(event.args).get("timeout"))
     visitor.serves_at = None
 
 
-async def _register_alias(room: Room, visitor: Visitor, event: CallReceived) -> str:
+async def _register_alias(room: "Room", visitor: Visitor, event: CallReceived) -> str:
     name, signature = _texts(event, 2)
     await room.db.write(room.db.aliases.register, name, visitor.id, signature)
     return f"{room.site.url}/{name}"
 
 
-async def _revoke_alias(room: Room, visitor: Visitor, event: CallReceived) -> bool:
+async def _revoke_alias(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
     await room.db.write(room.db.aliases.revoke, _texts(event, 1)[0], visitor.id)
     return True
 
 
-def _list_aliases(room: Room, visitor: Visitor, event: CallReceived) -> list[str]:
+def _list_aliases(room: "Room", visitor: Visitor, event: CallReceived) -> list[str]:
     (feed,) = _texts(event, 1)
     if not visitor.is_member or not is_feed_id(feed):
         return []
     return [each.name for each in room.db.aliases.all(feed) if room.db.aliases.find(each.name)]
 
 
-async def _create_invite(room: Room, visitor: Visitor, _event: CallReceived) -> str:
+async def _create_invite(room: "Room", visitor: Visitor, _event: CallReceived) -> str:
     return room.site.invite_link(await room.db.write(room.db.invites.create, visitor.id))
 
 
-async def _store_link(room: Room, visitor: Visitor, event: CallReceived) -> str:
+async def _store_link(room: "Room", visitor: Visitor, event: CallReceived) -> str:
     try:
         key, box, days = msgspec.json.decode(event.args, type=tuple[str, str, int])
     except msgspec.MsgspecError, ValueError:
@@ -165,7 +165,7 @@ async def _store_link(room: Room, visitor: Visitor, event: CallReceived) -> str:
     return room.site.url
 
 
-def _open_helpers(_room: Room, visitor: Visitor, event: CallReceived) -> bool:
+def _open_helpers(_room: "Room", visitor: Visitor, event: CallReceived) -> bool:
     if len(event.args) > limits.HELPER_PROOFS_BYTES_MAX:
         return False
     given = first_option(event.args).items()
@@ -175,11 +175,11 @@ def _open_helpers(_room: Room, visitor: Visitor, event: CallReceived) -> bool:
     return True
 
 
-async def _borrow_name(room: Room, visitor: Visitor, event: CallReceived) -> object:
+async def _borrow_name(room: "Room", visitor: Visitor, event: CallReceived) -> object:
     return msgspec.to_builtins(await room.forwarder.lend(_texts(event, 1)[0], visitor.id))
 
 
-def _serve_name(room: Room, visitor: Visitor, event: CallReceived) -> None:
+def _serve_name(room: "Room", visitor: Visitor, event: CallReceived) -> None:
     try:
         (loan,) = msgspec.json.decode(event.args, type=tuple[lent_names.Loan])
     except (msgspec.MsgspecError, ValueError, RecursionError) as error:
@@ -187,11 +187,11 @@ def _serve_name(room: Room, visitor: Visitor, event: CallReceived) -> None:
     room.forwarder.serve(loan, visitor, event.call)
 
 
-def _send_solution(room: Room, visitor: Visitor, event: CallReceived) -> bool:
+def _send_solution(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
     return visitor.is_member and room.challenges.solve(visitor.id, *_texts(event, 3))
 
 
-async def _sign_out(room: Room, visitor: Visitor, _event: CallReceived) -> bool:
+async def _sign_out(room: "Room", visitor: Visitor, _event: CallReceived) -> bool:
     room.challenges.withdraw(visitor.id)
     await room.db.write(room.db.sessions.end_all, visitor.id)
     return True

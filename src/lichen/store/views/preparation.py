@@ -48,7 +48,7 @@ class _Asked(msgspec.Struct, frozen=True):
 
 
 def prepare(
-    worker: WorkerProcess, log: Log, interval: Interval, views: Sequence[View]
+    worker: "WorkerProcess", log: Log, interval: Interval, views: Sequence[View]
 ) -> Future[Prepared] | None:
     """Have the worker prepare an interval for some views; None if it cannot do that now."""
     import pickle  # noqa: PLC0415 (most runs have no backlog)

@@ -90,7 +90,7 @@ async def activity_command(
 
 
 async def _show_page(
-    out: Output, client: Client, request: api.ListActivity, since: Since, *, is_marking: bool
+    out: Output, client: "Client", request: api.ListActivity, since: Since, *, is_marking: bool
 ) -> None:
     page = await _read_since(client, request, since)
     await show_items(out, Names(client), page.items, request.limit)
@@ -116,7 +116,9 @@ async def show_items(out: Output, names: Names, items: list[api.Item], limit: in
         out.info(_("For older items add: --before {n}").format(n=items[-1].received_no))
 
 
-async def _read_since(client: Client, request: api.ListActivity, since: Since) -> api.ActivityPage:
+async def _read_since(
+    client: "Client", request: api.ListActivity, since: Since
+) -> api.ActivityPage:
     """Return a page of recent items. An old item does not end it: it may have arrived late."""
     if since.ms is None:
         return await request.call(client)
@@ -132,7 +134,7 @@ async def _read_since(client: Client, request: api.ListActivity, since: Since) -
     return replace(first, items=[each for each in items if each.received_no >= last_no])
 
 
-async def _show_threads(out: Output, client: Client) -> None:
+async def _show_threads(out: Output, client: "Client") -> None:
     threads = await api.ListThreads().call(client)
     for each in threads:
         out.value(each, _with_text(_thread_line(each), each.text))

@@ -598,7 +598,7 @@ def _warn_of_history(out: Output, *, is_sure: bool) -> None:
 
 
 async def _warn_of_reports(
-    out: Output, client: Client, circle: str, people: Sequence[str], *, is_sure: bool
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
     """Ask before ending the seat of a delegate whose totals count in an open poll."""
     one = await api.GetCircle(circle).call(client)
@@ -607,7 +607,7 @@ async def _warn_of_reports(
 
 
 async def _warn_of_slots(
-    out: Output, client: Client, circle: str, people: Sequence[str], *, is_sure: bool
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
     """Ask before ending the membership of somebody who has a shift or a slot."""
     one = await api.GetCircle(circle).call(client)
@@ -616,7 +616,7 @@ async def _warn_of_slots(
 
 
 async def _warn_of_answers(
-    out: Output, client: Client, circle: str, people: Sequence[str], *, is_sure: bool
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
     """Ask before a removal drops an answer that was given in time. A script is only warned."""
     one = await api.GetCircle(circle).call(client)
@@ -626,7 +626,7 @@ async def _warn_of_answers(
 
 
 async def _warn_of_moves(
-    out: Output, client: Client, circle: str, people: Sequence[str], *, is_sure: bool
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
     """Ask before moving a seat if that removes a delegate. No ``people`` means all applicants."""
     notes = (await api.GetCircle(circle).call(client)).notes
@@ -639,7 +639,7 @@ async def _warn_of_moves(
 
 
 async def _confirm_for_good(
-    out: Output, client: Client, circle: str, people: Sequence[str], *, is_sure: bool
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
     """Say what a removal for good does, and ask. Raises ApiError first if it is impossible."""
     one = await api.GetCircle(circle).call(client)
@@ -657,7 +657,7 @@ async def _confirm_for_good(
 
 
 async def _warn_of_hosts(
-    out: Output, client: Client, circle: str, people: Sequence[str], *, is_sure: bool
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
     """Ask before removing the host of members who stay."""
     hosted = (await api.GetCircle(circle).call(client)).hosted
@@ -665,7 +665,9 @@ async def _warn_of_hosts(
         await _warn(out, client, api.Note("host-reads", sorted(hosts)), is_sure=is_sure)
 
 
-async def _warn_of_undoing(out: Output, client: Client, circle: str, people: Sequence[str]) -> None:
+async def _warn_of_undoing(
+    out: Output, client: "Client", circle: str, people: Sequence[str]
+) -> None:
     """Warn of removing a deputy who has continued the circle."""
     notes = (await api.GetCircle(circle).call(client)).notes
     founders = [feed for each in notes if each.code == "undo" for feed in each.people]
@@ -675,7 +677,7 @@ async def _warn_of_undoing(out: Output, client: Client, circle: str, people: Seq
             out.alert(say.note(each))
 
 
-async def _warn_of_unsettled(out: Output, client: Client, circle: str, *, is_sure: bool) -> None:
+async def _warn_of_unsettled(out: Output, client: "Client", circle: str, *, is_sure: bool) -> None:
     """Ask before a member leaves a private circle with an open matter, such as a debt."""
     one = await api.GetCircle(circle).call(client)
     matters: list[_Unsettled] = []
@@ -690,7 +692,7 @@ async def _warn_of_unsettled(out: Output, client: Client, circle: str, *, is_sur
 
 
 async def _warn_of_what_stays(
-    out: Output, client: Client, circle: str, own: str, *, is_sure: bool
+    out: Output, client: "Client", circle: str, own: str, *, is_sure: bool
 ) -> None:
     """Ask before leaving as the deputy, with a promise, or with what an earlier key has left."""
     try:
@@ -735,21 +737,21 @@ def _titles(matters: Sequence[api.Matter]) -> str:
     return "; ".join(f"{safe_line(e.title, 60)} ({short_id(e.message)})" for e in matters)
 
 
-async def _warn_leaving_host(out: Output, client: Client, circle: str, *, is_sure: bool) -> None:
+async def _warn_leaving_host(out: Output, client: "Client", circle: str, *, is_sure: bool) -> None:
     """Ask before a host leaves the circle of their members or their poster."""
     if (await api.GetCircle(circle).call(client)).is_host:
         out.alert(" ".join(map(WORDS.translate, leaving_warnings(is_final=False))))
         confirm(out, _("Go ahead?"), is_sure=is_sure)
 
 
-async def _warn(out: Output, client: Client, note: api.Note, *, is_sure: bool) -> None:
+async def _warn(out: Output, client: "Client", note: api.Note, *, is_sure: bool) -> None:
     say = await wording_for(client, note.people)
     out.alert(say.note(note))
     confirm(out, _("Go ahead?"), is_sure=is_sure)
 
 
 async def _publish(
-    session: Session, client: Client, request: api.Create | api.CircleRequest
+    session: Session, client: "Client", request: api.Create | api.CircleRequest
 ) -> api.Done:
     """Send a request, and print the new entries of the minutes and the owner's role."""
     done = await request.call(client)
@@ -850,7 +852,7 @@ def _label(say: Wording, name: str, key: str | None) -> str:
     return f"{safe_line(say.circle(name))} ({short_id(key or '')})"
 
 
-async def _file_wording(client: Client, rows: object, circle: str | None) -> Wording:
+async def _file_wording(client: "Client", rows: object, circle: str | None) -> Wording:
     """Return a wording without the owner's private names, for a file that is passed on."""
     names = {}
     for feed in {*feeds_of(rows)}:

@@ -63,17 +63,17 @@ def now_ms() -> float:
     return time.time() * 1000
 
 
-async def resolve_people(client: Client, typed: Iterable[str], kind: str = PERSON) -> list[str]:
+async def resolve_people(client: "Client", typed: Iterable[str], kind: str = PERSON) -> list[str]:
     """Return the feeds for some names or ids. Raises ApiError."""
     return [await resolve_id(client, each, kind) for each in typed]
 
 
-async def resolve_group_id(client: Client, typed: str | None) -> str | None:
+async def resolve_group_id(client: "Client", typed: str | None) -> str | None:
     """Return the id of the group with a name or id, if one is given. Raises ApiError."""
     return None if typed is None else (await resolve_group(client, typed)).id
 
 
-async def wording_for(client: Client, shown: object, circle: str | None = None) -> Wording:
+async def wording_for(client: "Client", shown: object, circle: str | None = None) -> Wording:
     """Return a wording that knows the name of everybody in some results, as a circle has it.
 
     A circle or a poll needs no ``circle``.
@@ -87,7 +87,7 @@ async def wording_for(client: Client, shown: object, circle: str | None = None) 
 
 async def warn_of_side_effects(
     out: Output,
-    client: Client,
+    client: "Client",
     one: api.CircleDetails,
     removed: Sequence[str],
     admitted: str | None = None,

@@ -557,7 +557,7 @@ async def give_up_command(session: Session, key: str, choices: Sequence[str], gu
         await _publish(session, client, api.GiveUp(seen, _chosen(poll, choices), guest))
 
 
-async def _get(client: Client, typed: str) -> api.PollDetails:
+async def _get(client: "Client", typed: str) -> api.PollDetails:
     return await api.GetPoll(await resolve_id(client, typed, MESSAGE)).call(client)
 
 
@@ -578,7 +578,7 @@ def _warn_of_public(out: Output, *, asks: bool) -> None:
 
 
 async def _ask(
-    session: Session, client: Client, request: api.Ask | api.ChangePoll | api.PollRequest
+    session: Session, client: "Client", request: api.Ask | api.ChangePoll | api.PollRequest
 ) -> None:
     """Open a poll, and print its readers, deadline and options as the peer has parsed them."""
     done = await request.call(client)
@@ -606,7 +606,7 @@ def _kept_shifts(say: Wording, poll: api.PollDetails, done: api.Done) -> list[st
 
 
 async def _publish_answer(
-    session: Session, client: Client, poll: api.PollDetails, request: api.AnswerPoll
+    session: Session, client: "Client", poll: api.PollDetails, request: api.AnswerPoll
 ) -> None:
     """Send an answer. If its amount would complete a pledge, ask back, and take a correction."""
     out = session.out
@@ -625,7 +625,7 @@ async def _publish_answer(
             raise ApiError("refused", _("Nothing was published."))
 
 
-async def _publish(session: Session, client: Client, request: api.PollRequest) -> None:
+async def _publish(session: Session, client: "Client", request: api.PollRequest) -> None:
     """Send a request about a poll, and print the new answer and the state."""
     done = await request.call(client)
     poll = await api.GetPoll(done.id).call(client)

@@ -62,7 +62,7 @@ def check_options(people: int, *, old: str | None, for_good: bool, **_others: bo
 
 async def admit_in_place(
     out: Output,
-    client: Client,
+    client: "Client",
     circle: str,
     person: str,
     *,
@@ -78,7 +78,7 @@ async def admit_in_place(
     return done
 
 
-async def _changes(client: Client, done: api.Done, *, for_good: bool) -> list[str]:
+async def _changes(client: "Client", done: api.Done, *, for_good: bool) -> list[str]:
     """Return the new entries of the minutes as sentences, and how far a removal has come."""
     minutes = api.Minutes(done.id).stream(client)
     rows = [row async for row in minutes if row.message in done.messages]
@@ -88,7 +88,7 @@ async def _changes(client: Client, done: api.Done, *, for_good: bool) -> list[st
 
 
 async def prepare_link(
-    out: Output, client: Client, circle: str, *, old: str, for_good: bool, anyway: bool, yes: bool
+    out: Output, client: "Client", circle: str, *, old: str, for_good: bool, anyway: bool, yes: bool
 ) -> str:
     """Return the id of the member whom a link replaces. A stolen key is removed at once."""
     plan, for_good = await _confirm(out, client, circle, old, None, for_good=for_good, yes=yes)
@@ -101,7 +101,7 @@ async def prepare_link(
 
 async def _confirm(
     out: Output,
-    client: Client,
+    client: "Client",
     circle: str,
     old: str,
     new: str | None,

@@ -74,7 +74,7 @@ def split_repo(words: Sequence[str]) -> tuple[str, str]:
     return resolve_repo("".join(repo)), name
 
 
-async def resolve_feeds(client: Client, texts: Iterable[str], kind: str = FEED) -> list[FeedId]:
+async def resolve_feeds(client: "Client", texts: Iterable[str], kind: str = FEED) -> list[FeedId]:
     """Resolve names, ids or id prefixes of people. Raises ApiError."""
     return [FeedId(await resolve_id(client, each, kind)) for each in texts]
 

@@ -100,7 +100,7 @@ def _where() -> str:
 
 
 @asynccontextmanager
-async def _connect() -> AsyncIterator[Client]:
+async def _connect() -> "AsyncIterator[Client]":
     home = find_home(_chosen_home())
     log.to_stderr("warning")
     async with running_peer(home) as running:
@@ -120,7 +120,7 @@ async def _connect() -> AsyncIterator[Client]:
         yield client
 
 
-async def _open(client: Client, url: str, is_quiet: bool, **members: Any) -> dict[str, Any]:
+async def _open(client: "Client", url: str, is_quiet: bool, **members: Any) -> dict[str, Any]:
     """Print progress and warnings, and return the members of all steps of ``git.open``."""
     wait = os.environ.get("LICHEN_GIT_WAIT", "")
     opened: dict[str, Any] = {}
@@ -183,7 +183,7 @@ async def _push(url: str, is_quiet: bool) -> None:
 
 
 async def _publish(
-    client: Client, request: dict[str, Any], is_quiet: bool, unmerged: list[object]
+    client: "Client", request: dict[str, Any], is_quiet: bool, unmerged: list[object]
 ) -> list[str]:
     """Have the peer publish a push, and return the report for git.
 

@@ -170,7 +170,7 @@ async def write_anyway_command(session: Session, group: str) -> None:
     session.out.value([*ahead], done if ahead else _("Nothing to change; nothing was published."))
 
 
-async def _find_invited(client: Client, text: str) -> str:
+async def _find_invited(client: "Client", text: str) -> str:
     """Return the id of the group whose invitation has this name or id prefix. Raises ApiError."""
     invitations = await api.ListInvitations(declined=True).call(client)
     named = [(each, each.text.partition("\n")[0]) for each in invitations]
@@ -181,11 +181,11 @@ async def _find_invited(client: Client, text: str) -> str:
     return match_group(named, text, hint).id
 
 
-async def _feeds(client: Client, people: Iterable[str]) -> list[FeedId]:
+async def _feeds(client: "Client", people: Iterable[str]) -> list[FeedId]:
     return [FeedId(await cli.resolve_id(client, who, cli.PERSON)) for who in people]
 
 
-async def _print_members(session: Session, client: Client, group: GroupSummary) -> None:
+async def _print_members(session: Session, client: "Client", group: GroupSummary) -> None:
     names = Names(client, group.id)
     await names.learn(group.members)
     session.out.info(group_label(group, names))
@@ -297,7 +297,7 @@ async def show_command(
 
 
 async def _show_members(
-    session: Session, client: Client, group: GroupSummary, names: Names
+    session: Session, client: "Client", group: GroupSummary, names: Names
 ) -> None:
     members = await api.ListMembers(group.id).call(client)
     await names.learn(feed for e in members for feed in (e.id, e.invited_by, e.host) if feed)
@@ -323,7 +323,7 @@ def _member_label(member: api.GroupMember, names: Names) -> str:
 
 
 async def _show_threads(
-    session: Session, client: Client, request: api.ListThreads, names: Names, since: Since
+    session: Session, client: "Client", request: api.ListThreads, names: Names, since: Since
 ) -> bool:
     """Print threads with their first and newest messages; return whether there were none."""
     is_empty = True

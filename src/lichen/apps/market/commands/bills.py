@@ -107,7 +107,7 @@ async def _replacements(split: Split, names: Names) -> list[Phrase]:
     return [wording.describe_replaced(names.name(feed)) for feed in split.replaced]
 
 
-async def _resolve_member(client: Client, typed: str, request: SplitBill) -> FeedId:
+async def _resolve_member(client: "Client", typed: str, request: SplitBill) -> FeedId:
     """Return the person whom a text means. Of several, that is the only one who can share the bill.
 
     Raises ApiError, also if several of them can.
@@ -122,7 +122,7 @@ async def _resolve_member(client: Client, typed: str, request: SplitBill) -> Fee
         return members[0]
 
 
-async def _people_of(client: Client, request: SplitBill) -> Sequence[str]:
+async def _people_of(client: "Client", request: SplitBill) -> Sequence[str]:
     """Return the people of the account or circle that a request names; none if it names neither."""
     if request.account:
         return (await GetStatement(request.account, limit=1).call(client)).account.people

@@ -176,7 +176,7 @@ def _ask_who(out: Output, column: str, report: api.ImportReport, members: Member
 
 
 async def _ask_which_to_enter(
-    out: Output, client: Client, duplicates: Sequence[api.ImportRow], members: Members
+    out: Output, client: "Client", duplicates: Sequence[api.ImportRow], members: Members
 ) -> list[int]:
     """Ask about each row that looks like another bill, and return the lines to enter."""
     answers: dict[int, bool] = {}

@@ -79,6 +79,6 @@ class Members:
         return values
 
 
-async def members_of(client: Client, circle: str, *, prefer_bills: bool = False) -> Members:
+async def members_of(client: "Client", circle: str, *, prefer_bills: bool = False) -> Members:
     """Return the members of a circle or, if none is named, of the owner's only private one."""
     return Members(await api.ListPeople(circle, prefer_bills).call(client))

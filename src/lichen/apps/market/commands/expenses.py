@@ -381,7 +381,7 @@ def _is_currency_of(amount: str, word: str) -> bool:
     return not word.istitle() and word.upper() in currencies_called(word)
 
 
-async def _open_bill(client: Client, key: str) -> tuple[api.BillDetails, Members]:
+async def _open_bill(client: "Client", key: str) -> tuple[api.BillDetails, Members]:
     bill = await api.GetBill(clean_pasted(key)).call(client)
     return bill, await members_of(client, bill.circle)
 
@@ -398,7 +398,7 @@ def _read_amounts(members: Members, pairs: Sequence[str]) -> dict[FeedId, str]:
 
 
 async def _enter(
-    out: Output, client: Client, request: api.CreateBill | api.PayBack, members: Members
+    out: Output, client: "Client", request: api.CreateBill | api.PayBack, members: Members
 ) -> api.BillDetails | None:
     """Send a request, or return None if the owner declines a question.
 

@@ -157,7 +157,7 @@ async def blocklist_command(session: Session, who: str, subscribe: bool | None) 
         session.out.info(_("No public blocks by them are known here."))
 
 
-async def _show_hidden(session: Session, client: Client, feed: str | None) -> None:
+async def _show_hidden(session: Session, client: "Client", feed: str | None) -> None:
     people = [each async for each in api.ListHidden(feed).stream(client)]
     names = Names(client)
     await names.learn(who for each in people for who in (each.feed, *each.reasons))

@@ -79,7 +79,7 @@ async def private_command(
     return Exit.DONE if found else Exit.NOT_FOUND
 
 
-async def _show_all(session: Session, client: Client, limit: int, since: Since) -> bool:
+async def _show_all(session: Session, client: "Client", limit: int, since: Since) -> bool:
     most = limit if since.ms is None else max(limit, LIMIT_MAX)  # old unread ones come first
     listed = await api.ListConversations(most).call(client)
     listed = [each for each in listed if since.includes(_written_ms(each.last))][:limit]
@@ -95,7 +95,7 @@ async def _show_all(session: Session, client: Client, limit: int, since: Since) 
 
 
 async def _show_one(
-    session: Session, client: Client, request: api.ReadConversation, since: Since
+    session: Session, client: "Client", request: api.ReadConversation, since: Since
 ) -> bool:
     out = session.out
     names = None

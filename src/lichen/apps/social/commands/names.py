@@ -122,7 +122,7 @@ def _users(name: api.UsedName, names: Names) -> str:
     return _("used by {people}").format(people=", ".join(users))
 
 
-async def _subject(client: Client, text: str) -> str:
+async def _subject(client: "Client", text: str) -> str:
     """Return the id that a text means, preferring people to things. Raises ApiError."""
     typed = clean_pasted(text)
     if is_blob_id(typed):

@@ -68,14 +68,14 @@ async def _show(session: Session, since: Since, what: str, hidden: bool) -> list
     return []
 
 
-async def _show_person(session: Session, client: Client, feed: str) -> None:
+async def _show_person(session: Session, client: "Client", feed: str) -> None:
     out, name = session.out, await GetName(feed).call(client)
     text = f"{out.style(cli.safe_line(name), 'bold')}\n{feed}" if name else feed
     out.value({"id": feed, "name": name}, text)
     point_to(session, "log", "--author", feed)
 
 
-async def _show_private(session: Session, client: Client, found: Location) -> None:
+async def _show_private(session: Session, client: "Client", found: Location) -> None:
     text = f"{_('private')}  {cli.safe_line(found.type, 40)}  {cli.short_id(found.key)}"
     if found.post:
         post = msgspec.convert(found.post, DecryptedPost)

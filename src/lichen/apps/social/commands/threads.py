@@ -122,7 +122,7 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
         await show_thread(session.out, client, Thread(key, hidden), since)
 
 
-async def show_thread(out: Output, client: Client, request: Thread, since: Since) -> None:
+async def show_thread(out: Output, client: "Client", request: Thread, since: Since) -> None:
     """Print a public thread. Raises ApiError."""
     names = Names(client)
     async for item in request.stream(client):

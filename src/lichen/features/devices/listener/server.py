@@ -96,7 +96,7 @@ class DeviceServer:
 
     # The public name
 
-    def _load_website(self) -> Website:
+    def _load_website(self) -> "Website":
         from lichen.features.https.website import Website  # noqa: PLC0415 (few peers have one)
 
         if self._website is None:

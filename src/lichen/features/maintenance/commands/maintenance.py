@@ -60,7 +60,7 @@ _PLACES = {
 @asynccontextmanager
 async def _maintenance_client(
     session: Session, *, repairs: bool = False, backs_up: bool = False
-) -> AsyncIterator[MaintenanceClient]:
+) -> "AsyncIterator[MaintenanceClient]":
     """Yield a client for maintenance methods, which work without opening the stores."""
     from lichen.features.maintenance.client import (  # noqa: PLC0415 (not for --help)
         RepairClient,

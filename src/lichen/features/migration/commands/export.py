@@ -61,7 +61,7 @@ async def export_command(session: Session, file: Path | None, force: bool, sqlit
     )
 
 
-async def _write_lines(client: Client, file: BinaryIO) -> int:
+async def _write_lines(client: "Client", file: BinaryIO) -> int:
     count = 0
     async for item in _messages(client):
         file.write((encode_compact(item) + "\n").encode("utf-8", "replace"))
@@ -71,14 +71,14 @@ async def _write_lines(client: Client, file: BinaryIO) -> int:
     return count
 
 
-async def _write_database(client: Client, file: BinaryIO) -> int:
+async def _write_database(client: "Client", file: BinaryIO) -> int:
     from lichen.features.migration.sqlite_export import write_database  # noqa: PLC0415 (not for --help)
 
     messages = client.source("createLogStream", {"keys": True, "values": True})
     return await write_database(Path(file.name), messages)
 
 
-async def _messages(client: Client) -> AsyncIterator[JsonValue]:
+async def _messages(client: "Client") -> AsyncIterator[JsonValue]:
     """Yield the whole log, without the local audit state."""
     async for item in client.source("createLogStream", {"keys": True, "values": True}):
         if isinstance(item, dict):

@@ -116,7 +116,7 @@ async def sync_command(
         raise ApiError(report.outcome, *_shortfall(report, names))
 
 
-async def _peer(client: Client, text: str) -> str:
+async def _peer(client: "Client", text: str) -> str:
     """Return an address unchanged, and resolve anything else to an id."""
     typed = clean_pasted(text)
     return typed if feed_in(typed) else await resolve_id(client, text, FEED)

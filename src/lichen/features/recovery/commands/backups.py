@@ -100,7 +100,7 @@ async def now_command(session: Session) -> None:
         await _back_up(session.out, client)
 
 
-async def _back_up(out: Output, client: Client) -> None:
+async def _back_up(out: Output, client: "Client") -> None:
     last = await watch_progress(out, api.BackUpNow().stream(client))
     if not out.is_json:
         _show(out, last)
@@ -112,7 +112,7 @@ async def off_command(session: Session) -> None:
     _show(session.out, await session.ask(api.SetBackups(is_on=False)))
 
 
-async def back_up_if_due(out: Output, client: Client) -> None:
+async def back_up_if_due(out: Output, client: "Client") -> None:
     """Make a due backup if no peer runs that would. A failure is only a warning."""
     if client.is_live:
         return

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from lichen.api.client import Client
 
 
-async def names_in(client: Client, circles: Sequence[MoveCircle]) -> Names:
+async def names_in(client: "Client", circles: Sequence[MoveCircle]) -> Names:
     """Return the names of the people who may keep these circles."""
     names = Names(client)
     people = (feed for each in circles for feed in (each.heir, each.deputy, *each.candidates))
@@ -27,7 +27,7 @@ async def names_in(client: Client, circles: Sequence[MoveCircle]) -> Names:
 
 
 async def parse_heirs(
-    client: Client, circles: Sequence[MoveCircle], typed: Sequence[tuple[str, str]]
+    client: "Client", circles: Sequence[MoveCircle], typed: Sequence[tuple[str, str]]
 ) -> dict[str, FeedId]:
     """Return the ids for pairs of a circle and a person. Raises ApiError."""
     heirs: dict[str, FeedId] = {}

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from lichen.features.recovery.api.comeback import NewestMessage, Unheard
 
 
-def newest_words(newest: NewestMessage | None) -> list[str]:
+def newest_words(newest: "NewestMessage | None") -> list[str]:
     """Return lines that describe the newest own message."""
     if newest is None:
         return [_("None of your messages is here.")]
@@ -22,7 +22,7 @@ def newest_words(newest: NewestMessage | None) -> list[str]:
     ]
 
 
-def unheard_words(unheard: Unheard) -> list[str]:
+def unheard_words(unheard: "Unheard") -> list[str]:
     """Return lines that say where messages may be that the owner does not know of."""
     from lichen.features.recovery.wording import unheard_phrases  # noqa: PLC0415 (not for --help)
 

@@ -68,7 +68,7 @@ async def words_command(session: Session, reveal: bool) -> None:
     out.info(_("Write them on paper, clear the screen, then run: lichen identity check"))
 
 
-def print_words(session: Session, identity: Identity, *, reveal: bool) -> None:
+def print_words(session: Session, identity: "Identity", *, reveal: bool) -> None:
     """Print the words of an identity. Raises ApiError without a terminal or ``reveal``."""
     out = session.out
     if not reveal and not sys.stdout.isatty():
@@ -84,7 +84,7 @@ def print_words(session: Session, identity: Identity, *, reveal: bool) -> None:
     out.flush()
 
 
-def save_words(identity: Identity, file: Path) -> None:
+def save_words(identity: "Identity", file: Path) -> None:
     """Write the words of an identity to a new file that only this user reads. Raises ApiError."""
     try:
         with new_file(file) as opened:
@@ -93,7 +93,7 @@ def save_words(identity: Identity, file: Path) -> None:
         raise cannot_write(file, error) from error
 
 
-def write_down(session: Session, identity: Identity, title: str) -> None:
+def write_down(session: Session, identity: "Identity", title: str) -> None:
     """Show the words in a terminal until three of them are typed from paper."""
     out = session.out
     while True:
@@ -140,7 +140,7 @@ async def check_command(session: Session, words_file: Path | None) -> None:
     session.out.value(checked, _("Your words are correct."))
 
 
-async def own_identity(session: Session) -> Identity:
+async def own_identity(session: Session) -> "Identity":
     """Return the identity in the secret file, and create none. Raises ApiError."""
     from lichen.node.runtime.home import load_identity  # noqa: PLC0415 (slow, and not for --help)
     from lichen.store.handover import is_staged  # noqa: PLC0415
@@ -153,7 +153,7 @@ async def own_identity(session: Session) -> Identity:
     return identity
 
 
-def ask_identity(session: Session, file: Path | None) -> Identity:
+def ask_identity(session: Session, file: Path | None) -> "Identity":
     """Return the identity of the words in a file, or else on standard input. Raises ApiError."""
     with reading_words(session, file):
         if file is not None and file != Path("-"):
@@ -188,7 +188,7 @@ def _read_file(file: Path) -> bytes:
         raise cannot_read(file, error) from error
 
 
-def _prompt(session: Session) -> Identity:
+def _prompt(session: Session) -> "Identity":
     """Read lines until there are enough words or a line is empty, then have typos corrected."""
     if not session.out.can_ask():
         raise usage_error(_("The recovery words are needed, from a file or a pipe."))

@@ -33,7 +33,7 @@ CREDIT_BYTES = 32 << 10  # the receiver confirms what it has read in steps of th
 class Tunnel(asyncio.Transport):
     """The asyncio transport of a link that runs through a room."""
 
-    def __init__(self, call: RelayedCall, link: Link) -> None:
+    def __init__(self, call: "RelayedCall", link: Link) -> None:
         super().__init__({"room": call.carrier.peer})
         self._call = call
         self._link = link
@@ -120,7 +120,7 @@ class IntroducedTunnel(Tunnel):
     Each byte of a text item is a credit: the other end has read another ``CREDIT_BYTES``.
     """
 
-    def __init__(self, call: RelayedCall, link: Link) -> None:
+    def __init__(self, call: "RelayedCall", link: Link) -> None:
         self._unsent = bytearray()
         self._credit_bytes = WINDOW_BYTES
         self._unconfirmed_bytes = 0
@@ -180,7 +180,7 @@ class IntroducedTunnel(Tunnel):
 
 
 class _Attendant(NamedTuple):
-    relays: Relays
+    relays: "Relays"
     room: FeedId
     peer: FeedId
     invite: FeedId | None
@@ -197,7 +197,7 @@ class _Attendant(NamedTuple):
         return link
 
 
-def tunnel_transport(relays: Relays, invite: FeedId | None = None) -> Transport:
+def tunnel_transport(relays: "Relays", invite: FeedId | None = None) -> Transport:
     """Return the transport through rooms and introducers; a guest names the key of its invite."""
 
     async def look_up(address: AnyAddress) -> list[Endpoint]:

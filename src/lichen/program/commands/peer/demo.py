@@ -124,7 +124,7 @@ def _empty_folder(chosen: Path | None) -> Iterator[Path]:
         yield chosen.resolve()
 
 
-async def _show(out: Output, tour: Tour, launcher: str, *, is_opened: bool) -> None:
+async def _show(out: Output, tour: "Tour", launcher: str, *, is_opened: bool) -> None:
     """Lead the visitor in, and wait until their peer is stopped."""
     from lichen.demo.pages import PATH  # noqa: PLC0415 (slow, and not for --help)
     from lichen.demo.script import VISITOR  # noqa: PLC0415

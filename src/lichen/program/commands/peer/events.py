@@ -45,7 +45,7 @@ class EventPrinter:
         self._dropped = 0
         self._is_closed = False
 
-    def announce(self, notice: Notice) -> None:
+    def announce(self, notice: "Notice") -> None:
         """Queue a notice without blocking. If the queue is full, drop and count it."""
         if self._is_closed or (self._out.is_quiet and notice.topic not in WARNINGS):
             return
@@ -58,7 +58,7 @@ class EventPrinter:
         """Ignore further notices."""
         self._is_closed = True
 
-    async def run(self, client: Client) -> None:
+    async def run(self, client: "Client") -> None:
         """Print the queued notices until cancelled."""
         names = Names(client)
         while True:
@@ -81,7 +81,7 @@ class EventPrinter:
                 continue
             await self._print_notice(client, notice, names)
 
-    async def _print_notice(self, client: Client, notice: Notice | None, names: Names) -> None:
+    async def _print_notice(self, client: "Client", notice: "Notice | None", names: Names) -> None:
         if notice is not None and notice.topic == "messages":
             self._counter.add(notice, time.monotonic())
             notice = None
@@ -121,7 +121,7 @@ class _MessageCounter:
         self._started_at = 0.0
         self._last = 0.0
 
-    def add(self, notice: Notice, now: float) -> None:
+    def add(self, notice: "Notice", now: float) -> None:
         """Count the messages of one batch."""
         if self.count == 0:
             self._started_at = now if now - self._last > SUM_S else self._last
@@ -149,7 +149,7 @@ def _sum_words(peer: str, count: int, rate: float, names: Names) -> str:
     )
 
 
-def format_notice(notice: Notice, names: Names) -> str:
+def format_notice(notice: "Notice", names: Names) -> str:
     """Return the line for one notice."""
     topic = notice.topic
     detail = notice.detail
@@ -170,7 +170,7 @@ def format_notice(notice: Notice, names: Names) -> str:
     )
 
 
-async def _message_words(client: Client, notice: Notice, names: Names) -> str:
+async def _message_words(client: "Client", notice: "Notice", names: Names) -> str:
     """Return the author with the start of the text, or else the kind of message."""
     feed = notice.feed or ""
     text = text_preview(notice.text)
@@ -184,7 +184,7 @@ async def _message_words(client: Client, notice: Notice, names: Names) -> str:
     return f"{names.name(feed)}: {summarize_message(item, names)}"
 
 
-def _reason(notice: Notice, topic: str) -> str:
+def _reason(notice: "Notice", topic: str) -> str:
     """Return the detail of a notice in the language of the terminal."""
     detail = notice.detail
     if topic == "disconnected":

@@ -16,7 +16,7 @@ BEHIND_MIN = 5_000
 """Fewer messages are done before the next line would be printed."""
 
 
-async def print_progress(out: Output, service: Service) -> None:
+async def print_progress(out: Output, service: "Service") -> None:
     """Print a line every few seconds while there is a large backlog, until cancelled."""
     while True:
         await asyncio.sleep(EVERY_S)
@@ -26,7 +26,7 @@ async def print_progress(out: Output, service: Service) -> None:
             )
 
 
-def describe_progress(service: Service) -> str:
+def describe_progress(service: "Service") -> str:
     """Return a line on the first step that has a large backlog, or an empty one."""
     receiving = service.catching_up()
     indexing = service.store.views.behind()

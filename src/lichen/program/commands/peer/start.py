@@ -185,7 +185,7 @@ class _Run:
         self._is_brief = is_opened
         self._printing: list[asyncio.Task[None]] = []
 
-    def ready(self, service: Service) -> None:
+    def ready(self, service: "Service") -> None:
         """Start printing events, and keep the config file in step with saved settings."""
         service.store.local.on_setting = self._save_to_config
         service.autostart = self._autostart
@@ -195,11 +195,11 @@ class _Run:
         if not (self._out.is_json or self._out.is_quiet):
             self._printing.append(asyncio.create_task(self._print_progress(service)))
 
-    async def _print_progress(self, service: Service) -> None:
+    async def _print_progress(self, service: "Service") -> None:
         with suppress(OutputClosed):
             await print_progress(self._out, service)
 
-    async def _print_events(self, service: Service) -> None:
+    async def _print_events(self, service: "Service") -> None:
         from lichen.api.client import OfflineClient  # noqa: PLC0415 (slow, and not for --help)
 
         try:
@@ -210,7 +210,7 @@ class _Run:
             self.printer.close()
 
     @asynccontextmanager
-    async def frontend(self, service: Service) -> AsyncIterator[None]:
+    async def frontend(self, service: "Service") -> AsyncIterator[None]:
         """Run the web app alongside the peer, and print its address."""
         loop = asyncio.get_running_loop()
         out = self._out
@@ -245,7 +245,7 @@ async def _write_line(out: Output, line: bytes) -> None:
         await out.write_async(line)
 
 
-async def _introduce(out: Output, service: Service, *, is_brief: bool) -> None:
+async def _introduce(out: Output, service: "Service", *, is_brief: bool) -> None:
     if service.sharing_warning:
         out.alert(" ".join(map(WORDS.translate, service.sharing_warning)))
     if service.predecessors.known or service.settings.ssb_folder:
@@ -280,7 +280,7 @@ async def _introduce(out: Output, service: Service, *, is_brief: bool) -> None:
 
 
 async def _describe(
-    out: Output, service: Service, addresses: Sequence[str], *, is_brief: bool
+    out: Output, service: "Service", addresses: Sequence[str], *, is_brief: bool
 ) -> None:
     """Print where the peer runs. ``is_brief`` leaves keys and commands to the web app."""
     rows: list[tuple[str, str]] = []

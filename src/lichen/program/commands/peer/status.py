@@ -68,7 +68,7 @@ async def status_command(session: Session) -> None:
         session.out.info(not_running_words(session))
 
 
-def _status_rows(status: Status) -> list[tuple[str, str]]:
+def _status_rows(status: "Status") -> list[tuple[str, str]]:
     counts = _("messages {messages}, feeds {feeds}, of your own {own}").format(
         messages=WORDS.number(status.messages),
         feeds=WORDS.number(status.feeds),

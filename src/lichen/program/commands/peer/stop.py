@@ -77,7 +77,7 @@ async def stop_peer(session: Session) -> bool:
     return True
 
 
-async def _ask(peer: Client, *, is_pub: bool) -> int:
+async def _ask(peer: "Client", *, is_pub: bool) -> int:
     """Ask a peer to stop, and return the id of its process."""
     try:
         return (await Stop().call(peer)).pid

@@ -239,7 +239,7 @@ async def _names(param: click.Parameter, directory: str | None, typed: str) -> l
     return []
 
 
-async def _ask(client: Client, kind: str, typed: str) -> list[JsonValue]:
+async def _ask(client: "Client", kind: str, typed: str) -> list[JsonValue]:
     """Return results that have a ``name``.
 
     They stay JSON: importing the requests of the apps would slow down every press of Tab.
