@@ -56,7 +56,10 @@ def test_an_internal_error_is_reported_even_if_it_cannot_be_logged(
 
     closed = StringIO()
     closed.close()
-    monkeypatch.setattr(sessions, "log", structlog.wrap_logger(structlog.PrintLogger(closed)))
+    log = structlog.wrap_logger(
+        structlog.PrintLogger(closed), [structlog.processors.LogfmtRenderer()]
+    )
+    monkeypatch.setattr(sessions, "log", log)
     unheard: list[Any] = []
 
     async def run() -> None:

@@ -54,12 +54,13 @@ def test_people_are_listed_by_house_number_and_found(scene: Scene) -> None:
     assert re.findall(r'data-words="([^"]*)">', page.text) == ["MARIA NO 14 BLUE DOOR"]
 
 
-def test_a_house_number_is_found_without_its_space(scene: Scene) -> None:
-    street = found_circle(scene.ana, name="Rue Verte", is_private=True)
-    scene.ana.call(api.SetProfile(street, "Anne-Marie", "7 bis"))
-    for typed, count in ("7bis", 1), ("7+bis", 1), ("annemarie", 1), ("7ter", 0):
-        page = scene.ana.get(f"{circle_path(street)}/people?q={typed}")
-        assert len(re.findall(r'data-words="[^"]*">', page.text)) == count, typed
+def test_a_house_number_is_found_without_its_space() -> None:
+    with peers(1) as (anne,):  # not the shared scene, where a new name would reach every circle
+        street = found_circle(anne, name="Rue Verte", is_private=True)
+        anne.call(api.SetProfile(street, "Anne-Marie", "7 bis"))
+        for typed, count in ("7bis", 1), ("7+bis", 1), ("annemarie", 1), ("7ter", 0):
+            page = anne.get(f"{circle_path(street)}/people?q={typed}")
+            assert len(re.findall(r'data-words="[^"]*">', page.text)) == count, typed
 
 
 def test_the_profiles_of_two_circles_do_not_mix(scene: Scene, tmp_path: Path) -> None:

@@ -9,6 +9,7 @@ import json
 import os
 import subprocess
 import sys
+import sysconfig
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -26,18 +27,19 @@ pytestmark = [pytest.mark.anyio, pytest.mark.needs("root")]
 
 SOURCE = Path(__file__).resolve().parents[3] / "src"
 FOLDER = "/mnt/backup/lichen"
-# The project and the test's folder may lie where only root can reach them.
+# Python, the project and the test's folder may lie where only root can reach them.
 PREPARE = """
 ip link set lo up
-mkdir -p mnt/backup mnt/python mnt/src media/stick stick
+mkdir -p mnt/backup mnt/python mnt/packages mnt/src media/stick stick
 mount --bind "$PYTHON" mnt/python
+mount --bind "$PACKAGES" mnt/packages
 mount --bind "$SOURCE" mnt/src
 mount --rbind mnt /mnt
 mount --bind media /media
 as_user() { setpriv --reuid $USER_ID --regid $USER_ID --clear-groups "$@"; }
 lichen() (
     if [ "$1" = devices ]; then exec </dev/null; fi    # at a terminal it waits for a browser
-    as_user env -C / PYTHONPATH=/mnt/src /mnt/python/bin/python -m lichen "$@"
+    as_user env -C / PYTHONPATH=/mnt/src:/mnt/packages "/mnt/python/bin/$PROGRAM" -m lichen "$@"
 )
 """
 ON_THE_LAPTOP = """
@@ -60,7 +62,9 @@ lichen start >server.log 2>&1 &
 until lichen health >/dev/null 2>&1; do kill -0 $! || exit; sleep 0.2; done
 """
 ENVIRONMENT = {
-    "PYTHON": sys.prefix,
+    "PYTHON": sys.base_prefix,
+    "PROGRAM": f"python{sysconfig.get_python_version()}",
+    "PACKAGES": sysconfig.get_path("purelib"),
     "SOURCE": str(SOURCE),
     "LICHEN_LANGUAGE": "en",
     "LICHEN_HOST": "127.0.0.1",
