@@ -60,10 +60,11 @@ if systemctl is-active --quiet lichen-host; then
     systemctl stop lichen-host
 fi
 # An environment belongs to one version of Python. With the same one, it keeps the apps added to it.
-if [ ! -d "$PROGRAM/lib/python$PYTHON_VERSION" ]; then
-    rm -f "$PROGRAM"/bin/python*
+if [ -d "$PROGRAM/lib/python$PYTHON_VERSION" ]; then
+    "$PYTHON" -m venv "$PROGRAM"
+else
+    "$PYTHON" -m venv --clear "$PROGRAM"
 fi
-"$PYTHON" -m venv "$PROGRAM"
 "$PROGRAM/bin/python" -m pip --quiet --disable-pip-version-check install \
     --no-index --no-deps --force-reinstall "$WHEELS"/*.whl
 
