@@ -40,6 +40,8 @@ __declspec(dllexport) BOOL WINAPI ProcessPrng(PBYTE data, SIZE_T size) {
 """
 # Newer Pythons ask WMI for the name of the system, which crashes Wine 8.
 WITHOUT_WMI = "import sys; sys.modules['_wmi'] = None\n"
+# Wine 8 lacks this function. Without it, shutil copies a file by reading and writing.
+WITHOUT_COPY_FILE_2 = "import _winapi; vars(_winapi).pop('CopyFile2', None)\n"
 # On a busy machine, Wine 8 now and then fails to wake an event loop whose operation has completed,
 # also in a program that uses only asyncio. The loop finds the result when it asks again.
 SHORT_WAITS = (
@@ -120,6 +122,7 @@ def prepare() -> None:
     library = DRIVE_C / "windows/system32/bcryptprimitives.dll"
     _call(COMPILER, "-shared", "-xc", "-", "-o", library, "-ladvapi32", text=RANDOM_NUMBERS)
     (PYTHON.parent / "Lib/site-packages/without_wmi.pth").write_text(WITHOUT_WMI)
+    (PYTHON.parent / "Lib/site-packages/without_copy_file_2.pth").write_text(WITHOUT_COPY_FILE_2)
     (PYTHON.parent / "Lib/site-packages/short_waits.pth").write_text(SHORT_WAITS)
     if run(PYTHON, "-m", "ensurepip"):
         sys.exit("Python does not run under Wine.")
