@@ -31,6 +31,8 @@ AT_HOME = ("--host", "127.0.0.1", "--no-web", "--no-pubs")
 DEFAULTS = ("--no-web", "--no-pubs")
 RELEASED = Release("f7ebb7a9")
 BROADCAST = "10.77.0.255"
+ELSEWHERE = "10.88.0.1"
+"""An address on another subnet, which gets no copy of a beep."""
 
 
 class Laptop(LichenPeer):
@@ -98,7 +100,7 @@ def form_circle(steward: Laptop, *others: Laptop) -> None:
 
 
 def beeps_of(packets: list[Packet], laptop: Laptop) -> list[bytes]:
-    return [sent.payload for sent in packets if (sent.sender, sent.udp_port) == (laptop.host, PORT)]
+    return [sent.payload for sent in packets if sent[:3] == (laptop.host, BROADCAST, PORT)]
 
 
 def wait_for_beeps(packets: list[Packet], laptop: Laptop, count: int) -> None:
@@ -165,15 +167,24 @@ def test_recorded_forged_cut_and_flooding_beeps_lead_nowhere(laptops: Laptops) -
     ben.stop()
     ip("-n", bens.within[3], "address", "flush", "dev", INTERFACE)
     ip("-n", strangers.within[3], "address", "add", f"{ben.host}/24", "dev", INTERFACE)
+    ip("-n", strangers.within[3], "address", "add", f"{ELSEWHERE}/32", "dev", INTERFACE)
+    ip("-n", anas.within[3], "route", "add", "default", "via", strangers.host)
     junk = [os.urandom(BEEP_BYTES), recorded[-1][:-1], recorded[-1] + b"x", b"", bytes(1400)]
     with capture(anas) as packets:
         ana.start_on(anas, *DEFAULTS)
         wait_for_beeps(packets, ana, 1)
         broadcast(strangers, [*recorded, *junk], sender=ben.host)
         broadcast(strangers, [*recorded, *junk])
+        broadcast(strangers, recorded, sender=ELSEWHERE)
         wait_for_beeps(packets, ana, 2)
+        wait_until(lambda: {ben.host, strangers.host} <= {sent.receiver for sent in packets})
         assert ana.call("lichen.nearby") == []
-        assert {sent[1:3] for sent in packets} == {(BROADCAST, PORT)}, "Ana has dialled nobody"
+        assert {sent.udp_port for sent in packets} == {PORT}, "Ana has dialled nobody"
+    # Both addresses are answered alike, whether or not Ana has recognised their beeps.
+    copies = [sent for sent in packets if sent.receiver != BROADCAST]
+    assert {sent.receiver for sent in copies} == {ben.host, strangers.host}
+    broadcasts = {sent.payload for sent in packets if sent.receiver == BROADCAST}
+    assert {sent.payload for sent in copies} <= broadcasts
 
     ip("-n", strangers.within[3], "address", "delete", f"{ben.host}/24", "dev", INTERFACE)
     ip("-n", bens.within[3], "address", "add", "10.77.0.50/24", "dev", INTERFACE)
@@ -216,7 +227,8 @@ def test_a_released_member_loses_nothing_and_a_removed_one_finds_nobody(laptops:
         cleo.start_on(machines[2], *DEFAULTS)
         wait_for_beeps(packets, cleo, 4)
         assert cleo.call("lichen.nearby") == cleo.connected() == []
-        assert not [sent for sent in packets if sent.receiver == cleo.host]
+        to_cleo = {sent.udp_port for sent in packets if sent.receiver == cleo.host}
+        assert to_cleo <= {PORT}, "like any stranger, she gets only copies of beeps"
 
 
 def backdate_request(laptop: Laptop, days: int) -> None:

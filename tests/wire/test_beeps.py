@@ -212,7 +212,7 @@ def test_a_flood_of_senders_slows_beeps_down_within_limits_and_passes(
     for number in range(2_000):
         ana.hear(noise.randbytes(BEEP_BYTES), f"10.0.{number // 250 + 1}.{number % 250}")
     assert ana.beeper.pause_s == limits.BEEP_PAUSE_S_MAX
-    assert len(ana.beeper._senders) == limits.BEEP_SENDERS_MAX
+    assert len(ana.beeper._senders) == len(ana.beeper._awaiting_copy) == limits.BEEP_SENDERS_MAX
     assert ana.hear(answer_of(ben, ana), ben.host), "a fellow is still recognised"
     ana.beep(now=2 * limits.BEEP_PAUSE_S_MAX + 1)
     assert ana.beeper.pause_s == limits.BEEP_PAUSE_S_MIN
@@ -227,3 +227,34 @@ def test_a_newcomer_beeps_quickly_and_then_every_few_seconds(pair: tuple[Compute
     assert pauses[0] <= 1.0 < pauses[1] <= 2.0
     assert all(3.75 <= pause <= 5.0 for pause in pauses[2:])
     assert len(set(pauses[2:])) > 1
+
+
+def test_members_and_strangers_get_one_copy_each_for_their_beeps(
+    pair: tuple[Computer, ...],
+) -> None:
+    ana, ben = pair
+    stranger = Computer("stranger", 3)
+    own = ana.beep()
+    for sender in (ben, stranger, stranger):
+        ana.hear(sender.beep(), sender.host)
+    ana.hear(own, "10.0.0.4")
+    ana.hear(b"no beep", "10.0.0.5")
+    ana.hear(stranger.beep(), ana.host)
+    ana.beep()
+    assert sorted(ana.beeper.take_copy_receivers()) == [ben.host, stranger.host]
+    ana.beep()
+    assert ana.beeper.take_copy_receivers() == []
+
+
+def test_in_a_crowd_few_get_a_copy_and_everybody_has_a_turn() -> None:
+    ana = Computer("ana", 0)
+    crowd = [Computer(f"stranger {number}", number) for number in range(1, 41)]
+    served: set[str] = set()
+    for _ in range(60):
+        for sender in crowd:
+            ana.hear(sender.beep(), sender.host)
+        ana.beep()
+        receivers = ana.beeper.take_copy_receivers()
+        assert len(receivers) == limits.BEEP_COPIES_MAX
+        served.update(receivers)
+    assert served == {sender.host for sender in crowd}

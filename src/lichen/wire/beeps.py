@@ -11,6 +11,10 @@ A slot has a *tag*, by which its receiver finds it, the sender's masked TCP port
 - In an *answer* the proof covers the nonce of one of the receiver's last beeps. So the sender is
   on this network now, at the address that the beep came from, and the receiver may dial.
 
+Many phones receive no broadcasts on a Wi-Fi, although they send them. So each beep is also sent
+directly, as a *copy*, to the addresses that have beeped since the previous one. Strangers get
+copies like members, or the copies would show who recognises whom.
+
 Freshness comes from nonces alone, so the computers' clocks need not agree. The bytes are specified
 in ``docs/reference/beeps.md``.
 """
@@ -102,12 +106,14 @@ class _Greeting(msgspec.Struct, frozen=True):
 class Beeper:
     """Makes and reads the beeps of one computer on one network.
 
-    The caller broadcasts ``next_beep`` whenever ``due_at`` has come, and passes every datagram to
-    ``hear``. On another network it must use a new ``Beeper``: a recorded answer would otherwise
-    make this computer dial there, which shows whom it knows.
+    Whenever ``due_at`` has come, the caller broadcasts ``next_beep`` and sends the same bytes to
+    ``take_copy_receivers``. It passes every datagram from its subnet to ``hear``. On another
+    network it must use a new ``Beeper``: a recorded answer would otherwise make this computer dial
+    there, which shows whom it knows.
     """
 
     __slots__ = (
+        "_awaiting_copy",
         "_beep_count",
         "_greetings",
         "_host",
@@ -126,6 +132,8 @@ class Beeper:
         self._greetings: dict[FeedId, _Greeting] = {}
         self._senders: dict[str, float] = {}
         """When each IP address last beeped, whether or not this computer recognised it."""
+        self._awaiting_copy: set[str] = set()
+        """The IP addresses that have beeped since the last copies were sent."""
         self._beep_count = 0
         self._last_slot_in: dict[FeedId, int] = {}
         """The number of the last own beep that had a slot for each computer."""
@@ -167,6 +175,15 @@ class Beeper:
         self.due_at = now + self._next_pause_s()
         return nonce + b"".join(sorted(slots))
 
+    def take_copy_receivers(self) -> list[str]:
+        """Return the IP addresses that get a copy of the latest beep. Each is returned once."""
+        senders = self._awaiting_copy
+        self._awaiting_copy = set()
+        # The nonce shuffles them, so that on a busy network each gets a copy sooner or later.
+        nonce = self._nonces[-1]
+        shuffled = sorted(senders, key=lambda host: blake2s(nonce + host.encode()).digest())
+        return shuffled[: limits.BEEP_COPIES_MAX]
+
     def hear(
         self, data: bytes, sender: str, keys: Mapping[FeedId, PairKeys], now: float
     ) -> Answer | None:
@@ -177,6 +194,9 @@ class Beeper:
             return None
         if sender in self._senders or len(self._senders) < limits.BEEP_SENDERS_MAX:
             self._senders[sender] = now
+        # Another peer on this computer hears the broadcast in any case.
+        if sender != self._host and len(self._awaiting_copy) < limits.BEEP_SENDERS_MAX:
+            self._awaiting_copy.add(sender)
         origin = beep.nonce + sender.encode()
         for peer, pair in keys.items():
             tag, port_mask = _tag_and_mask(pair.receiving, origin)

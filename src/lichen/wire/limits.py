@@ -44,6 +44,9 @@ ANNOUNCEMENT_BYTES_MAX = 1472
 BEEP_ANSWERS_MAX = 12
 """Computers that one beep invites to dial: it bounds the incoming links in a full hall."""
 
+BEEP_COPIES_MAX = 8
+"""Addresses that get one beep directly: enough for a hotspot's guests, and few for a full hall."""
+
 BEEP_NONCES_MAX = 8
 """The last own beeps to which an answer counts: a few may be lost, but a recording soon expires."""
 

@@ -8,6 +8,7 @@ import asyncio
 import os
 import time
 from collections.abc import Callable, Collection
+from contextlib import suppress
 
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.message import FeedId
@@ -93,7 +94,11 @@ class Beeps:
         wait_s = limits.BEEP_CHECK_S
         for network, beeper in self._beepers.items():
             if beeper.due_at <= now:
-                self._port.broadcast(beeper.next_beep(self._keys, tcp_port, now), network)
+                beep = beeper.next_beep(self._keys, tcp_port, now)
+                self._port.broadcast(beep, network)
+                for host in beeper.take_copy_receivers():
+                    with suppress(OSError):  # a sender may have left, or never have existed
+                        self._port.send(beep, host)
             wait_s = min(wait_s, beeper.due_at - now)
         return wait_s
 
