@@ -271,7 +271,7 @@ async def _open_parts(directory: Path) -> AsyncIterator[tuple[Any, Any, Any]]:
     await service.open()
     try:
         service.home.socket.parent.mkdir(parents=True, exist_ok=True)
-        listener = web._bind(0)
+        listener = web._listen(0)
         try:
             server = web.WebServer(service, listener)
             transport = httpx.ASGITransport(server.application.asgi, raise_app_exceptions=False)

@@ -10,7 +10,7 @@ import pytest
 
 from lichen.cli.exits import Exit
 from lichen.node.errors import ApiError
-from lichen.program.commands.peer import browser
+from lichen.system.desktop import session
 
 ANSWER = {"url": "http://127.0.0.1:8990/enter/secret", "file": "/run/open-1.html", "seconds": 60}
 
@@ -57,7 +57,7 @@ def test_without_a_screen_it_says_what_to_do(
     lichen: Callable[..., Any], client: Any, shown: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     client.answers |= {"manifest": {"web": {"open": "async"}}, "web.open": ANSWER}
-    monkeypatch.setattr(browser, "has_screen", lambda: False)
+    monkeypatch.setattr(session, "has_screen", lambda: False)
     ended = lichen("open")
     assert ended.code == Exit.UNREACHABLE
     assert shown == []
@@ -100,7 +100,7 @@ def test_where_there_is_a_screen(
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
     monkeypatch.setattr(sys, "platform", platform)
-    assert browser.has_screen() is has
+    assert session.has_screen() is has
 
 
 @pytest.mark.parametrize("fault", [webbrowser.Error("none"), OSError("none")])
@@ -110,4 +110,4 @@ def test_a_browser_that_fails_is_none(fault: Exception, monkeypatch: pytest.Monk
 
     monkeypatch.setenv("DISPLAY", ":0")
     monkeypatch.setattr(webbrowser, "open", fail)
-    assert browser.open_file(Path("/tmp/x.html")) is False
+    assert session.open_file(Path("/tmp/x.html")) is False

@@ -207,7 +207,7 @@ async def ask_everything(service: Service, key: str) -> dict[str, str]:
 
 async def look_at_pages(service: Service, key: str, *, is_let_in: bool) -> dict[str, str]:
     """Open every page, and return what it shows by its path."""
-    listener = web._bind(0)
+    listener = web._listen(0)
     try:
         server = web.WebServer(service, listener)
         transport = httpx.ASGITransport(server.application.asgi, raise_app_exceptions=False)

@@ -101,7 +101,7 @@ async def test_pages_of_members(member: Any, monkeypatch: pytest.MonkeyPatch) ->
         await bea.public_network.switch(is_on=True)
         hosts = Renderer((WEB_APP, *bea.apps))
         monkeypatch.setattr(web, "Renderer", lambda _apps, peer_for: hosts.for_peer(peer_for))
-        with web._bind(0) as listener:
+        with web._listen(0) as listener:
             server = web.WebServer(bea, listener)
             async with aclosing(server), browser_of(server) as browser:
                 await browser.get(server.access.make_link(server.origin).url)

@@ -104,7 +104,7 @@ def test_show_opens_one_page_with_four_models(
 ) -> None:
     opened: list[Path] = []
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("lichen.program.commands.peer.browser.open_file", opened.append)
+    monkeypatch.setattr("lichen.system.desktop.session.open_file", opened.append)
     ended = lichen("lab", "show", "--open", "--json")
     assert opened == [tmp_path / "lab.html"]
     assert (ended.code, msgspec.json.decode(ended.out)) == (0, {"path": str(opened[0])})

@@ -65,7 +65,7 @@ def person(open_peer: Any) -> Any:
     @asynccontextmanager
     async def opened(name: str) -> AsyncIterator[Person]:
         async with open_peer(name, allows_loopback=True, has_lan=False, has_pubs=False) as service:
-            with web._bind(0) as listener:
+            with web._listen(0) as listener:
                 server = web.WebServer(service, listener)
                 browser = httpx.AsyncClient(
                     transport=httpx.ASGITransport(server.application.asgi),

@@ -22,20 +22,20 @@ from lichen.node.runtime.declared_settings import WEB_PORT
 from lichen.node.runtime.service import Service
 from lichen.program.pages.desktop import path_for_link
 from lichen.program.web_app import TAKEN, WEB_APP
+from lichen.system.loopback import HOST, Listener, listen
 from lichen.system.socket_owner import is_own
-from lichen.system.sockets import PORT_TAKEN, allow_restart, bind_reason
+from lichen.system.sockets import PORT_TAKEN, bind_reason
 from lichen.web import limits
 from lichen.web.access import Access, Link, folder_for_browsers
 from lichen.web.application import Application, Site
 from lichen.web.frame import FrameBuilder
-from lichen.web.guard import HTTP_PORT
+from lichen.web.guard import origin_of
 from lichen.web.listeners import HttpProtocol
 from lichen.web.live import Live
 from lichen.web.navigation import Places
 from lichen.web.rendering import Renderer
 from lichen.words import N_
 
-HOST = "127.0.0.1"
 TICK_S = 1.0
 """The ``Date`` header has a resolution of one second."""
 
@@ -43,17 +43,16 @@ TICK_S = 1.0
 class WebServer:
     """The web app of one peer."""
 
-    def __init__(self, service: Service, listener: socket.socket) -> None:
+    def __init__(self, service: Service, listener: Listener) -> None:
         self.port = int(listener.getsockname()[1])
-        # As browsers write it in links and in the ``Origin`` header.
-        self.origin = f"http://{HOST}" + (f":{self.port}" if self.port != HTTP_PORT else "")
+        self.origin = origin_of(listener.secret_name or HOST, self.port)
         folder = folder_for_browsers(service.home.socket.parent)
         self.access = Access(service.keyring.id, service.store.local, folder)
         apps = (WEB_APP, *service.apps)
         self._live = Live(service, apps)
         frames = FrameBuilder(service, Places(apps, self._live))
         site = Site(apps, frames, Renderer(apps, service.peer_for), self._live)
-        self.application = Application(site, self.access, self.port)
+        self.application = Application(site, self.access, self.port, listener.secret_name)
         self.devices = DeviceServer(service, site)
         self._service = service
         self._methods = typed_methods([_open_link], lambda _call: self) | self.devices.methods
@@ -144,16 +143,20 @@ class _OwnProtocol(HttpProtocol):
 
 @asynccontextmanager
 async def open_web(
-    service: Service, port: int | None = None, listener: socket.socket | None = None
+    service: Service, port: int | None = None, listener: Listener | None = None
 ) -> AsyncIterator[WebServer]:
     """Run a peer's web app. Without a port, use the default, or a free one if that is taken.
 
-    ``listener`` is a socket to use instead. Raises ApiError if the port is unavailable, or an app
-    uses a name that the web app reserves.
+    ``listener`` is a socket to use instead, which the previous web app of this process has kept
+    open. Raises ApiError if the port is unavailable, or an app uses a name that the web app
+    reserves.
     """
     if not are_built_in(service.apps):
         check_names([WEB_APP, *service.apps], methods_of(()), service.features, TAKEN)
     server = WebServer(service, listener or _listen(port))
+    # While nobody held the port, any app could take it, and got the cookies of the open tabs.
+    if listener is None and server.listener.secret_name:
+        server.access.end_others(None)
     task = asyncio.create_task(server.serve())
     try:
         await server.devices.start()
@@ -178,14 +181,14 @@ async def _open_link(server: WebServer, request: OpenWeb) -> LoginLink:
     return LoginLink(link.url, str(link.file), limits.LINK_S_MAX)
 
 
-def _listen(port: int | None) -> socket.socket:
+def _listen(port: int | None) -> Listener:
     wanted = WEB_PORT.default if port is None else port
     try:
-        return _bind(wanted)
+        return listen(wanted)
     except OSError as error:
         if port is None and error.errno in PORT_TAKEN:
             with suppress(OSError):
-                return _bind(0)
+                return listen(0)
         raise ApiError(
             "failed",
             N_(
@@ -196,17 +199,3 @@ def _listen(port: int | None) -> socket.socket:
             ),
             N_("Choose another --web-port, or omit it to use a free port."),
         ) from error
-
-
-def _bind(port: int) -> socket.socket:
-    # asyncio sets TCP_NODELAY only if the socket's protocol is IPPROTO_TCP. Without it, the end of
-    # each page waits 40 ms for the browser to acknowledge its start.
-    listener = socket.socket(socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_TCP)
-    try:
-        allow_restart(listener)
-        listener.bind((HOST, port))
-        listener.listen()  # only this claims the port: two sockets may be bound to it
-    except OSError:
-        listener.close()
-        raise
-    return listener

@@ -7,6 +7,8 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from lichen.system import android
+
 LOCALTIME = Path("/etc/localtime")
 TIMEZONE = Path("/etc/timezone")
 
@@ -20,17 +22,19 @@ def since_boot_s() -> float:
 
 def zone_file() -> Path | None:
     """Return the file of the local time zone, if the system has one."""
-    return None if sys.platform == "win32" else LOCALTIME
+    # A container on Android has one, but it says UTC wherever the phone is.
+    return None if sys.platform == "win32" or android.IS_ANDROID else LOCALTIME
 
 
 def local_rules() -> dt.tzinfo | None:
     """Return the rules of the local time zone, or None if the C library applies them correctly.
 
-    That of Windows misreads a name in ``TZ``, and has only this year's dates of summer time.
+    That of Windows misreads a name in ``TZ``, and has only this year's dates of summer time. That
+    of a container on Android does not know the phone's zone.
     """
-    if sys.platform != "win32":
+    if sys.platform != "win32" and not android.IS_ANDROID:
         return None
-    from zoneinfo import ZoneInfo  # noqa: PLC0415 (only on Windows)
+    from zoneinfo import ZoneInfo  # noqa: PLC0415 (only on Windows and Android)
 
     with suppress(LookupError, ValueError, OSError):
         return ZoneInfo(os.environ.get("TZ") or zone_name())
@@ -39,6 +43,8 @@ def local_rules() -> dt.tzinfo | None:
 
 def zone_name() -> str:
     """Return the IANA name that the system's settings give to the local time zone, or ""."""
+    if android.IS_ANDROID:
+        return android.zone_name()
     try:
         if sys.platform == "win32":
             import tzlocal  # noqa: PLC0415 (slow)

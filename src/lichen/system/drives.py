@@ -9,6 +9,8 @@ from typing import NamedTuple
 
 import platformdirs
 
+from lichen.system import android
+
 REMOTE = "remote"
 NETWORK_KINDS = frozenset(
     {REMOTE, "9p", "afpfs", "afs", "cifs", "davfs", "nfs", "nfs4", "smb3", "smbfs", "webdav"}
@@ -66,6 +68,9 @@ def file_system(path: Path) -> str:
         if sys.platform == "win32":
             return volume_of(path).kind
         real = path.resolve()
+        # The table of mounts has the phone's paths. A container's root is not the phone's root.
+        if android.IS_ANDROID and _device_of(real) == _device_of(android.TERMUX_FOLDER):
+            real = android.TERMUX_FOLDER
         folders = {real, *real.parents}
         # Of two mounts at one place, the later one is visible.
         around = [each for each in reversed(_mounts()) if each.point in folders]
@@ -74,8 +79,24 @@ def file_system(path: Path) -> str:
     return ""
 
 
+def is_same_disk(path: Path, other: Path) -> bool:
+    """Return whether two existing paths would be lost with one disk. Raises ``OSError``."""
+    # A phone's shared storage has another device number, but is on the same chip.
+    return android.IS_ANDROID or _device_of(path) == _device_of(other)
+
+
+def _device_of(path: Path) -> int:
+    return path.stat().st_dev
+
+
 def find_drives(*, is_writable: bool = False) -> list[Path]:
-    """Return where sticks and other added disks are mounted, or only the writable ones. Blocks."""
+    """Return where sticks and other added disks are mounted, or only the writable ones. Blocks.
+
+    On Android that is the shared storage, if Termux may use it. Its other mounts are the system's.
+    """
+    if android.IS_ANDROID:
+        may_use = os.access(android.SHARED_STORAGE, os.R_OK | os.W_OK)
+        return [android.SHARED_STORAGE] if may_use else []
     try:
         mounts = _mounts()
     except OSError:
@@ -91,7 +112,7 @@ def _is_added(mount: Mount) -> bool:
 
 
 def _mounts() -> list[Mount]:
-    if sys.platform == "linux":  # psutil would add a megabyte to every running peer
+    if sys.platform in {"linux", "android"}:  # psutil would add a megabyte to every running peer
         rows = (
             [unescape_mount_field(word) for word in line.split(b" ")[1:4]]
             for line in MOUNTS.read_bytes().splitlines()

@@ -20,6 +20,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
 
+from lichen.system import android
 from lichen.system.permissions import is_exposed, restrict
 
 if sys.platform != "win32":
@@ -265,6 +266,8 @@ def place_file(path: Path, to: Path) -> None:
 
 
 def _link(path: Path, to: Path) -> None:
-    if not hasattr(os, "link"):  # Termux
+    # Termux has no such call. proot would move the file into a hidden folder of its container and
+    # leave symbolic links, so a backup that is taken out of the container would lack the file.
+    if android.IS_ANDROID or not hasattr(os, "link"):
         raise OSError(errno.ENOSYS, os.strerror(errno.ENOSYS))
     os.link(path, to)

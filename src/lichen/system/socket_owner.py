@@ -3,7 +3,8 @@
 Every user of a machine can connect to 127.0.0.1, and a stolen cookie works for anyone. Where the
 system reports who owns a socket (Linux: /proc/net/tcp, and tcp6 for IPv4-mapped addresses),
 connections of other users are closed whatever their credentials, as are those that no process holds
-any more. Elsewhere, the session is the only protection.
+any more. Elsewhere, the session is the only protection; ``loopback`` keeps its cookie secret on
+Android.
 """
 
 import os
@@ -12,6 +13,8 @@ import struct
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+
+from lichen.system import android
 
 TABLES = Path("/proc/net")
 ROOT = 0
@@ -27,7 +30,8 @@ def is_own(client: End, server: End, tables: Path = TABLES) -> bool:
 
     Returns True if the system does not report the owner.
     """
-    if sys.platform == "win32":
+    # Android before version 10 has the tables, but its browser is always another user.
+    if sys.platform == "win32" or android.IS_ANDROID:
         return True
     try:
         return any(find_owner(client, server, tables) in {os.getuid(), ROOT} for _ in range(LOOKS))

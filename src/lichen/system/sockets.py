@@ -11,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from lichen.system import android
 from lichen.system.permissions import user_id
 
 HAS_UNIX_SOCKETS = sys.platform != "win32"
@@ -69,14 +70,14 @@ def allow_restart(listener: socket.socket) -> None:
 def share_port(datagrams: socket.socket) -> None:
     """Let several programs receive the broadcasts to one UDP port, as Node does."""
     datagrams.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    if sys.platform != "win32" and sys.platform != "linux":
+    if sys.platform != "win32" and sys.platform not in {"linux", "android"}:
         datagrams.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
 
 
 def prefer_stable_address(probe: socket.socket) -> None:
     """Ask for a source address of IPv6 that is not temporary. Windows has no such option."""
     # IPV6_ADDR_PREFERENCES, and IPV6_PREFER_TEMPADDR of macOS
-    if option := {"linux": (72, 2), "darwin": (63, 0)}.get(sys.platform):
+    if option := {"linux": (72, 2), "android": (72, 2), "darwin": (63, 0)}.get(sys.platform):
         with suppress(OSError):
             probe.setsockopt(socket.IPPROTO_IPV6, *option)
 
@@ -92,6 +93,14 @@ def unix_socket(kind: socket.SocketKind = socket.SOCK_STREAM) -> socket.socket:
     if sys.platform == "win32":
         raise OSError(errno.EAFNOSUPPORT, "this system has no Unix sockets")
     return socket.socket(socket.AF_UNIX, kind)
+
+
+def short_folder() -> Path:
+    """Return the folder for Unix sockets whose usual path is too long. All users may write there.
+
+    No environment variable is read, since cron or su may not set it.
+    """
+    return android.TERMUX_FOLDER / "usr/tmp" if sys.platform == "android" else Path("/tmp")  # noqa: S108
 
 
 async def connect_unix(path: Path | str) -> socket.socket:
@@ -112,7 +121,8 @@ def is_same_user(stream: socket.socket) -> bool:
     Where the system cannot report that, the folder's mode (0700) is the only protection.
     """
     option = getattr(socket, "SO_PEERCRED", None)
-    if option is None:
+    # proot pretends that we are root, but reports the real user for a program of another login.
+    if option is None or android.IS_ANDROID:
         return True
     size = struct.calcsize("3i")
     _pid, uid, _gid = struct.unpack("3i", stream.getsockopt(socket.SOL_SOCKET, option, size))
@@ -132,7 +142,7 @@ def client_tls() -> ssl.SSLContext:
     return truststore.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
 
-def duplicate(listener: socket.socket) -> socket.socket:
+def duplicate[Socket: socket.socket](listener: Socket) -> Socket:
     """Return a copy of a listener of the running event loop, which stays open after the original.
 
     On Windows both share one completion port, and asyncio would fail to attach the copy to it.

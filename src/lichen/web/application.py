@@ -7,6 +7,7 @@ of pages take a token instead.
 """
 
 import asyncio
+import hmac
 import re
 import secrets
 from abc import ABC, abstractmethod
@@ -38,6 +39,7 @@ from lichen.node.runtime.catch_up import waiting_briefly
 from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
+from lichen.system.loopback import HOST
 from lichen.text.file_names import portable_name
 from lichen.web import items, kept_pages, limits
 from lichen.web.access import Access, opens_feed
@@ -68,7 +70,7 @@ from lichen.web.forms import (
     upload_limit,
 )
 from lichen.web.frame import FrameBuilder
-from lichen.web.guard import Guard
+from lichen.web.guard import Guard, origin_of
 from lichen.web.links import repair_request
 from lichen.web.live import Live, Questions, Subscription
 from lichen.web.phone_time import phone_time_s
@@ -403,15 +405,26 @@ class PageServer(ABC):
 class Application(PageServer):
     """The routes on loopback. ``asgi`` is the entry point, wrapped in the guard."""
 
-    def __init__(self, site: Site, access: Access, port: int) -> None:
+    def __init__(self, site: Site, access: Access, port: int, secret_name: str = "") -> None:
+        """With a ``secret_name`` (``system.loopback``), browsers are signed in only under it.
+
+        Under other names, tokens work and browsers get the signed-out page. That includes a tab
+        with the name of an earlier run.
+        """
         self._access = access
+        self._secret_name = secret_name
+        self._plain_origin = origin_of(HOST, port)
         super().__init__(site)
         # The guard is outermost, because Starlette handles errors outside of its middleware.
-        self.asgi: ASGIApp = Guard(self._serve, port)
+        self.asgi: ASGIApp = Guard(self._serve, port, accepts_subdomains=bool(secret_name))
 
     async def _serve(self, scope: Scope, receive: Receive, send: Send) -> None:
         repair_request(scope, _LINKS)
         await self.starlette(scope, receive, send)
+
+    def _visit(self, request: Request) -> OwnVisit:
+        # Pages use the origin in addresses for other apps, such as a feed reader.
+        return self._frames.visit(request, origin=self._plain_origin if self._secret_name else "")
 
     def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[BaseRoute]:
         of_pages = [PageRoute(page, app, self._open) for page, app in pages]
@@ -436,6 +449,8 @@ class Application(PageServer):
         visit = self._visit(request)
         if request.method == "HEAD":
             return Response(media_type="text/html")  # a prefetch must not use up the link
+        if not self._may_have_session(request):
+            return await self._closed(request)
         token = request.path_params["token"]
         path = self._access.path_of(token)
         if path and request.headers.get("sec-fetch-site") == "cross-site":
@@ -445,7 +460,7 @@ class Application(PageServer):
         if value is None and self._is_signed_in(request):
             return await self._show(Shown("web/enter.html"), visit)  # a reload of this page
         if value is None:
-            return await self._show(Shown("web/closed.html", {"is_stale": True}, 403), visit)
+            return await self._show(self._closed_page(403, is_stale=True), visit)
         # Not a redirect: the browser would treat it as coming from the page that held the link, and
         # withhold the SameSite cookie.
         response = await self._show(Shown("web/enter.html", {"path": path}), visit)
@@ -480,15 +495,27 @@ class Application(PageServer):
         response.delete_cookie(self._access.cookie)
         return response
 
+    def _may_have_session(self, request: Request) -> bool:
+        """Return whether a request has come under a name whose cookies stay secret."""
+        name = request.headers.get("host", "").partition(":")[0]
+        return not self._secret_name or hmac.compare_digest(
+            name.encode(), self._secret_name.encode()
+        )
+
     def _is_signed_in(self, request: Request) -> bool:
-        return self._access.is_session(request.cookies.get(self._access.cookie))
+        cookie = request.cookies.get(self._access.cookie)
+        return self._may_have_session(request) and self._access.is_session(cookie)
 
     def _session_of(self, request: Request) -> str:
         return request.cookies[self._access.cookie]
 
     async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:
-        shown = Shown("web/closed.html", {"is_stale": False}, status)
-        return await self._show(shown, self._visit(request))
+        return await self._show(self._closed_page(status), self._visit(request))
+
+    def _closed_page(self, status: int, *, is_stale: bool = False, **form: object) -> Shown:
+        """Return the signed-out page. ``is_stale`` says that a login link was no longer valid."""
+        data = {"is_stale": is_stale, "is_in_termux": bool(self._secret_name), **form}
+        return Shown("web/closed.html", data, status)
 
     async def _signed_out(self, request: Request) -> Response:
         """Show the signed-out page, retaining a form's input unless it may hold a key."""
@@ -496,10 +523,8 @@ class Application(PageServer):
         is_secret = is_form and request.url.path.startswith("/recovery")
         typed = await read_fields(request) if is_form and not is_secret else {}
         back_to = "/recovery" if is_secret else path_of(request)
-        data = {"is_stale": False, "typed": typed, "back_to": back_to}
-        return await self._show(
-            Shown("web/closed.html", data, HTTPStatus.UNAUTHORIZED), self._visit(request)
-        )
+        shown = self._closed_page(HTTPStatus.UNAUTHORIZED, typed=typed, back_to=back_to)
+        return await self._show(shown, self._visit(request))
 
     # Tokens
 

@@ -52,9 +52,11 @@ class FrameBuilder:
         request: Request,
         form: Mapping[str, str] | None = None,
         uploads: Mapping[str, Upload] | None = None,
+        *,
+        origin: str = "",
     ) -> OwnVisit:
-        """Return a request as pages see it."""
-        origin = f"http://{request.headers.get('host', '')}"  # the guard has checked it
+        """Return a request as pages see it. ``origin`` replaces the one that the request names."""
+        origin = origin or f"http://{request.headers.get('host', '')}"  # the guard has checked it
         return OwnVisit(
             peer=self._service.peer_for(""),
             service=self._service,

@@ -44,11 +44,13 @@ _RAW_HEADERS = Headers(HEADERS).raw
 class Guard:
     """ASGI middleware that rejects requests that do not come from this peer's own pages."""
 
-    __slots__ = ("_app", "_hosts")
+    __slots__ = ("_accepts_subdomains", "_app", "_hosts")
 
-    def __init__(self, app: ASGIApp, port: int) -> None:
+    def __init__(self, app: ASGIApp, port: int, *, accepts_subdomains: bool = False) -> None:
+        """``accepts_subdomains`` adds every name directly under ``localhost``."""
         self._app = app
         self._hosts = hosts_of(port)
+        self._accepts_subdomains = accepts_subdomains
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass a request on, or reject it with the reason."""
@@ -76,7 +78,14 @@ class Guard:
         await app(scope, receive, send_with_headers)
 
     def _object_to(self, scope: Scope) -> str:
-        return find_objection(scope["method"], Headers(scope=scope), self._hosts)
+        headers = Headers(scope=scope)
+        hosts = self._hosts
+        if self._accepts_subdomains:
+            host = headers.get("host", "")
+            domain = host.partition(".")[2]
+            if domain.startswith("localhost") and domain in hosts:
+                hosts = frozenset({host})
+        return find_objection(scope["method"], headers, hosts)
 
     def _add_headers(self, sent: MutableHeaders) -> None:
         present = {name for name, _ in sent.raw}
@@ -96,6 +105,11 @@ def _respell_host(scope: Scope) -> ASGIApp | None:
     target = b"?".join(filter(None, (scope["raw_path"], scope["query_string"]))).decode("latin-1")
     location = f"//{headers['host']}/{target.removeprefix('/')}"
     return RedirectResponse(location, HTTPStatus.TEMPORARY_REDIRECT)
+
+
+def origin_of(name: str, port: int) -> str:
+    """Return an HTTP origin as browsers write it in links and in the ``Origin`` header."""
+    return f"http://{name}" if port == HTTP_PORT else f"http://{name}:{port}"
 
 
 def hosts_of(port: int) -> frozenset[str]:

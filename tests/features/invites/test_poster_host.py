@@ -109,7 +109,7 @@ def person(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
     @asynccontextmanager
     async def opened(name: str, **settings: Any) -> AsyncIterator[Person]:
         async with open_peer(name, has_lan=False, has_pubs=False, **settings) as service:
-            with web._bind(0) as listener:
+            with web._listen(0) as listener:
                 server = web.WebServer(service, listener)
                 browser = httpx.AsyncClient(
                     transport=httpx.ASGITransport(server.application.asgi),

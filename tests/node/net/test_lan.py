@@ -4,8 +4,10 @@ import asyncio
 import socket
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager
+from types import SimpleNamespace
 from typing import Any, NamedTuple
 
+import psutil
 import pytest
 from ports import reserve_udp_port
 
@@ -21,6 +23,7 @@ from lichen.node.net.udp import Throttle
 from lichen.node.runtime import limits
 from lichen.node.runtime.home import network_key_default
 from lichen.node.runtime.service import Service
+from lichen.system.interfaces import ipv4_addresses
 from lichen.system.sockets import share_port
 from lichen.wire.discovery import encode_plain, encode_signed, parse_plain, parse_signed
 
@@ -260,27 +263,31 @@ def test_the_throttle_bounds_everybody_and_each() -> None:
     assert throttle.admits("loud", 6.0)
 
 
-class Own(NamedTuple):
-    family: int
-    address: str
-    netmask: str | None
+def test_only_private_networks_that_are_up_are_announced_on(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def entry(host: str, netmask: str | None, family: int = socket.AF_INET) -> SimpleNamespace:
+        return SimpleNamespace(family=family, address=host, netmask=netmask)
 
-
-def test_only_private_networks_that_are_up_are_announced_on() -> None:
-    addresses = {
-        "lo": [Own(socket.AF_INET, "127.0.0.1", "255.0.0.0")],
+    entries = {
+        "lo": [entry("127.0.0.1", "255.0.0.0")],
         "eth0": [
-            Own(socket.AF_INET, "192.168.1.7", "255.255.255.0"),
-            Own(socket.AF_INET6, "fd00::1", "ffff:ffff::"),
-            Own(socket.AF_INET, "10.1.2.3", "255.0.0.0"),
+            entry("192.168.1.7", "255.255.255.0"),
+            entry("fd00::1", "ffff:ffff::", socket.AF_INET6),
+            entry("10.1.2.3", "255.0.0.0"),
         ],
-        "world": [Own(socket.AF_INET, "8.8.4.4", "255.255.255.0")],
-        "tunnel": [Own(socket.AF_INET, "10.5.0.1", "255.255.255.255")],
-        "bare": [Own(socket.AF_INET, "10.6.0.1", None)],
-        "down": [Own(socket.AF_INET, "192.168.9.1", "255.255.255.0")],
+        "world": [entry("8.8.4.4", "255.255.255.0")],
+        "tunnel": [entry("10.5.0.1", "255.255.255.255")],
+        "bare": [entry("10.6.0.1", None)],
+        "down": [entry("192.168.9.1", "255.255.255.0")],
+        "mobile": [entry("10.7.0.1", "255.255.255.0")],
     }
-    found = find_networks(addresses, ["lo", "eth0", "world", "tunnel", "bare", "gone"])
-    assert found == [
+    states = dict.fromkeys([*entries, "gone"], SimpleNamespace(isup=True, flags="up,broadcast"))
+    states["down"] = SimpleNamespace(isup=False, flags="broadcast")
+    states["mobile"] = SimpleNamespace(isup=True, flags="up,pointopoint")
+    monkeypatch.setattr(psutil, "net_if_addrs", lambda: entries)
+    monkeypatch.setattr(psutil, "net_if_stats", lambda: states)
+    assert find_networks(ipv4_addresses()) == [
         Network("192.168.1.7", "192.168.1.255"),
         Network("10.1.2.3", "10.255.255.255", 8),
     ]

@@ -18,6 +18,7 @@ from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.journal.keeper import JournalKeeper
 from lichen.features.hosting.member import Shared
 from lichen.features.hosting.pairings import Pairings
+from lichen.features.hosting.phone_refusal import refuse_on_phone
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.roster import Roster
 from lichen.features.hosting.site.unknown_callers import Places
@@ -39,7 +40,7 @@ from lichen.node.runtime.members import prepare_for_members, share_disk
 from lichen.node.runtime.service import Service
 from lichen.people.faces import faces
 from lichen.store.shared_blobs import sweep_shared_blobs
-from lichen.system.features import RUNS_SERVERS
+from lichen.system.features import HOSTS_MEMBERS
 from lichen.system.files import remove_file
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -126,7 +127,7 @@ class Host(Part):
         if (
             self._loops.is_running
             or self._context.is_brief
-            or not (RUNS_SERVERS and Home(self._directory).is_host)
+            or not (HOSTS_MEMBERS and Home(self._directory).is_host)
         ):
             return
         if self.service.home.is_retired:
@@ -180,7 +181,8 @@ class Host(Part):
 
     async def turn_on(self, change: Callable[[], Awaitable[None]] | None) -> None:
         """Begin to host, or go on, after a change of ``addresses``. Raises ApiError."""
-        if not RUNS_SERVERS:
+        refuse_on_phone()
+        if not HOSTS_MEMBERS:
             raise ApiError("refused", N_("Hosting needs Linux or macOS."))
         if not await own_name(self.service):
             words = N_("Members must know whose computer this is. Give yourself a name first.")

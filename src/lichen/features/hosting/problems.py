@@ -10,6 +10,7 @@ from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.newcomers import new_poster_warning, poster_warnings, seats_warning
+from lichen.features.hosting.phone_refusal import phone_refusal
 from lichen.features.https.address import LOOPBACK
 from lichen.features.recovery.backup_failure import NOT_BACKED_UP, BackupFailure
 from lichen.node.errors import ApiError
@@ -61,6 +62,9 @@ def findings(service: Service) -> Iterator[Finding]:
 def _problems(host: Host) -> Iterator[Problem]:
     if moved := retirement_of(host.service.home):  # any other advice would be to go on here
         yield Problem.of("publishing", moved)
+        return
+    if refusal := phone_refusal():  # a host's backup has been restored there
+        yield Problem.of("members", refusal)
         return
     yield from _address_problems(host)
     if not host.has_disk_space():

@@ -27,7 +27,7 @@ from lichen.store.maintenance.encrypted import (
 from lichen.store.maintenance.manifest import Manifest, find_plain_backups
 from lichen.store.maintenance.report import Progress
 from lichen.system import shell
-from lichen.system.drives import find_drives
+from lichen.system.drives import find_drives, is_same_disk
 from lichen.system.files import flush_folder, new_file, remove_file
 from lichen.version import __version__
 from lichen.words import N_
@@ -65,7 +65,7 @@ def mark(typed: str, directory: Path) -> tuple[Path, str, bool]:
             with new_file(folder / MARKER_FILE, 0o644) as file:
                 file.write(f"Lichen finds its backup folder by this file.\n{marker}\n".encode())
             flush_folder(folder)
-        return folder, marker, folder.stat().st_dev == directory.stat().st_dev
+        return folder, marker, is_same_disk(folder, directory)
     except OSError as error:
         raise cannot_write(folder, error, "refused") from error
 

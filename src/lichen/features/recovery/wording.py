@@ -1,10 +1,11 @@
-"""Texts that pages and commands share: computers not heard from, and the last backup."""
+"""Texts that pages and commands share: computers not heard from, backups, and Termux."""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from lichen.people.namesakes import short_id
 from lichen.store.maintenance.choice import is_in_future
+from lichen.system import features
 from lichen.text.lines import clean_line
 from lichen.words import N_, Phrase
 
@@ -12,6 +13,20 @@ if TYPE_CHECKING:
     from lichen.features.recovery.api.comeback import Unheard
 
 NAME_CHARACTERS_MAX = 40
+
+
+def key_loss_warnings() -> list[str]:
+    """Return what to say beside the recovery words if the system can delete the key unasked."""
+    if not features.DATA_IS_IN_TERMUX:
+        return []
+    return [N_("Uninstalling Termux, or clearing its storage, deletes your key from this phone.")]
+
+
+def same_disk_warning() -> str:
+    """Return the warning about a backup folder that is on the disk of the data folder."""
+    if features.DATA_IS_IN_TERMUX:  # there is no other disk to choose
+        return N_("This folder would be lost with the phone. Copy it elsewhere from time to time.")
+    return N_("This folder is on the same disk as your data, and would be lost with it.")
 
 
 def last_backup(time_s: float, now_s: float, moment: Callable[[float], str]) -> str:

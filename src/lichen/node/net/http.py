@@ -37,6 +37,7 @@ from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import dial_reason
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.listening import listening_time, peer_timeout
+from lichen.node.net.monitor import WORLD, global_ipv6, source_address
 from lichen.node.net.transports.route import (
     NEEDS_TOR,
     NOT_PUBLIC,
@@ -47,6 +48,7 @@ from lichen.node.net.transports.route import (
     unchecked_tls,
 )
 from lichen.node.runtime import limits
+from lichen.system.interfaces import all_hosts
 from lichen.words import N_
 
 REQUEST_S_MAX = 30.0  # for a request with all its redirects, perhaps through Tor
@@ -203,9 +205,9 @@ def is_wifi_host(host: str, *, allows_loopback: bool) -> bool:
 
 def interface_addresses() -> set[str]:
     """Return the addresses of the interfaces of this machine, of which some may be public."""
-    import psutil  # noqa: PLC0415 (slow, and only needed for invites)
-
-    return {each.address for found in psutil.net_if_addrs().values() for each in found}
+    # Android lists no IPv6 addresses, but the routes show those that are in use.
+    ipv6_hosts = {source_address(WORLD[1]), global_ipv6()} - {""}
+    return all_hosts() | ipv6_hosts
 
 
 @asynccontextmanager

@@ -10,9 +10,8 @@ the first two give a reason to doubt the connections. A long turn differs in usi
 import asyncio
 import socket
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable
 from ipaddress import IPv4Address, IPv4Interface, IPv6Network, ip_address
-from typing import Protocol
 
 import msgspec
 
@@ -20,7 +19,9 @@ from lichen.gossip import events
 from lichen.gossip.events import Event
 from lichen.node.logs import log
 from lichen.node.runtime import limits
+from lichen.system import features
 from lichen.system.clocks import since_boot_s
+from lichen.system.interfaces import InterfaceAddress, ipv4_addresses
 from lichen.system.sockets import prefer_stable_address
 
 WORLD = ("192.0.2.1", "2001:db8::1")
@@ -43,14 +44,6 @@ class Network(msgspec.Struct, frozen=True):
     def contains(self, host: str) -> bool:
         """Return whether an IPv4 address is on this network."""
         return IPv4Address(host) in IPv4Interface((self.host, self.prefix_bits)).network
-
-
-class _InterfaceAddress(Protocol):
-    """An address of an interface, as psutil reports it."""
-
-    family: int
-    address: str
-    netmask: str | None
 
 
 class Clocks(msgspec.Struct, frozen=True):
@@ -161,8 +154,18 @@ def source_address(host: str, *, is_stable: bool = False) -> str:
 
 
 def local_ipv4() -> str:
-    """Return the own IPv4 address of the default route, else on a network without one; or ""."""
-    return source_address(WORLD[0]) or next((each.host for each in own_networks()), "")
+    """Return the own IPv4 address to give to neighbours; "" if there is none.
+
+    That is the address of the default route, and else one on a network without such a route. A
+    phone prefers its Wi-Fi or hotspot, since its default route may be mobile data.
+    """
+    if features.HAS_MOBILE_DATA:
+        return _first_own_host() or source_address(WORLD[0])
+    return source_address(WORLD[0]) or _first_own_host()
+
+
+def _first_own_host() -> str:
+    return next((network.host for network in own_networks()), "")
 
 
 def global_ipv6() -> str:
@@ -177,37 +180,24 @@ def own_networks() -> list[Network]:
 
     That of the default route is first, and those of containers and virtual machines are last.
     """
-    import psutil  # noqa: PLC0415 (slow, and rarely needed)
-
     try:
-        addresses = psutil.net_if_addrs()
-        states = psutil.net_if_stats()
-    except (OSError, psutil.Error) as error:  # an interface disappeared during the call
+        addresses = ipv4_addresses()
+    except OSError as error:  # an interface disappeared during the call
         log.warning("lan-interfaces", reason=str(error))
         return []
-    able = (
-        name
-        for name, state in states.items()
-        # The flags are empty on platforms that do not report them.
-        if state.isup and (not state.flags or "broadcast" in state.flags.split(","))
-    )
-    found = find_networks(addresses, sorted(able, key=lambda name: name.startswith(VIRTUAL)))
+    addresses.sort(key=lambda address: address.interface.startswith(VIRTUAL))
     default = source_address(WORLD[0])
-    return sorted(found, key=lambda network: network.host != default)
+    return sorted(find_networks(addresses), key=lambda network: network.host != default)
 
 
-def find_networks(
-    addresses: Mapping[str, Sequence[_InterfaceAddress]], names: Iterable[str]
-) -> list[Network]:
-    """Return the private IPv4 networks of the named interfaces, without loopback."""
-    found = []
-    for name in names:
-        for own in addresses.get(name, ()):
-            if own.family != socket.AF_INET or not own.netmask:
-                continue
-            interface = IPv4Interface(f"{own.address}/{own.netmask}")
-            network = interface.network
-            if interface.is_private and not interface.is_loopback and network.prefixlen <= 30:
-                broadcast = str(network.broadcast_address)
-                found.append(Network(own.address, broadcast, network.prefixlen))
-    return found
+def find_networks(addresses: Iterable[InterfaceAddress]) -> list[Network]:
+    """Return the private networks with broadcasts among some addresses, without loopback."""
+    networks = []
+    for address in addresses:
+        if not address.can_broadcast:
+            continue
+        interface = IPv4Interface(f"{address.host}/{address.netmask}")
+        subnet = interface.network
+        if interface.is_private and not interface.is_loopback and subnet.prefixlen <= 30:
+            networks.append(Network(address.host, str(subnet.broadcast_address), subnet.prefixlen))
+    return networks

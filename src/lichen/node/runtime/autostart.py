@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from lichen.node.errors import EXIT_CODES, ApiError, cannot_write
-from lichen.system import local_network
+from lichen.system import features, local_network
 from lichen.system.desktop.services import Job, Unit, unit_of
 from lichen.system.desktop.session import Program, log_path, python_module
 from lichen.system.drives import data_folder
@@ -34,10 +34,22 @@ class Autostart(NamedTuple):
     save_settings: Callable[[], None]
     """Writes the flags and variables of this run to the config file. Raises ApiError."""
 
+    @property
+    def has_desktop(self) -> bool:
+        """Whether this system has an applications menu and a login. A phone has neither."""
+        return features.HAS_DESKTOP
+
+    @staticmethod
+    def require_desktop() -> None:
+        """Raise ApiError on a phone, where no service and no menu entry can be installed."""
+        if not features.HAS_DESKTOP:
+            message = N_("Android lets Lichen neither start by itself nor appear among your apps.")
+            raise ApiError("not-installed", message, N_("Start it in Termux: lichen start --open"))
+
     def state(self) -> Literal["on", "off", "unable"]:
         """Return whether the peer starts at login; ``unable`` if no manager is installed."""
         unit = unit_for(self.directory)
-        if not unit.is_possible():
+        if not (features.HAS_DESKTOP and unit.is_possible()):
             return "unable"
         return "on" if os.path.exists(unit.enabled_path) else "off"  # noqa: PTH110 (never raises)
 
@@ -50,6 +62,7 @@ class Autostart(NamedTuple):
             with writing(unit.path):
                 unit.path.unlink(missing_ok=True)
             return
+        self.require_desktop()
         if unit.probe and not succeeds(unit.probe):
             message = N_("This computer has no service manager that Lichen can use.")
             hint = N_("Add this command to the programs that start when you log in: lichen start")
@@ -66,6 +79,8 @@ class Autostart(NamedTuple):
 
     def turn_menu(self, is_on: bool) -> None:
         """Install or remove the menu entry, which also opens links. Blocks. Raises ApiError."""
+        if is_on:
+            self.require_desktop()
         entry = entry_for(self.directory)
         with writing(entry.path):
             if is_on:

@@ -167,16 +167,16 @@ class Home(msgspec.Struct, frozen=True):
     def socket(self) -> Path:
         """Return the path of the local socket, inside the directory if possible.
 
-        It is in /tmp if that path is too long, or on a file system without permissions (FAT), which
-        cannot hold sockets. No environment variable is used, since cron or su may not set it.
-        Without Unix sockets, it is a file that names a port (``node/net/local.py``).
+        It is in a private folder below /tmp if that path is too long, or on a file system without
+        permissions (FAT), which cannot hold sockets. Without Unix sockets, it is a file that names
+        a port (``node/net/local.py``).
         """
         inside = self.directory / "run" / "lichen.socket"
         is_short = len(os.fsencode(inside)) <= SOCKET_PATH_BYTES_MAX
         if not sockets.HAS_UNIX_SOCKETS or (is_short and supports_permissions(self.directory)):
             return inside
         digest = hashlib.sha256(os.fsencode(self.directory)).hexdigest()[:16]
-        return Path("/tmp") / f"lichen-{user_id()}" / f"{digest}.socket"  # noqa: S108 (0700, owner checked)
+        return sockets.short_folder() / f"lichen-{user_id()}" / f"{digest}.socket"
 
 
 def find_home(flag: str | None = None) -> Home:

@@ -15,9 +15,9 @@ from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
 from lichen.node.runtime.autostart import Autostart, entry_for, name_for, unit_for
 from lichen.program.commands.health import is_peer_reachable
-from lichen.program.commands.peer.browser import open_file, open_web_app
+from lichen.program.commands.peer.browser import open_web_app
 from lichen.program.commands.peer.detached import save_given, start_peer
-from lichen.system.desktop.session import log_path
+from lichen.system.desktop.session import log_path, open_file
 
 _PAGE = """\
 <!doctype html>

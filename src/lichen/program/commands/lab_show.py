@@ -58,8 +58,8 @@ def show_command(session: Session, seed: int, path: Path, is_opened: bool) -> No
     except OSError as error:
         raise cannot_write(path, error) from error
     session.out.info(_("Running four models. This takes a moment."))
-    from lichen.program.commands.peer.browser import open_file  # noqa: PLC0415 (not for --help)
     from lichen.research.report.overview import overview  # noqa: PLC0415 (slow)
+    from lichen.system.desktop.session import open_file  # noqa: PLC0415 (not for --help)
 
     path = save_picture(path.absolute(), overview(seed, _program(), WORDS))
     session.out.value({"path": str(path)}, _("Pictures: {path}").format(path=path))

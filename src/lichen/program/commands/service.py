@@ -12,7 +12,7 @@ from lichen.cli.session import Session
 from lichen.cli.terminal import safe_block
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
-from lichen.node.runtime.autostart import lines_of, run, succeeds, unit_for, writing
+from lichen.node.runtime.autostart import Autostart, lines_of, run, succeeds, unit_for, writing
 from lichen.node.runtime.home import refuse_room
 from lichen.program.commands.health import is_peer_reachable
 from lichen.program.commands.peer.detached import save_given, start_peer
@@ -44,6 +44,7 @@ def install_command(session: Session, *, as_ssb_server: bool, dry_run: bool) -> 
     Settings from flags and variables are saved in the config file. Run this command again to
     restart the service.
     """
+    Autostart.require_desktop()
     refuse_room(session.home)
     unit = unit_for(session.home.directory, as_ssb_server=as_ssb_server)
     if dry_run:
@@ -87,7 +88,11 @@ def _install_shortcut(session: Session, unit: Unit) -> None:
     session.out.info(_("Windows does not restart the peer after a failure."))
 
 
-@command("status", examples=("lichen service status",), exits=(Exit.NOT_FOUND, Exit.UNREACHABLE))
+@command(
+    "status",
+    examples=("lichen service status",),
+    exits=(Exit.NOT_FOUND, Exit.UNREACHABLE, Exit.NOT_INSTALLED),
+)
 def status_command(session: Session) -> int:
     """Say whether the service is running."""
     return Exit.DONE if _show(session, _installed(session)) else Exit.UNREACHABLE
@@ -143,6 +148,7 @@ def uninstall_command(session: Session) -> None:
 
 
 def _installed(session: Session) -> Unit:
+    Autostart.require_desktop()
     unit = unit_for(session.home.directory)
     if not unit.path.exists():
         again = shell.join(["lichen", "service", "install", *session.named_home])

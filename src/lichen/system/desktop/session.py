@@ -8,7 +8,9 @@ from pathlib import Path
 
 import platformdirs
 
+from lichen.system import android
 from lichen.system.files import atomic_file
+from lichen.system.shell import browser_address
 
 Program = tuple[str, ...]
 
@@ -21,6 +23,24 @@ def has_screen() -> bool:
     if sys.platform in {"darwin", "win32"}:
         return True
     return bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))
+
+
+def open_file(file: Path, url: str = "") -> bool:
+    """Open a page in the browser, and return whether one was found. May block.
+
+    ``url`` is where the page redirects to, if it does. Only Android uses it: its browser cannot
+    read the file. Elsewhere other users would see the address in the list of processes.
+    """
+    if android.IS_ANDROID:
+        return bool(url) and android.open_url(url)
+    if not has_screen():
+        return False
+    import webbrowser  # noqa: PLC0415 (most starts open none)
+
+    try:
+        return webbrowser.open(browser_address(file))
+    except webbrowser.Error, OSError:
+        return False
 
 
 def python_module(module: str) -> Program:

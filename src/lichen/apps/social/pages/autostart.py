@@ -10,8 +10,10 @@ PATH = "/welcome/start"
 
 
 async def show_autostart(visit: Visit, error: ApiError | None) -> Answer:
-    """Show both switches."""
+    """Show both switches. Raises ApiError on a phone."""
     autostart = visit.peer.autostart
+    if autostart:
+        autostart.require_desktop()
     data = {
         "autostart": await asyncio.to_thread(autostart.state) if autostart else None,
         "is_in_menu": await asyncio.to_thread(autostart.is_in_menu) if autostart else None,

@@ -220,8 +220,10 @@ def _due(peer: Peer) -> Iterator[Tip]:
         yield NAME
     if autostart and autostart.state() == "off":
         yield START
-    yield PHONE
-    if autostart and not autostart.is_in_menu():
+    is_on_phone = autostart is not None and not autostart.has_desktop
+    if not is_on_phone:
+        yield PHONE
+    if autostart and not is_on_phone and not autostart.is_in_menu():
         yield MENU
     if not face.image:
         yield PICTURE

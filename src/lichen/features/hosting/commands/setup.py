@@ -20,6 +20,7 @@ from lichen.cli.words import WORDS, _
 from lichen.features.hosting import api, wording
 from lichen.features.hosting.commands import terms, where
 from lichen.features.hosting.commands.poster_text import print_poster
+from lichen.features.hosting.phone_refusal import refuse_on_phone
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.commands import site_options
 from lichen.features.invites.api import MakePoster, PosterRow, ShowPoster
@@ -91,6 +92,7 @@ async def setup_command(session: Session, address: SiteAddress, **flags: Any) ->
     It asks for your name, recovery words, backup disk, address and circle, unless they are set or a
     flag gives them. You can repeat it.
     """
+    refuse_on_phone()
     choices = _Choices(**flags)
     await _require_peer(session)
     name = await _choose_name(session, choices)

@@ -9,6 +9,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.hosting import api, limits, wording
+from lichen.features.hosting.phone_refusal import refuse_on_phone
 from lichen.features.hosting.standby.wording import last_sync
 from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.features.https.commands import print_site, site_options
@@ -39,6 +40,7 @@ async def host_on_wifi(
     session: Session, request: api.HostOnWifi, *, yes: bool
 ) -> api.HostingStatus:
     """Open the site on this Wi-Fi, after a warning for a new host or network. Raises ApiError."""
+    refuse_on_phone()
     status = await session.ask(api.GetHosting())
     if status.wifi_state == "away" and not yes:
         require_consent(session, wording.OTHER_WIFI)
@@ -109,6 +111,7 @@ async def start_command(
     yes: bool,
 ) -> None:
     """Turn hosting on in the running peer, or change it. It stays on after a restart."""
+    refuse_on_phone()
     before = await session.ask(api.GetHosting())
     if wifi:
         await host_on_wifi(session, wifi_request(address), yes=yes)

@@ -6,6 +6,7 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.forms import read_form, shown_form
 from lichen.features.hosting import api, limits, paths, wording
 from lichen.features.hosting.pages.phones import shown_link
+from lichen.features.hosting.phone_refusal import refuse_on_phone
 from lichen.features.hosting.standby.notices import streets_to_take
 from lichen.features.hosting.standby.wording import last_sync
 from lichen.features.https.pages import read_site_form
@@ -29,6 +30,8 @@ async def show_hosting(
     visit: OwnVisit, error: ApiError | None, link: api.MemberLink | None = None
 ) -> Answer:
     """Show the members and the settings, or the ways to turn hosting on."""
+    if not visit.service.home.is_host:  # a host's backup may have been restored on a phone
+        refuse_on_phone()
     client = OfflineClient(visit.service)
     status = await api.GetHosting().call(client)
     joined = await asyncio.to_thread(visit.peer.circles.joined)

@@ -6,6 +6,7 @@ import msgspec
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting import api
+from lichen.features.hosting.phone_refusal import refuse_on_phone
 from lichen.features.hosting.standby.notices import note_taken_over
 from lichen.features.hosting.standby.old_host import host_answers
 from lichen.features.invites.api import MakePoster, ShowPoster
@@ -30,6 +31,7 @@ async def check_take_over(service: Service, request: api.CheckTakeOver) -> api.T
 
 
 async def _plan(service: Service, circle: Circle) -> api.TakeOverPlan:
+    refuse_on_phone()
     own = service.keyring.id
     if circle.group is None:
         words = N_("Only a private circle can have a host: here, all names would be public.")

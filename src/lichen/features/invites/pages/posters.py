@@ -14,7 +14,7 @@ from lichen.features.invites.qr import qr_svg
 from lichen.feed.hosts import local_host
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Sent, Shown
-from lichen.system.features import RUNS_SERVERS
+from lichen.system.features import HOSTS_MEMBERS
 from lichen.words import N_
 
 GROUP_CHARACTERS = 4
@@ -44,7 +44,7 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "needs_host": wording.NEEDS_HOST if poster.needs_host else None,
         "request_count": len(await asyncio.to_thread(visit.peer.circles.poster_requests, circle)),
         "is_local": bool(local_host(poster.host_link)),
-        "can_host": RUNS_SERVERS and circle.group is not None and not visit.peer.host,
+        "can_host": HOSTS_MEMBERS and circle.group is not None and not visit.peer.host,
         "wording": wording,
         "faces": await visit.peer.faces(
             [

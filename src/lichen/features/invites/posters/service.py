@@ -43,6 +43,7 @@ from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.net.connect import require_running
 from lichen.node.runtime.service import Service
 from lichen.people.confusables import shapes_of
+from lichen.system import features
 from lichen.text.lines import clean_line
 from lichen.words import N_, moment_at
 from lichen.words.words import DAY_S
@@ -119,7 +120,7 @@ async def _store_link(
 async def _room_for(service: Service, circle: Circle, name: str) -> JoinedRoom:
     if not service.rooms.joined:
         hint = N_("Join the room first, with an invite.")
-        if circle.group is None or name:
+        if circle.group is None or name or not features.KEEPS_RUNNING:  # a host is no alternative
             raise ApiError("unreachable", N_("A poster needs a room."), hint)
         hint = N_(
             "For phones on this Wi-Fi, add --wifi. For more ways: lichen host setup. "

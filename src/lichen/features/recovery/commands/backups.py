@@ -16,7 +16,7 @@ from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.commands.maintenance import watch_progress
 from lichen.features.recovery.api import backups as api
-from lichen.features.recovery.wording import last_backup
+from lichen.features.recovery.wording import last_backup, same_disk_warning
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ def _show(out: Output, status: BackupStatus) -> None:
     out.value(status, "\n".join([where, *backup_words(status)]))
     out.flush()
     if status.is_same_disk:
-        out.warning(_("This folder is on the same disk as your data, and would be lost with it."))
+        out.warning(WORDS.translate(same_disk_warning()))
 
 
 @command(

@@ -20,6 +20,7 @@ from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.host_warning import host_warnings
+from lichen.features.recovery.wording import key_loss_warnings
 from lichen.node.errors import ApiError, cannot_read, cannot_write, no_data
 from lichen.node.later import later
 from lichen.system.files import new_file
@@ -63,7 +64,7 @@ async def words_command(session: Session, reveal: bool) -> None:
     out = session.out
     print_words(session, await own_identity(session), reveal=reveal)
     out.info("\n" + _("Whoever has these words can read your private messages and write as you."))
-    for warning in host_warnings(session.home):
+    for warning in (*host_warnings(session.home), *key_loss_warnings()):
         out.info(WORDS.translate(warning))
     out.info(_("Write them on paper, clear the screen, then run: lichen identity check"))
 

@@ -3,14 +3,18 @@
 import asyncio
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from lichen.appkit.forms import form_page, shown_form
 from lichen.features.maintenance.folders import spell_path
 from lichen.features.recovery.backups import Backups, Status
 from lichen.features.recovery.host_warning import host_warnings
+from lichen.features.recovery.wording import same_disk_warning
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Watch, digest_of
 from lichen.node.recovery.checked_words import is_checked
+from lichen.system import features
 from lichen.system.drives import find_drives
 
 PATH = "/recovery/backups"
@@ -31,7 +35,12 @@ async def show_backups(visit: OwnVisit, error: ApiError | None) -> Answer:
         "drives": {spell_path(each): each.name for each in drives},
         "version": _version(status, drives),
     }
-    return shown_form(visit, "web/recovery/backups.html", data, error)
+    shown = shown_form(visit, "web/recovery/backups.html", data, error)
+    this_system = {
+        "is_in_termux": features.DATA_IS_IN_TERMUX,
+        "same_disk_warning": same_disk_warning(),
+    }
+    return replace(shown, template_only=this_system)
 
 
 async def _drives() -> list[Path]:

@@ -5,6 +5,7 @@ from pathlib import Path
 from lichen.appkit.forms import form_page
 from lichen.features.recovery import words
 from lichen.features.recovery.host_warning import host_warnings
+from lichen.features.recovery.wording import key_loss_warnings
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown
 from lichen.node.recovery.checked_words import CHECKED
@@ -33,7 +34,8 @@ async def show_words(visit: OwnVisit) -> Answer:
 
 def _words_page(visit: OwnVisit, **data: object) -> Answer:
     data["host_warnings"] = host_warnings(visit.service.home)
-    return Shown("web/recovery/words.html", data)
+    this_system = {"key_loss_warnings": key_loss_warnings()}
+    return Shown("web/recovery/words.html", data, template_only=this_system)
 
 
 async def ask_for_words(visit: OwnVisit, error: ApiError | None) -> Answer:

@@ -11,20 +11,7 @@ from lichen.cli.session import Session
 from lichen.cli.web_client import web_client
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
-from lichen.system.desktop.session import has_screen
-from lichen.system.shell import browser_address
-
-
-def open_file(file: Path) -> bool:
-    """Open a file in the browser, and return whether one was found. May block."""
-    if not has_screen():
-        return False
-    import webbrowser  # noqa: PLC0415 (most starts open none)
-
-    try:
-        return webbrowser.open(browser_address(file))
-    except webbrowser.Error, OSError:
-        return False
+from lichen.system.desktop.session import open_file
 
 
 @command(
@@ -53,7 +40,7 @@ async def open_web_app(session: Session, link: str = "", *, is_printed: bool = F
         if is_printed or session.out.is_json:
             session.out.value(login, login.url)
             return
-        if await asyncio.to_thread(open_file, Path(login.file)):
+        if await asyncio.to_thread(open_file, Path(login.file), login.url):
             session.out.info(_("Opened in your browser."))
             return
     raise ApiError(

@@ -16,8 +16,8 @@ from lichen.cli.output import Output
 from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
-from lichen.program.commands.peer.browser import open_file
 from lichen.program.commands.peer.demo_launcher import FOLDER_PREFIX, launch, launcher_of
+from lichen.system.desktop.session import open_file
 from lichen.system.files import remove_folder
 from lichen.system.signals import on_stop_request
 
@@ -134,7 +134,7 @@ async def _show(out: Output, tour: "Tour", launcher: str, *, is_opened: bool) ->
     visitor = tour.peers[VISITOR]
     web_app = await visitor.web_app()
     link = web_app.open_link("/" if out.is_json else PATH)
-    if is_opened and await asyncio.to_thread(open_file, link.file):
+    if is_opened and await asyncio.to_thread(open_file, link.file, link.url):
         out.info(_("Opened in your browser."))
     out.info(_("This link works once, for a minute:"))
     home = str(visitor.home.directory)

@@ -4,7 +4,6 @@ import asyncio
 import gc
 import importlib
 import os
-import socket
 import sys
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, nullcontext, redirect_stderr, suppress
@@ -32,10 +31,12 @@ from lichen.node.values import to_json
 from lichen.program.commands.peer.events import EventPrinter
 from lichen.program.commands.peer.progress import print_progress
 from lichen.system import shell
+from lichen.system.desktop.session import open_file
 from lichen.system.sockets import duplicate
 
 if TYPE_CHECKING:
     from lichen.node.runtime.service import Service
+    from lichen.system.loopback import Listener
 
 ANSWER_S_MAX = 5
 
@@ -179,7 +180,7 @@ class _Run:
         self._out = session.out
         self._save_to_config = session.save_to_config
         self._web_port = web_port
-        self._listener: socket.socket | None = None
+        self._listener: Listener | None = None
         self._autostart = autostart
         self._is_opened = is_opened
         self._is_brief = is_opened
@@ -227,10 +228,8 @@ class _Run:
                 out.info(_("To sign in your browser: lichen open"))
             else:
                 self._is_opened = False
-                from lichen.program.commands.peer.browser import open_file  # noqa: PLC0415 (--open)
-
                 link = server.open_link()
-                if not await asyncio.to_thread(open_file, link.file):
+                if not await asyncio.to_thread(open_file, link.file, link.url):
                     out.warning(
                         _("No browser could be opened. This link works once, for a minute:")
                     )
