@@ -3,7 +3,6 @@
 Each laptop is a network namespace with a peer that has the default settings, and a Chromium.
 """
 
-import re
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -11,70 +10,38 @@ from pathlib import Path
 
 import pytest
 from audit import audit_page
-from playwright.sync_api import Browser, Locator, expect
-from reader_terminals import DOCS
+from playwright.sync_api import Browser, expect
 
 from windows import WebPeer, new_context
 
 sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 
-from hosted_street import launch, sees
+from hosted_street import launch
 from networks import INTERFACE, Machine, ip, network
+from own_screen import Screen, form_circle, join
 from peers import wait_until
 
 pytestmark = pytest.mark.needs("root", "whole-chromium")
 
-MEETING_MS = 60_000
-"""For computers to find each other, which takes a few beeps."""
 NEWS_AFTER = """(name) => addEventListener(name, () => setTimeout(() => {
   document.querySelector("[data-waiting]").dispatchEvent(new CustomEvent("answer"));
 }))"""
 """Gives a waiting page a reason to reload just after an event, while the next page loads."""
 
 
-class Laptop:
+class Laptop(Screen):
     """A person's computer, with the web app open."""
 
     def __init__(
         self, name: str, machine: Machine, browser: Browser, folder: Path, stack: ExitStack
     ) -> None:
-        self.name = name
-        self.pressed: list[str] = []
         self._namespace = machine.within[3]
         folder.mkdir()
         self.peer = WebPeer(folder / "data", within=machine.within, serving=("--no-pubs",))
         stack.callback(self.peer.kill)
         self.peer.start()
         own_browser = stack.enter_context(launch(browser, machine, folder))
-        self.page = new_context(own_browser).new_page()
-        self.main = self.page.get_by_role("main")
-        self.page.goto(self.peer.link())
-        if name:
-            self.page.get_by_label("What is your name?").fill(name)
-            self.press("Continue")
-
-    def find(self, label: str) -> Locator:
-        name = re.compile(rf"^\s*{re.escape(label)}(?!\w)")
-        link = self.main.get_by_role("link", name=name)
-        return link.or_(self.main.get_by_role("button", name=name)).first
-
-    def press(self, label: str) -> None:
-        self.pressed.append(label)
-        self.find(label).wait_for()
-        with self.page.expect_navigation():
-            self.find(label).click()
-
-    def open_chat(self) -> None:
-        self.page.goto(self.peer.origin)
-        self.press("Chat")
-
-    def say(self, text: str) -> None:
-        self.main.get_by_role("textbox").last.fill(text)
-        self.main.get_by_role("button", name="Send encrypted").click()
-        sees(self.page, text)
-
-    def reads(self, text: str) -> None:
-        expect(self.main).to_contain_text(text, timeout=MEETING_MS)
+        super().__init__(new_context(own_browser).new_page(), self.peer.link(), name)
 
     def move_to(self, host: str) -> None:
         """Get an address on another subnet, as on another Wi-Fi, while Lichen keeps running."""
@@ -92,35 +59,9 @@ def laptops(browser: Browser, tmp_path: Path) -> Iterator[list[Laptop]]:
         ]
 
 
-def join(newcomer: Laptop, steward: Laptop) -> None:
-    sees(newcomer.page, "Mill Lane", "on this Wi-Fi")
-    audit_page(newcomer.page)
-    newcomer.press("Ask to join")
-    digits = newcomer.main.locator(".number").inner_text()
-    expect(newcomer.page.locator(".bar-state")).to_be_hidden()
-    expect(newcomer.main).not_to_contain_text("steward", ignore_case=True)
-    steward.main.get_by_role("checkbox", name=digits).check()
-    steward.press("Admit")
-    expect(newcomer.main.locator("#circle")).to_contain_text("Mill Lane", timeout=MEETING_MS)
-
-
-def readme_steps() -> list[str]:
-    readme = (DOCS.parent / "README.md").read_text("utf-8")
-    section = readme.partition("\n## Two laptops")[2].partition("\n## ")[0]
-    return re.findall(r"\*\*(.+?)\*\*", " ".join(section.split()))
-
-
 def test_three_laptops_form_a_circle_and_two_go_on_alone(laptops: list[Laptop]) -> None:
     ana, ben, cleo = laptops
-    ana.press("Start a circle")
-    ana.page.get_by_label("Name of the circle").fill("Mill Lane")
-    ana.press("Start the circle")
-    ana.press("Let computers on this Wi-Fi ask")
-    join(ben, ana)
-    steps = [*ana.pressed[:-1], *ben.pressed, ana.pressed[-1]]
-    assert [
-        step for step in steps if step not in ("Continue", "Start the circle")
-    ] == readme_steps()
+    form_circle(steward=ana, newcomer=ben)
     join(cleo, ana)
     for laptop in laptops:
         laptop.open_chat()
@@ -142,6 +83,7 @@ def test_three_laptops_form_a_circle_and_two_go_on_alone(laptops: list[Laptop]) 
     ben.reads("Join the same Wi-Fi as one of them")
     ana.move_to("192.168.50.9")
     ana.peer.start()
+    ana.origin = ana.peer.origin
     ana.open_chat()
     ana.reads("Now we are in the library")
     for laptop in (ana, ben):
