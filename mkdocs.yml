@@ -50,6 +50,7 @@ nav:
       - guides/hosted.md
       - guides/circles.md
       - guides/nearby.md
+      - guides/android.md
       - guides/poster.md
       - guides/private.md
       - guides/gatherings.md
