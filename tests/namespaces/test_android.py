@@ -1,9 +1,11 @@
 """Lichen's commands under Android's denials. ``tests/browser/test_android.py`` has two phones."""
 
 import shutil
+import socket
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 from android.sandbox import ZONE
@@ -46,6 +48,13 @@ def test_a_second_terminal_reaches_a_peer_that_names_its_hotspot(phone: Phone) -
     phone.run("lichen", "fsck", *home)
     assert "lan-interfaces" not in phone.printed
     assert "Traceback" not in phone.printed
+
+
+def test_a_port_that_another_app_has_on_ipv6_is_avoided(phone: Phone) -> None:
+    with phone.machine.call(socket.socket, socket.AF_INET6) as squatter:
+        squatter.bind(("::1", 8990))
+        squatter.listen()
+        assert urlsplit(phone.start()).port != 8990
 
 
 def test_times_are_in_the_zone_of_the_phone(phone: Phone) -> None:

@@ -1,17 +1,13 @@
 """What ``system`` does on Android, where ``tests/namespaces/test_android.py`` cannot show it."""
 
-import errno
-import socket
-import sys
 from pathlib import Path
 
 import pytest
-from ports import reserve_port
 
 from lichen.system import android, drives, interfaces, loopback, socket_owner
 from lichen.system.desktop.session import open_file
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="Android has Linux's kernel")
+pytestmark = pytest.mark.unix("Android has the kernel of Linux")
 
 
 @pytest.fixture
@@ -31,14 +27,6 @@ def test_the_kernel_reports_the_same_addresses_as_psutil(monkeypatch: pytest.Mon
 def test_other_systems_draw_no_name() -> None:
     with loopback.listen(0) as listener:
         assert listener.secret_name == ""
-
-
-@pytest.mark.usefixtures("on_android")
-def test_a_port_that_another_app_has_on_ipv6_is_refused() -> None:
-    with reserve_port() as port, socket.create_server(("::1", port), family=socket.AF_INET6):
-        with pytest.raises(OSError, match=f"Errno {errno.EADDRINUSE}"):
-            loopback.listen(port)
-        socket.create_server(("127.0.0.1", port)).close()  # the half claim was given up
 
 
 @pytest.mark.usefixtures("on_android")

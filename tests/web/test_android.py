@@ -12,6 +12,7 @@ from typing import Any
 import httpx
 import pytest
 
+from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.backups import Backups
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.autostart import Autostart
@@ -19,7 +20,10 @@ from lichen.program.web_server import WebServer, open_web
 from lichen.system import android, features
 from lichen.system.sockets import duplicate
 
-pytestmark = pytest.mark.usefixtures("on_android")
+pytestmark = [
+    pytest.mark.unix("Android has the kernel of Linux"),
+    pytest.mark.usefixtures("on_android"),
+]
 
 
 @pytest.fixture
@@ -136,9 +140,10 @@ def test_backups_go_to_the_shared_storage(open_peer: Any, until: Any) -> None:
             assert "termux-setup-storage" in (await browser.get("/recovery/backups")).text
             shared = android.SHARED_STORAGE
             shared.mkdir()
-            assert f'value="{shared}"' in (await browser.get("/recovery/backups")).text
-            await browser.post("/recovery/backups", data={"act": "choose", "drive": str(shared)})
+            assert 'value="shared-storage"' in (await browser.get("/recovery/backups")).text
+            await browser.post("/recovery/backups", data={"act": "shared-storage"})
             await until(lambda: Backups.of(service).status().last_s)
+            assert [*shared.iterdir()] == [shared / "Lichen"] == [find_marked(shared)]
             assert "lost with the phone" in (await browser.get("/recovery/backups")).text
 
     asyncio.run(scene())

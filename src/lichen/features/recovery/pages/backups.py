@@ -11,13 +11,16 @@ from lichen.features.recovery.backups import Backups, Status
 from lichen.features.recovery.host_warning import host_warnings
 from lichen.features.recovery.wording import same_disk_warning
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, cannot_write
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Watch, digest_of
 from lichen.node.recovery.checked_words import is_checked
 from lichen.system import features
 from lichen.system.drives import find_drives
+from lichen.words import N_
 
 PATH = "/recovery/backups"
+SHARED_FOLDER = "Lichen"
+"""Where backups go in a phone's shared storage, so that the owner can copy them as one folder."""
 
 
 async def card(visit: OwnVisit) -> Status:
@@ -38,6 +41,8 @@ async def show_backups(visit: OwnVisit, error: ApiError | None) -> Answer:
     shown = shown_form(visit, "web/recovery/backups.html", data, error)
     this_system = {
         "is_in_termux": features.DATA_IS_IN_TERMUX,
+        "is_in_shared_storage": features.DATA_IS_IN_TERMUX
+        and any(status.folder == str(drive / SHARED_FOLDER) for drive in drives),
         "same_disk_warning": same_disk_warning(),
     }
     return replace(shown, template_only=this_system)
@@ -65,6 +70,9 @@ async def act_on_backups(visit: OwnVisit) -> Answer:
         case "choose":
             await backups.choose(form.get("drive") or form.get("folder", ""), form.get("every"))
             backups.begin()
+        case "shared-storage":
+            await backups.choose(await asyncio.to_thread(_make_shared_folder), form.get("every"))
+            backups.begin()
         case "every":
             await backups.choose(None, form.get("every"))
         case "now":
@@ -75,6 +83,19 @@ async def act_on_backups(visit: OwnVisit) -> Answer:
             backups.dismiss_reminder()
             return Moved("/")
     return Moved(PATH)
+
+
+def _make_shared_folder() -> str:
+    """Create the folder in a phone's shared storage, and return its path. Raises ApiError."""
+    drives = find_drives(is_writable=True)
+    if not (features.DATA_IS_IN_TERMUX and drives):
+        raise ApiError("not-found", N_("The disk with your backup folder is not there."))
+    folder = drives[0] / SHARED_FOLDER
+    try:
+        folder.mkdir(exist_ok=True)
+    except OSError as error:
+        raise cannot_write(folder, error) from error
+    return str(folder)
 
 
 PAGES = form_page(PATH, show_backups, act_on_backups)
