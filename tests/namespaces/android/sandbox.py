@@ -24,7 +24,8 @@ from typing import NamedTuple
 TERMUX = Path("/data/data/com.termux/files")
 ZONE = "Pacific/Auckland"
 REPOSITORY = Path(__file__).resolve().parents[3]
-SYSTEM_FOLDERS = ("bin", "dev", "etc", "lib", "lib64", "proc", "sbin", "usr")
+READ_ONLY_FOLDERS = ("bin", "etc", "lib", "lib64", "sbin", "usr")
+"""The command is still the owner of the machine's files, and must not change them."""
 DENIED_IN_PROC = ("filesystems", "loadavg", "stat", "uptime", "version", "vmstat", "1/mountinfo")
 DENIED_IOCTLS = {"FS_IOC_GETVERSION": 0x8008_7601, "SIOCETHTOOL": 0x8946, "SIOCGIFHWADDR": 0x8927}
 CALL_NUMBERS = {
@@ -107,12 +108,12 @@ def install_termux(storage: Storage) -> None:
 def enter_root(storage: Storage, *, is_container: bool) -> None:
     """Build the phone's root folder in mounts that only this process has, and change to it."""
     root = storage.folder / "root"
-    root.mkdir(exist_ok=True)
+    (root / "unreadable").mkdir(parents=True, exist_ok=True)
     os.unshare(os.CLONE_NEWNS)
     mount("none", "/", MS_REC | MS_PRIVATE)
-    mount("none", root, 0, b"tmpfs")
+    mount(root, root, MS_BIND)
 
-    sources = {Path("/", name): Path("/", name) for name in SYSTEM_FOLDERS}
+    sources = {Path("/", name): Path("/", name) for name in ("dev", "proc", *READ_ONLY_FOLDERS)}
     sources[TERMUX] = storage.termux
     sources[Path("/sdcard")] = storage.shared
     if is_container:
@@ -128,6 +129,8 @@ def enter_root(storage: Storage, *, is_container: bool) -> None:
             target = root / path.relative_to("/")
             target.mkdir(parents=True, exist_ok=True)
             mount(source, target, MS_BIND | MS_REC)
+            if path.parent == Path("/") and path.name in READ_ONLY_FOLDERS:
+                mount("none", target, MS_REMOUNT | MS_BIND | MS_RDONLY)
 
     deny_in_proc(root)
     mount("none", root, MS_REMOUNT | MS_BIND | MS_RDONLY)
@@ -136,11 +139,11 @@ def enter_root(storage: Storage, *, is_container: bool) -> None:
 
 def deny_in_proc(root: Path) -> None:
     unreadable = root / "unreadable"
-    unreadable.mkdir()
+    mount("none", unreadable, 0, b"tmpfs")
     for table in Path("/proc/self/net").iterdir():
         (unreadable / table.name).touch(mode=0)
-    (root / "net").symlink_to("/unreadable")
-    mount_over_link(root / "net", root / "proc/net")
+    (unreadable / "link").symlink_to("/unreadable")
+    mount_over_link(unreadable / "link", root / "proc/net")
     for name in DENIED_IN_PROC:
         mount(unreadable / "dev", root / "proc" / name, MS_BIND)
 
