@@ -59,12 +59,18 @@ def test_two_phones_form_a_circle_and_find_each_other_again(
     ben.reads("Welcome to the tent")
 
     guest.kill()
+    old_tab = ana.page
+    ana.say("Written too late")
+    expect(old_tab.locator("[data-peer]")).to_contain_text("start it in Termux. Copy what is not")
     ben.say("Ana's battery is empty")
     wait_until(lambda: "battery" in owner.run("lichen", "group", "show", "Mill Lane").stdout)
     owner.kill()
     # No saved address is of any use now.
     hotspot.use_subnet("10.93.7")
-    ana.sign_in(guest.start())
+    ana = Screen(old_tab.context.new_page(), guest.start(), name="")
+    old_tab.bring_to_front()
+    expect(old_tab.locator("[data-peer]")).to_contain_text("no longer signed in. Copy what is not")
+    sees(old_tab, "Written too late", "Not sent yet")
     ben.sign_in(owner.start())
     ana.open_chat()
     ana.reads("Ana's battery is empty")
@@ -139,6 +145,7 @@ def test_no_other_app_gets_a_session(browser: Browser, tmp_path: Path, stack: Ex
 
     # Once Android has ended the peer, an app can take its port, and an open tab tells it all.
     phone.kill()
+    ana.page.goto("about:blank")
     with other_app(phone, WEB_PORT) as loot:
         tab.goto(first_origin)
     stolen_host, stolen_cookie = next((host, cookie) for host, cookie in loot if cookie)

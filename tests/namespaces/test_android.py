@@ -25,6 +25,7 @@ def test_the_imitation_denies_what_android_denies(phone: Phone) -> None:
     attempts = ["cat /proc/net/tcp", "cat /proc/stat", "ip address", "touch a; ln a b"]
     refusals = phone.run("sh", "-c", "; ".join(attempts), code=1).stderr
     assert refusals.count("Permission denied") == len(attempts)
+    phone.run("test", "-w", "/usr/bin", code=1)
 
 
 def test_a_second_terminal_reaches_a_peer_that_names_its_hotspot(phone: Phone) -> None:
@@ -55,6 +56,14 @@ def test_a_port_that_another_app_has_on_ipv6_is_avoided(phone: Phone) -> None:
         squatter.bind(("::1", 8990))
         squatter.listen()
         assert urlsplit(phone.start()).port != 8990
+
+
+def test_the_guides_one_command_also_opens_a_running_peer(phone: Phone) -> None:
+    first_link = phone.start()
+    phone.run("lichen", "start", "--open")
+    second_link = phone.storage.opened.read_text("ascii")
+    assert second_link.strip() != first_link
+    assert urlsplit(second_link).netloc == urlsplit(first_link).netloc
 
 
 def test_times_are_in_the_zone_of_the_phone(phone: Phone) -> None:

@@ -12,6 +12,7 @@ from typing import Any
 import httpx
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.backups import Backups
 from lichen.node.recovery.checked_words import CHECKED
@@ -34,7 +35,7 @@ def on_android(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(android, "zone_name", lambda: "UTC")
     for name in ("KEEPS_RUNNING", "HOSTS_MEMBERS", "HAS_DESKTOP"):
         monkeypatch.setattr(features, name, False)
-    monkeypatch.setattr(features, "DATA_IS_IN_TERMUX", True)
+    monkeypatch.setattr(features, "RUNS_IN_TERMUX", True)
 
 
 def browser_of(server: WebServer) -> httpx.AsyncClient:
@@ -129,6 +130,11 @@ def test_pages_offer_only_what_a_phone_can_do(open_peer: Any) -> None:
                 page = await browser.post("/welcome/start", data=form)
                 assert "Start it in Termux" in page.text
             assert "Uninstalling Termux" in (await browser.get("/recovery/words")).text
+            assert "Look under Activity" in (await browser.get("/activity/settings")).text
+            await OfflineClient(service).call("circles.create", "Tent", {"private": True})
+            checklist = (await browser.get("/checklist")).text
+            assert "Write down your recovery words" in checklist
+            assert "Get notified" not in checklist
 
     asyncio.run(scene())
 
@@ -145,5 +151,9 @@ def test_backups_go_to_the_shared_storage(open_peer: Any, until: Any) -> None:
             await until(lambda: Backups.of(service).status().last_s)
             assert [*shared.iterdir()] == [shared / "Lichen"] == [find_marked(shared)]
             assert "lost with the phone" in (await browser.get("/recovery/backups")).text
+            assert f'value="{shared / "Lichen"}"' in (await browser.get("/recovery/return")).text
+            inside = {"act": "choose", "folder": str(android.TERMUX_FOLDER)}
+            refusal = await browser.post("/recovery/backups", data=inside)
+            assert "would be deleted with Termux" in refusal.text
 
     asyncio.run(scene())

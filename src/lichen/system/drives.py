@@ -44,6 +44,11 @@ def data_folder() -> Path:
     return platformdirs.user_data_path("lichen", appauthor=False)
 
 
+def folder_for_backups() -> str:
+    """Return the folder to suggest for a backup that the owner makes by hand."""
+    return str(android.SHARED_STORAGE) if android.IS_ANDROID else "~"
+
+
 def syncing_service(path: Path) -> str:
     """Return the name of the service that seems to copy a folder to other computers, or ""."""
     real = Path(os.path.realpath(path))
@@ -83,6 +88,15 @@ def is_same_disk(path: Path, other: Path) -> bool:
     """Return whether two existing paths would be lost with one disk. Raises ``OSError``."""
     # A phone's shared storage has another device number, but is on the same chip.
     return android.IS_ANDROID or _device_of(path) == _device_of(other)
+
+
+def is_deleted_with_termux(path: Path) -> bool:
+    """Return whether a path is on Android, and outside its shared storage and added disks."""
+    if not android.IS_ANDROID:
+        return False
+    real = Path(os.path.realpath(path))
+    outside = (Path(os.path.realpath(android.SHARED_STORAGE)), Path("/storage"))
+    return not any(map(real.is_relative_to, outside))
 
 
 def _device_of(path: Path) -> int:

@@ -20,5 +20,5 @@ HAS_DESKTOP = not IS_ANDROID
 """An applications menu, and programs that start at login."""
 HAS_MOBILE_DATA = IS_ANDROID
 """The default route may lead through a carrier's network, where no neighbour reaches this peer."""
-DATA_IS_IN_TERMUX = IS_ANDROID
-"""The data folder belongs to the app Termux, and is deleted with it."""
+RUNS_IN_TERMUX = IS_ANDROID
+"""Lichen is started in the app Termux, and deleted with it. Advice for the owner has to say so."""

@@ -460,7 +460,7 @@ class Application(PageServer):
         if value is None and self._is_signed_in(request):
             return await self._show(Shown("web/enter.html"), visit)  # a reload of this page
         if value is None:
-            return await self._show(self._closed_page(403, is_stale=True), visit)
+            return await self._show(Shown("web/closed.html", {"is_stale": True}, 403), visit)
         # Not a redirect: the browser would treat it as coming from the page that held the link, and
         # withhold the SameSite cookie.
         response = await self._show(Shown("web/enter.html", {"path": path}), visit)
@@ -510,12 +510,8 @@ class Application(PageServer):
         return request.cookies[self._access.cookie]
 
     async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:
-        return await self._show(self._closed_page(status), self._visit(request))
-
-    def _closed_page(self, status: int, *, is_stale: bool = False, **form: object) -> Shown:
-        """Return the signed-out page. ``is_stale`` says that a login link was no longer valid."""
-        data = {"is_stale": is_stale, "is_in_termux": bool(self._secret_name), **form}
-        return Shown("web/closed.html", data, status)
+        shown = Shown("web/closed.html", {"is_stale": False}, status)
+        return await self._show(shown, self._visit(request))
 
     async def _signed_out(self, request: Request) -> Response:
         """Show the signed-out page, retaining a form's input unless it may hold a key."""
@@ -523,8 +519,10 @@ class Application(PageServer):
         is_secret = is_form and request.url.path.startswith("/recovery")
         typed = await read_fields(request) if is_form and not is_secret else {}
         back_to = "/recovery" if is_secret else path_of(request)
-        shown = self._closed_page(HTTPStatus.UNAUTHORIZED, typed=typed, back_to=back_to)
-        return await self._show(shown, self._visit(request))
+        data = {"is_stale": False, "typed": typed, "back_to": back_to}
+        return await self._show(
+            Shown("web/closed.html", data, HTTPStatus.UNAUTHORIZED), self._visit(request)
+        )
 
     # Tokens
 

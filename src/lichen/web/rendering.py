@@ -39,6 +39,7 @@ from lichen.people.namesakes import distinct_name, leave_label, place_label
 from lichen.people.namesakes import short_id as short_id  # noqa: PLC0414 (released here)
 from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
+from lichen.system import features as system_features
 from lichen.text.direction import direction_of
 from lichen.text.lines import clean_line
 from lichen.web.assets import Assets
@@ -229,6 +230,7 @@ class Renderer:
             "located_in": located_in,
             "file_path": file_path,
             "preview_path": preview_path,
+            "is_in_termux": system_features.RUNS_IN_TERMUX,
         }
         made.tests["message_id"] = is_msg_id
         made.filters |= {

@@ -10,7 +10,6 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Sent, Shown, Watch, digest_of
 from lichen.node.values import to_json
 from lichen.sdk.forms import number_in
-from lichen.system import features
 from lichen.web.access import count_sessions
 from lichen.words import N_, parse_phrase
 
@@ -41,11 +40,8 @@ async def show_devices(visit: OwnVisit, error: ApiError | None) -> Answer:
         "typed_site": visit.form.get("act") == "site"
         and read_site_form(visit, status.site_address),
     }
-    this_computer = {
-        "session_count": count_sessions(visit.service.store.local),
-        "has_desktop": features.HAS_DESKTOP,
-    }
-    return Shown("web/devices/all.html", data, 400 if error else 200, template_only=this_computer)
+    browsers = {"session_count": count_sessions(visit.service.store.local)}
+    return Shown("web/devices/all.html", data, 400 if error else 200, template_only=browsers)
 
 
 async def watch_devices(visit: OwnVisit) -> JsonValue:

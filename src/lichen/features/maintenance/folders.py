@@ -6,10 +6,15 @@ from pathlib import Path
 
 from lichen.node.errors import ApiError
 from lichen.node.interface.shared_paths import not_shared, suggest_folder
+from lichen.system import features
+from lichen.system.drives import is_deleted_with_termux
 from lichen.system.mounts import is_hidden_from_system
 from lichen.system.names import is_text, path_of_uri
 from lichen.words import N_
 
+SHARED_STORAGE_HINT = N_(
+    "The shared storage is /sdcard. To allow access to it, run: termux-setup-storage"
+)
 _QUOTED = re.compile(r"""["“”„](?P<double>.*?)["“”]?|'(?P<single>.*?)'?""", re.DOTALL)
 
 
@@ -34,9 +39,14 @@ def parse_folder(typed: str) -> Path:
         raise ApiError(
             "not-found",
             N_("There is no folder {path}.", path=path),
-            N_("Check the spelling, and that the disk is connected."),
+            missing_disk_hint(N_("Check the spelling, and that the disk is connected.")),
         )
     return path
+
+
+def missing_disk_hint(on_computer: str) -> str:
+    """Return the advice for a folder that is not there. A phone has no disk to connect."""
+    return SHARED_STORAGE_HINT if features.RUNS_IN_TERMUX else on_computer
 
 
 def parse_backup_folder(typed: str, data_folder: Path) -> Path:
@@ -47,6 +57,9 @@ def parse_backup_folder(typed: str, data_folder: Path) -> Path:
     from lichen.api.shared_paths import is_private_place  # noqa: PLC0415 (slow, and not for --help)
 
     path = parse_path(typed)
+    if is_deleted_with_termux(path):
+        words = N_("A backup in {path} would be deleted with Termux.", path=path)
+        raise ApiError("refused", words, SHARED_STORAGE_HINT)
     if is_private_place(path, data_folder):
         raise _private_place(path, data_folder)
     return parse_folder(typed)

@@ -11,7 +11,7 @@ from collections.abc import Generator, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from lichen.features.maintenance.folders import parse_backup_folder
+from lichen.features.maintenance.folders import missing_disk_hint, parse_backup_folder
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError, cannot_write
 from lichen.node.logs import log
@@ -98,7 +98,7 @@ def no_permission(path: Path) -> ApiError:
 
 
 def _absent() -> ApiError:
-    hint = N_("Connect it, or choose another folder.")
+    hint = missing_disk_hint(N_("Connect it, or choose another folder."))
     return ApiError("not-found", N_("The disk with your backup folder is not there."), hint)
 
 

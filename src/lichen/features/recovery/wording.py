@@ -17,14 +17,14 @@ NAME_CHARACTERS_MAX = 40
 
 def key_loss_warnings() -> list[str]:
     """Return what to say beside the recovery words if the system can delete the key unasked."""
-    if not features.DATA_IS_IN_TERMUX:
+    if not features.RUNS_IN_TERMUX:
         return []
     return [N_("Uninstalling Termux, or clearing its storage, deletes your key from this phone.")]
 
 
 def same_disk_warning() -> str:
     """Return the warning about a backup folder that is on the disk of the data folder."""
-    if features.DATA_IS_IN_TERMUX:  # there is no other disk to choose
+    if features.RUNS_IN_TERMUX:  # there is no other disk to choose
         return N_("This folder would be lost with the phone. Copy it elsewhere from time to time.")
     return N_("This folder is on the same disk as your data, and would be lost with it.")
 

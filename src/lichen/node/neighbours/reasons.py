@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 
 from lichen.feed.message import FeedId
 from lichen.gossip.status import Choice, Choices, Why
+from lichen.system import features
 from lichen.words import N_, N_many
 
 if TYPE_CHECKING:
@@ -151,6 +152,11 @@ def circle_advice(
         return N_(
             "No other computer of your circle is within reach. They can find this one on a Wi-Fi "
             "if you choose “Only my circles” in Settings."
+        )
+    if features.RUNS_IN_TERMUX:  # two phones on somebody else's Wi-Fi may receive no broadcasts
+        return N_(
+            "No other computer of your circle is within reach. Turn on your hotspot, and let one "
+            "of them join it with mobile data off."
         )
     return N_(
         "No other computer of your circle is within reach. Join the same Wi-Fi as one of them. "

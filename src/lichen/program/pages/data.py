@@ -15,6 +15,7 @@ from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.node.values import to_json
 from lichen.program.pages.files import show_blob
 from lichen.store.pending_writes import track_writes
+from lichen.system.drives import folder_for_backups
 from lichen.web.access import revoke_feeds
 from lichen.web.data.readonly import ScriptPeer
 from lichen.words import moment_at
@@ -29,7 +30,9 @@ async def show_data(visit: OwnVisit, error: ApiError | None = None, token: str =
     local = visit.service.store.local
     log = visit.peer.log
     last = local.setting(BACKUP)
-    folder = spell_path(Path(str(last["path"])).parent) if isinstance(last, dict) else "~"
+    folder = folder_for_backups()
+    if isinstance(last, dict):
+        folder = spell_path(Path(str(last["path"])).parent)
     data = {
         "last_backup": last,
         "is_host": visit.service.home.is_host,

@@ -16,7 +16,6 @@ from lichen.node.net.transports.proxy import find_problem, set_proxy
 from lichen.node.recovery.checked_words import is_checked
 from lichen.node.runtime.declared_settings import HOPS_MAX, LANGUAGE
 from lichen.node.runtime.service import Service
-from lichen.system import features
 from lichen.web.access import count_sessions
 from lichen.web.appearance import APPEARANCE
 from lichen.words import N_
@@ -57,7 +56,6 @@ async def show_settings(visit: OwnVisit) -> Answer:
         "has_push": bool(visit.device) and visit.device_id in visit.peer.push.subscriptions(),
         "device_count": len(service.devices.all()),
         "is_host": service.home.is_host,
-        "offers_hosting": features.KEEPS_RUNNING or service.home.is_host,
         "hosted_count": len(service.shell.core.hosting.running - {service.keyring.id}),
     }
     return Shown("web/settings.html", data, template_only=row_values)

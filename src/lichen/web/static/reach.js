@@ -6,8 +6,9 @@
 //   offline   a request has failed, and the browser says that it has no network
 //   gone      a request has failed, has stood still for too long, or only a proxy has answered
 //   stopped   the host answers that the peer does not run
+//   out       only on Android: the session has ended, as it does when the peer starts again
 //
-// In the last three the peer is away. The event "peer" on the document, with {isAway} as `detail`,
+// In the last four the peer is away. The event "peer" on the document, with {isAway} as `detail`,
 // tells when it goes away or is back.
 //
 // One form waits at a time, and is given up only if the user agrees. Once they type again, it waits
@@ -67,6 +68,7 @@ async function send(path, options) {
 
 function stateAfter(response) {
   if (!response || isFromProxy(response)) return isDevice ? failureState() : "gone";
+  if (response.status === 401 && strip?.dataset.out) return "out";
   return response.status === 503 && !response.headers.has("outbox-result") ? "stopped" : "here";
 }
 
@@ -139,6 +141,7 @@ function endJustBack() {
 }
 
 function noticeId() {
+  if (state === "out") return null; // a form that waits here will not be sent
   if (held?.needsTap) return "form-paused";
   if (held && state !== "here") return "form-waiting";
   if (isUnanswered) return "form-unanswered";

@@ -80,6 +80,8 @@ TIPS = {
 ON_DEVICES = (LINK, HOSTED_WORDS, NAME, PICTURE, NOTIFY)
 PUBLIC = (MEET, NAME, PICTURE)
 """These lead to public messages."""
+NOT_ON_ANDROID = (PHONE, MENU, NOTIFY)
+"""A peer on a phone has no menu entry, and its own browser shows no notifications."""
 URGENT = (LINK, WORDS)
 """These do not wait for ``PAUSE_S``."""
 _WARNINGS = {tip.name for tip in (LINK, WORDS, HOSTED_WORDS, BEEPS)}
@@ -144,6 +146,9 @@ async def next_tip(visit: Visit) -> Tip | None:
         MEET: not status.nearby,
         NOTIFY: bool(visit.device) and not _can_subscribe(visit),
     }
+    autostart = visit.peer.autostart
+    if autostart and not autostart.has_desktop and not visit.device:
+        needless |= dict.fromkeys(NOT_ON_ANDROID, True)
     if not visit.has_public_network:
         needless |= dict.fromkeys(PUBLIC, True)
     wanted = {tip for tip in TIPS.values() if not needless.get(tip) and _may_show(visit, tip)}
@@ -220,10 +225,8 @@ def _due(peer: Peer) -> Iterator[Tip]:
         yield NAME
     if autostart and autostart.state() == "off":
         yield START
-    is_on_phone = autostart is not None and not autostart.has_desktop
-    if not is_on_phone:
-        yield PHONE
-    if autostart and not is_on_phone and not autostart.is_in_menu():
+    yield PHONE
+    if autostart and not autostart.is_in_menu():
         yield MENU
     if not face.image:
         yield PICTURE

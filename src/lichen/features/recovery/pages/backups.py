@@ -40,8 +40,7 @@ async def show_backups(visit: OwnVisit, error: ApiError | None) -> Answer:
     }
     shown = shown_form(visit, "web/recovery/backups.html", data, error)
     this_system = {
-        "is_in_termux": features.DATA_IS_IN_TERMUX,
-        "is_in_shared_storage": features.DATA_IS_IN_TERMUX
+        "is_in_shared_storage": features.RUNS_IN_TERMUX
         and any(status.folder == str(drive / SHARED_FOLDER) for drive in drives),
         "same_disk_warning": same_disk_warning(),
     }
@@ -88,7 +87,7 @@ async def act_on_backups(visit: OwnVisit) -> Answer:
 def _make_shared_folder() -> str:
     """Create the folder in a phone's shared storage, and return its path. Raises ApiError."""
     drives = find_drives(is_writable=True)
-    if not (features.DATA_IS_IN_TERMUX and drives):
+    if not (features.RUNS_IN_TERMUX and drives):
         raise ApiError("not-found", N_("The disk with your backup folder is not there."))
     folder = drives[0] / SHARED_FOLDER
     try:

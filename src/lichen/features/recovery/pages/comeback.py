@@ -6,6 +6,8 @@ Between the two, the key is only in the peer's memory. The forms carry its id.
 import asyncio
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from lichen.appkit.forms import form_page, shown_form
 from lichen.features.maintenance.folders import (
     parse_folder,
@@ -14,6 +16,7 @@ from lichen.features.maintenance.folders import (
     refuse_hidden,
     spell_path,
 )
+from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.handover import refuse_if_used
 from lichen.features.recovery.pages.publishing import PROGRESS
 from lichen.feed.canonical import JsonValue
@@ -24,6 +27,7 @@ from lichen.node.interface.peer import Peer
 from lichen.node.later import later
 from lichen.node.runtime.service import Service
 from lichen.store.maintenance.report import Progress
+from lichen.system import features
 from lichen.system.drives import find_drives
 from lichen.words import N_
 
@@ -74,11 +78,18 @@ class _Pending:
 
 async def show_return(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the ways back, or why this folder cannot take another identity."""
+    drives = await asyncio.to_thread(find_drives)
     data = {
         "is_used": visit.peer.log.received(visit.peer.id) > 0,
-        "drives": [*map(spell_path, await asyncio.to_thread(find_drives))],
+        "drives": [*map(spell_path, drives)],
     }
-    return shown_form(visit, "web/recovery/return.html", data, error)
+    shown = shown_form(visit, "web/recovery/return.html", data, error)
+    # A phone's owner has chosen the folder with one button, and has never seen its path.
+    if features.RUNS_IN_TERMUX and drives and not visit.form:
+        folder = await asyncio.to_thread(find_marked, drives[0])
+        if folder != drives[0]:
+            return replace(shown, data={**shown.data, "typed": {"folder": spell_path(folder)}})
+    return shown
 
 
 async def read_key(visit: OwnVisit) -> Answer:

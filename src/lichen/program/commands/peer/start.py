@@ -30,7 +30,7 @@ from lichen.node.runtime.home import refuse_retired
 from lichen.node.values import to_json
 from lichen.program.commands.peer.events import EventPrinter
 from lichen.program.commands.peer.progress import print_progress
-from lichen.system import shell
+from lichen.system import features, shell
 from lichen.system.desktop.session import open_file
 from lichen.system.sockets import duplicate
 
@@ -67,6 +67,9 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     """
     if session.home.is_retired:
         return _stay_stopped(session)
+    # Without a menu entry, this command is all that the owner knows to get back to the web app.
+    if is_opened and not features.HAS_DESKTOP and asyncio.run(_open_if_running(session)):
+        return Exit.DONE
     with _without_collection():
         from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
         from lichen.daemon import run_service  # noqa: PLC0415
@@ -110,6 +113,17 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
         raise
     warn_if_retired(session.out, session.home)
     return code
+
+
+async def _open_if_running(session: Session) -> bool:
+    """Open the web app of a peer that runs already; return False if none does. Raises ApiError."""
+    from lichen.api.socket_client import is_running  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.program.commands.peer.browser import open_web_app  # noqa: PLC0415 (only on a phone)
+
+    if not await is_running(session.home):
+        return False
+    await open_web_app(session)
+    return True
 
 
 def _stay_stopped(session: Session) -> int:
