@@ -15,6 +15,11 @@ def share_heap() -> None:
     _call("mallopt", _M_MMAP_THRESHOLD, MAPPED_BYTES_MIN)
 
 
+def return_free_memory() -> None:
+    """Give the system the free pages inside the heap. By itself, glibc only shortens the heap."""
+    _call("malloc_trim", 0)
+
+
 def _call(name: str, *arguments: int) -> None:
     if sys.platform == "linux":
         with suppress(ImportError, AttributeError, OSError):  # another C library

@@ -1,8 +1,10 @@
 """A host collects old garbage, but not while members use the site."""
 
 import gc
+import platform
 import weakref
 
+import psutil
 import pytest
 from hosts import Street
 
@@ -10,6 +12,7 @@ from lichen.features.hosting import garbage, limits
 from lichen.features.hosting.garbage import PROMOTIONS_MAX, PROMOTIONS_MIN, QUIET_CHECKS
 
 pytestmark = pytest.mark.unix("Windows cannot host")
+BLOCK_BYTES = 64 * 1024
 
 
 class Cycle:
@@ -73,3 +76,14 @@ async def test_a_quiet_host_frees_old_cycles(
     make_collection_due()
     del cycle
     await street.until(lambda: old() is None)
+
+
+@pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="only glibc keeps free memory so")
+def test_a_check_returns_the_holes_in_the_heap() -> None:
+    # Blocks of this size come from the heap, and every tenth keeps it from being shortened.
+    blocks = [b"x" * BLOCK_BYTES for _ in range(1000)]
+    blocks[:] = blocks[9::10]
+    process = psutil.Process()
+    before = process.memory_info().rss
+    garbage.QuietCollector().check()
+    assert before - process.memory_info().rss > 450 * BLOCK_BYTES

@@ -4,9 +4,14 @@ A full collection visits the objects of all members and stops them all meanwhile
 after many objects were created, which is when somebody is waiting. Only cycles that have outlived
 two collections of new objects need it, such as a stopped peer. Nothing is frozen, since frozen
 cycles are never freed.
+
+Each check also returns free memory to the system. A member's first sync needs much more heap than
+their peer does afterwards, and the C library would keep it.
 """
 
 import gc
+
+from lichen.system.memory import return_free_memory
 
 QUIET_CHECKS = 5
 """The host's checks without a request after which nobody is expected to notice a pause."""
@@ -35,12 +40,13 @@ class QuietCollector:
             self._quiet_checks = 0
 
     def check(self) -> None:
-        """Collect if that is due and the site is quiet."""
+        """Collect if that is due and the site is quiet. In any case, return free memory."""
         self._quiet_checks += 1
         is_due = _promotions() - self._collected_at >= PROMOTIONS_MIN
         if is_due and self._quiet_checks >= QUIET_CHECKS:
             gc.collect()
             self._collected_at = _promotions()
+        return_free_memory()
 
 
 def _promotions() -> int:
