@@ -20,9 +20,9 @@ from lichen.node.times import spelling
 from lichen.people import confusables
 from lichen.program.web_app import WEB_APP
 from lichen.store import store
-from lichen.store.schema import Readers, Schema, open_for_writing
+from lichen.store.schema import Readers, Schema, open_for_writing, page_bytes_at
 from lichen.store.views.queries import LimitedViews
-from lichen.store.views.tables import Opener
+from lichen.store.views.tables import VIEWS_SCHEMA, Opener
 from lichen.system import drives
 from lichen.text import emoji, references
 from lichen.web import rendering
@@ -68,10 +68,12 @@ def _copy_empty_databases(folder: Path) -> None:
 
     def open_views(opener: Opener) -> apsw.Connection:
         views = [(each.view.name, each.view.version, each.view.schema) for each in opener._cursors]
-        return _open_copy(opener._path, empty(*views), lambda: _open_views(opener))
+        page_bytes = page_bytes_at(opener._path, VIEWS_SCHEMA)
+        return _open_copy(opener._path, empty(page_bytes, *views), lambda: _open_views(opener))
 
     def open_database(path: Path, schema: Schema) -> apsw.Connection:
-        return _open_copy(path, empty(schema), lambda: open_for_writing(path, schema))
+        page_bytes = page_bytes_at(path, schema)
+        return _open_copy(path, empty(page_bytes, schema), lambda: open_for_writing(path, schema))
 
     Opener.open = open_views
     store.open_for_writing = open_database

@@ -26,6 +26,7 @@ from lichen.store.errors import (
     opening,
     reading,
 )
+from lichen.store.member_folders import is_in_member_folder
 from lichen.system.files import enable_full_fsync, open_descriptor, remove_file
 from lichen.system.names import is_text, sqlite_uri
 from lichen.words import N_, phrase_of
@@ -55,6 +56,11 @@ SMALL_CACHE_KIB = 256
 """Page cache of each connection of a small store, which relies on the system's cache instead."""
 SMALL_CHECKPOINT_BYTES = 2 * 1024 * 1024
 """Its write-ahead logs: with the usual size, those of fifty stores would take 6 GB."""
+SMALL_PAGE_BYTES = 1024
+"""Page size of a hosted member's new files.
+
+A chat message changes a page in about twenty tables and indexes, and each is written whole.
+"""
 
 
 FORMAT_MAX = 1_000
@@ -70,7 +76,8 @@ _WAL_UNREADABLE = N_(
 class Schema(msgspec.Struct, frozen=True):
     """One kind of file. ``steps[n]`` is the SQL that migrates format n to n + 1.
 
-    ``page_bytes`` applies when a file is created: bigger pages waste less space after long rows.
+    ``page_bytes`` is the usual page size of a new file: bigger pages waste less space after long
+    rows. A hosted member's file may have another, so ask an open file for its ``page_size``.
     """
 
     name: str
@@ -106,8 +113,18 @@ def connect(name: Path | str, flags: int = apsw.SQLITE_OPEN_READONLY) -> apsw.Co
     return db
 
 
-def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
+def page_bytes_at(path: Path, schema: Schema) -> int:
+    """Return the page size that a new file gets at a path."""
+    return SMALL_PAGE_BYTES if is_in_member_folder(path) else schema.page_bytes
+
+
+def open_for_writing(
+    path: Path, schema: Schema, *, page_bytes: int | None = None
+) -> apsw.Connection:
     """Open or create a file, migrate it, and return its one writing connection.
+
+    A new file gets ``page_bytes``, by default ``page_bytes_at`` its path. An existing file keeps
+    its pages.
 
     Raises ``NewerFormat``, ``Unreadable``, ``NotWritable`` or ``StoreWriteFailed``.
     """
@@ -115,7 +132,7 @@ def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
         os.close(open_descriptor(path, os.O_RDWR | os.O_CREAT))
         db = connect(path, apsw.SQLITE_OPEN_READWRITE)
         opened.callback(db.close, True)
-        db.pragma("page_size", schema.page_bytes)
+        db.pragma("page_size", page_bytes or page_bytes_at(path, schema))
         _check_and_migrate(db, path, schema)
         # Switching to WAL goes through a journal, which can be torn without full flushes.
         db.pragma("synchronous", "full")
@@ -123,7 +140,7 @@ def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
         db.pragma("synchronous", "normal")
         enable_full_fsync(db)
         db.pragma("cache_size", -WRITE_CACHE_KIB)
-        db.wal_autocheckpoint(CHECKPOINT_BYTES // schema.page_bytes)
+        db.wal_autocheckpoint(CHECKPOINT_BYTES // db.pragma("page_size"))
         opened.pop_all()
     return db
 

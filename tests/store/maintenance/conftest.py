@@ -15,6 +15,7 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.store.maintenance.check import Check
 from lichen.store.maintenance.repair import Repair
 from lichen.store.maintenance.report import Depth, RepairResult, Report
+from lichen.store.member_folders import MEMBERS_FOLDER, is_in_member_folder
 from lichen.store.origin import forget_origin
 from lichen.store.store import Store
 from lichen.store.verification.signatures import SignatureThreads
@@ -23,6 +24,8 @@ from lichen.store.views.rows import ViewsFile, log_rows
 
 FORMATS = {"classic": ClassicFormat()}
 OpenStore = Callable[..., Store]
+FOLDERS = {"usual": "peer", "member": f"{MEMBERS_FOLDER}/0123456789ab"}
+"""Where the fixture ``peer`` lies, by its parameter."""
 _verify_once = cache(classic.verify_signature)
 
 
@@ -51,6 +54,8 @@ class Peer:
         store.local.begin_run()
         store.local.end_run().result(10)
         store.close()
+        self.page_bytes = int.from_bytes(self.log.read_bytes()[16:18])
+        """The page size of the log."""
 
     def copy_to(self, directory: Path, open_store: OpenStore) -> Peer:
         """Return an equal peer, whose store takes its directory for the original."""
@@ -70,7 +75,8 @@ class Peer:
 
     def open(self) -> Store:
         private = ViewsFile(PRIVATE_FILE, private_base_views(), log_rows)
-        return self._open_store(directory=self.directory, extra_files=[private])
+        is_small = is_in_member_folder(self.log)
+        return self._open_store(directory=self.directory, extra_files=[private], is_small=is_small)
 
     def change(self, sql: str, *bindings: Any, name: str = "log.db") -> None:
         """Change a database directly, bypassing the store."""
@@ -93,12 +99,12 @@ class Peer:
     def overwrite_page(self, page: int, with_bytes: bytes = b"\xa5" * 64) -> None:
         """Damage the beginning of a page of the log; the first page is number 1."""
         with self.log.open("r+b") as file:
-            file.seek((page - 1) * 8192)
+            file.seek((page - 1) * self.page_bytes)
             file.write(with_bytes)
 
     def page_of(self, text: bytes) -> int:
         """Return the page of the log that contains a text."""
-        return self.log.read_bytes().index(text) // 8192 + 1
+        return self.log.read_bytes().index(text) // self.page_bytes + 1
 
     def check(self, depth: Depth = Depth.FULL) -> Report:
         threads = SignatureThreads(1)
@@ -120,20 +126,22 @@ class Peer:
         return {d.feed: d.sequence for d in self.check(depth).damages if d.place == "feed"}
 
 
-_built: list[Peer] = []
+_built: dict[str, Peer] = {}
 
 
 @pytest.fixture
 def peer(
+    request: pytest.FixtureRequest,
     tmp_path: Path,
     tmp_path_factory: pytest.TempPathFactory,
     open_store: OpenStore,
     author: Callable[[int], Any],
 ) -> Peer:
-    """Return a copy of a peer that is built once."""
-    if not _built:
-        _built.append(Peer(tmp_path_factory.mktemp("built") / "peer", open_store, author))
-    return _built[0].copy_to(tmp_path / "peer", open_store)
+    """Return a copy of a peer that is built once. The parameter "member" makes it a hosted one."""
+    folder = FOLDERS[getattr(request, "param", "usual")]
+    if folder not in _built:
+        _built[folder] = Peer(tmp_path_factory.mktemp("built") / folder, open_store, author)
+    return _built[folder].copy_to(tmp_path / folder, open_store)
 
 
 @pytest.fixture(autouse=True)

@@ -124,7 +124,7 @@ def test_of_a_running_peer_it_is_of_one_moment(peer: Peer, tmp_path: Path) -> No
 def test_it_ends_though_somebody_writes_between_all_steps(
     peer: Peer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(backing, "PAGES_AT_ONCE", 1)
+    monkeypatch.setattr(backing, "COPY_STEP_BYTES", 8192)
     store = peer.open()
     work = Backup(peer.directory, tmp_path / "b", has_secret=False, program="test", now_ms=1.5e12)
     for number, step in enumerate(work.run()):

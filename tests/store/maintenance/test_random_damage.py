@@ -1,6 +1,7 @@
 """Random damage to a file is always found, and a repair leaves an intact directory.
 
-The repaired log contains only authentic messages, and peers can complete it again.
+The repaired log contains only authentic messages, and peers can complete it again. Each case
+runs on a usual store, and on a hosted member's, which has small pages.
 """
 
 import os
@@ -17,43 +18,53 @@ from lichen.store.errors import StoreError
 from lichen.store.maintenance.report import Depth
 
 Peer = Any
-SEEDS = int(os.environ.get("LICHEN_DAMAGE_SEEDS", sized("4", "10")))
+BLOCK_BYTES = 4096
+SEEDS = int(os.environ.get("LICHEN_DAMAGE_SEEDS", sized("4", "12")))
+pytestmark = pytest.mark.parametrize("peer", ["usual", "member"], indirect=True)
 
 
-def flip_bits(content: bytearray, rng: random.Random) -> None:
+def flip_bits(content: bytearray, _page_bytes: int, rng: random.Random) -> None:
     for _ in range(rng.choice([1, 1, 3, 20])):
         content[rng.randrange(len(content))] ^= 1 << rng.randrange(8)
 
 
-def zero_sectors(content: bytearray, rng: random.Random) -> None:
+def zero_sectors(content: bytearray, _page_bytes: int, rng: random.Random) -> None:
     for _ in range(rng.choice([1, 2, 8])):
         start = rng.randrange(len(content) // 512) * 512
         content[start : start + 512] = bytes(512)
 
 
-def scramble_page(content: bytearray, rng: random.Random) -> None:
-    start = rng.randrange(len(content) // 8192) * 8192
-    content[start : start + 8192] = rng.randbytes(8192)
+def scramble_page(content: bytearray, page_bytes: int, rng: random.Random) -> None:
+    content[any_page(content, page_bytes, rng)] = rng.randbytes(page_bytes)
 
 
-def swap_pages(content: bytearray, rng: random.Random) -> None:
-    one, other = (rng.randrange(1, len(content) // 8192) * 8192 for _ in range(2))
-    content[one : one + 8192], content[other : other + 8192] = (
-        content[other : other + 8192],
-        content[one : one + 8192],
-    )
+def scramble_block(content: bytearray, _page_bytes: int, rng: random.Random) -> None:
+    """Destroy a block of the file system, which is half a usual page or four small ones."""
+    block = any_page(content, BLOCK_BYTES, rng)
+    content[block] = rng.randbytes(BLOCK_BYTES)
 
 
-def truncate(content: bytearray, rng: random.Random) -> None:
+def swap_pages(content: bytearray, page_bytes: int, rng: random.Random) -> None:
+    one, other = (any_page(content, page_bytes, rng, first=1) for _ in range(2))
+    content[one], content[other] = content[other], content[one]
+
+
+def any_page(content: bytearray, page_bytes: int, rng: random.Random, first: int = 0) -> slice:
+    start = rng.randrange(first, len(content) // page_bytes) * page_bytes
+    return slice(start, start + page_bytes)
+
+
+def truncate(content: bytearray, _page_bytes: int, rng: random.Random) -> None:
     del content[rng.randrange(1, len(content)) :]
 
 
-DAMAGES: list[Callable[[bytearray, random.Random], None]] = [
+DAMAGES: list[Callable[[bytearray, int, random.Random], None]] = [
     flip_bits,
     zero_sectors,
     scramble_page,
     swap_pages,
     truncate,
+    scramble_block,
 ]
 
 
@@ -61,7 +72,7 @@ DAMAGES: list[Callable[[bytearray, random.Random], None]] = [
 def test_any_damage_is_repaired(peer: Peer, seed: int) -> None:
     rng = random.Random(seed)
     content = bytearray(peer.log.read_bytes())
-    DAMAGES[seed % len(DAMAGES)](content, rng)
+    DAMAGES[seed % len(DAMAGES)](content, peer.page_bytes, rng)
     peer.log.write_bytes(content)
     peer.check(Depth.CHAIN)
     damages = peer.check().damages

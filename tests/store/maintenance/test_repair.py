@@ -13,11 +13,13 @@ import pytest
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import RawMessage
+from lichen.store.compaction import compact
 from lichen.store.errors import StoreWriteFailed
 from lichen.store.maintenance import repair as repairs
 from lichen.store.maintenance.report import Cut, Depth
 
 Peer = Any
+pytestmark = pytest.mark.parametrize("peer", ["usual", "member"], indirect=True)
 
 
 def spoil(peer: Peer, author: Any, sequence: int) -> None:
@@ -110,14 +112,44 @@ def test_damaged_pages_hide_their_own_messages_alone(peer: Peer) -> None:
     assert sorted(store.log.clock().values()) == [1, 60, 60, 60]
 
 
-@pytest.mark.parametrize("first_bytes", [100, 8192])
-def test_destroyed_first_page_loses_no_message(peer: Peer, first_bytes: int) -> None:
-    peer.overwrite_page(1, b"\xa5" * first_bytes)
+@pytest.mark.parametrize("first_bytes", [100, None], ids=["header", "page"])
+def test_destroyed_first_page_loses_no_message(peer: Peer, first_bytes: int | None) -> None:
+    peer.overwrite_page(1, b"\xa5" * (first_bytes or peer.page_bytes))
     repaired = peer.repair()
     assert (repaired.messages, repaired.unread) == (181, 0)
     assert repaired.is_guarded
     assert peer.check().damages == []
     assert peer.open().own() == peer.me.id
+
+
+@pytest.mark.parametrize("is_compacted", [False, True])
+@pytest.mark.parametrize("start", [0, 8192], ids=["first page", "rest of a small schema"])
+def test_destroyed_schema_loses_no_message(peer: Peer, start: int, is_compacted: bool) -> None:
+    """A disk loses whole blocks of 4 kB, and so four small pages at once."""
+    if is_compacted:
+        compact(peer.directory)
+    with peer.log.open("r+b") as file:
+        file.seek(start)
+        file.write(b"\xa5" * (3072 if start else 4096))
+    assert peer.repair().messages == 181
+    assert peer.check().damages == []
+
+
+@pytest.mark.parametrize("has_first_page", [True, False])
+def test_damage_in_the_first_messages_hides_no_others(peer: Peer, has_first_page: bool) -> None:
+    """Then no page size makes the first message readable, so trying each cannot find it."""
+    peer.overwrite_page(peer.page_of(peer.ada.messages[0].data))
+    if not has_first_page:
+        peer.overwrite_page(1)
+    repaired = peer.repair()
+    assert repaired.messages + repaired.aside > 181 - 40
+
+
+def test_a_repaired_log_has_the_same_pages(peer: Peer) -> None:
+    peer.overwrite_page(1)
+    assert peer.repair().is_log_new
+    with closing(apsw.Connection(str(peer.log))) as db:
+        assert db.pragma("page_size") == (8192 if peer.directory.name == "peer" else 1024)
 
 
 def test_truncated_file(peer: Peer) -> None:
@@ -149,12 +181,13 @@ def test_damaged_local_db(peer: Peer) -> None:
     path = peer.directory / "local.db"
     with closing(apsw.Connection(str(path))) as db:
         db.execute("INSERT INTO distrusted VALUES(?)", (peer.bob.id,))
+        page_bytes = db.pragma("page_size")
     content = path.read_bytes()
-    page = content.index(b"begun") // 4096
-    others = [n for n in range(1, len(content) // 4096) if n != page]
+    page = content.index(b"begun") // page_bytes
+    others = [n for n in range(1, len(content) // page_bytes) if n != page]
     with path.open("r+b") as file:
         for number in others[3:5]:
-            file.seek(number * 4096)
+            file.seek(number * page_bytes)
             file.write(b"\xa5" * 64)
     repaired = peer.repair()
     assert repaired.is_local_new
@@ -275,9 +308,9 @@ def test_broken_off_it_can_be_done_again(
     assert store.views.read("SELECT count(*) FROM messages") == [(161,)]
 
 
-def number_offset(content: bytes, number: int) -> int:
+def number_offset(content: bytes, page_bytes: int, number: int) -> int:
     """Return where a leaf of the log says the number of one of the first 127 messages."""
-    for page in range(0, len(content), 8192):
+    for page in range(0, len(content), page_bytes):
         if content[page] != 13:  # a leaf of a table
             continue
         for cell in range(int.from_bytes(content[page + 3 : page + 5])):
@@ -295,7 +328,7 @@ def test_what_lies_behind_a_changed_number_is_not_forgotten(
     peer: Peer, number: int, claimed: int
 ) -> None:
     content = bytearray(peer.log.read_bytes())
-    content[number_offset(content, number)] = claimed
+    content[number_offset(content, peer.page_bytes, number)] = claimed
     peer.log.write_bytes(content)
     repaired = peer.repair()
     assert repaired.messages + repaired.aside > 181 - 20, "a page has fewer messages than that"

@@ -29,6 +29,7 @@ from lichen.node.errors import ApiError, cannot_write
 from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.home import MEMBER_FILE, TERMS_FILE
 from lichen.store.maintenance.files import LOCAL_FILE
+from lichen.store.member_folders import INCOMPLETE_PREFIX, MEMBER_ID_PATTERN, MEMBERS_FOLDER
 from lichen.system.files import (
     flush_folder,
     make_folder,
@@ -44,8 +45,7 @@ FORMER = "former-"
 REACHED_FILE = "reached"
 """Names the last public origin at which a request has arrived."""
 HOLD_FILE = f"{FOLDER}/hold.json"
-_INCOMPLETE = "incomplete-"
-_is_id = re.compile("[0-9a-f]{12}").fullmatch
+_is_id = re.compile(MEMBER_ID_PATTERN).fullmatch
 
 
 class Link(msgspec.Struct, frozen=True):
@@ -223,7 +223,7 @@ def needs_address(record: MemberRecord, sessions: Devices) -> bool:
 
 def members_folder(directory: Path) -> Path:
     """Return the folder of all members in a host's data folder."""
-    return directory / FOLDER / "members"
+    return directory / MEMBERS_FOLDER
 
 
 def member_folders(directory: Path) -> list[Path]:
@@ -233,13 +233,13 @@ def member_folders(directory: Path) -> list[Path]:
 
 def incomplete_folder(directory: Path) -> Path:
     """Return a path at which to prepare a member's folder."""
-    return members_folder(directory) / f"{_INCOMPLETE}{secrets.token_hex(6)}"
+    return members_folder(directory) / f"{INCOMPLETE_PREFIX}{secrets.token_hex(6)}"
 
 
 def complete_folder(folder: Path, record: MemberRecord) -> Path:
     """Give a prepared folder its record and its name, and return that. Raises ApiError."""
     save_record(folder, record)
-    return _rename(folder, folder.name.removeprefix(_INCOMPLETE))
+    return _rename(folder, folder.name.removeprefix(INCOMPLETE_PREFIX))
 
 
 def was_deleted(directory: Path, name: str) -> bool:
@@ -253,13 +253,13 @@ def delete_folder(folder: Path) -> None:
     with suppress(OSError):  # deleting must work on a full disk
         make_folder(mark.parent)
         write_file(mark, b"")
-    remove_folder(_rename(folder, _INCOMPLETE + folder.name))
+    remove_folder(_rename(folder, INCOMPLETE_PREFIX + folder.name))
 
 
 def delete_incomplete(directory: Path) -> None:
     """Delete the folders that a killed process was preparing or deleting."""
-    for each in members_folder(directory).glob(f"{_INCOMPLETE}*"):
-        if _is_id(each.name.removeprefix(_INCOMPLETE)):
+    for each in members_folder(directory).glob(f"{INCOMPLETE_PREFIX}*"):
+        if _is_id(each.name.removeprefix(INCOMPLETE_PREFIX)):
             remove_folder(each)
 
 

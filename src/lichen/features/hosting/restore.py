@@ -57,6 +57,7 @@ from lichen.store.maintenance.log_outline import read_ends
 from lichen.store.maintenance.manifest import copying_to, read_manifest
 from lichen.store.maintenance.repair import DAMAGED_FOLDER
 from lichen.store.maintenance.report import Progress, RestoredMembers, SiteLack
+from lichen.store.member_folders import INCOMPLETE_PREFIX
 from lichen.store.schema import delete_database
 from lichen.system.files import flush_folder, link_or_copy, make_folder, remove_folder, write_file
 from lichen.words import N_
@@ -189,7 +190,7 @@ class MembersRestore:
         if absent or self._saved.host():
             self._restore_terms()
         for number, (place, member) in enumerate(absent):
-            folder = records.members_folder(self._to) / f"incomplete-{place.name}"
+            folder = records.members_folder(self._to) / f"{INCOMPLETE_PREFIX}{place.name}"
             remove_folder(folder)
             data = _DataRestore(place, member.identity, folder, self._to)
             is_member = member.record.state != "asking"

@@ -56,8 +56,8 @@ from lichen.system.files import (
 from lichen.system.permissions import restrict
 from lichen.words import N_
 
-PAGES_AT_ONCE = 256
-"""Pages copied between two progress reports: 2 MiB of the log."""
+COPY_STEP_BYTES = 2 * 1024 * 1024
+"""How much of a database is copied between two progress reports."""
 BLOBS_AT_ONCE = 50
 """Blobs between two progress reports."""
 COPIED_FILES = (LOCAL_FILE, LOG_FILE)
@@ -240,9 +240,10 @@ def _copy_pages(old: apsw.Connection, to: Path) -> Iterator[Progress]:
         old.execute("BEGIN")
         old.execute("SELECT count(*) FROM sqlite_schema").fetchall()
         new.pragma("synchronous", "off")  # flushed afterwards, once
+        pages_at_once = COPY_STEP_BYTES // old.pragma("page_size")
         with new.backup("main", old, "main") as copying:
             while not copying.done:
-                copying.step(PAGES_AT_ONCE)
+                copying.step(pages_at_once)
                 yield Progress(to.name, copying.page_count - copying.remaining, copying.page_count)
         # A single file without a write-ahead log, readable on read-only media.
         new.pragma("journal_mode", "delete")

@@ -6,6 +6,7 @@ reason, to a JSON Lines file that ``lichen import`` can read. The old log's colu
 ignored, so damage there is repaired too.
 """
 
+import shutil
 from base64 import b64encode
 from collections import Counter
 from collections.abc import Iterator, Mapping
@@ -25,6 +26,7 @@ from lichen.store.log import LOG_SCHEMA
 from lichen.store.log.times import Ahead, later, parse_ahead, received_ms
 from lichen.store.maintenance.check import is_fork_proved
 from lichen.store.maintenance.files import open_for_inspection
+from lichen.store.maintenance.pages import TABLE_PAGE_TYPES, find_page_bytes
 from lichen.store.maintenance.report import Cut, Progress
 from lichen.store.maintenance.validator import ValidatedRow, Validator
 from lichen.store.maintenance.walk import COLUMNS, UNREADABLE, Unread, last_number, walk
@@ -34,8 +36,6 @@ from lichen.system.files import flush, flush_file, flush_folder
 
 PAGE_COUNT_AT = 28
 """Offset of the page count in the first page (SQLite file format, 1.3)."""
-TABLE_PAGES = (b"\x05", b"\x0d")
-"""The first byte of an inner page and of a leaf of a table (SQLite file format, 1.6)."""
 
 
 class Rescued(msgspec.Struct):
@@ -237,37 +237,53 @@ def _format_names(db: apsw.Connection) -> dict[int, str]:
 
 
 def _open_damaged(path: Path, scratch: Path) -> apsw.Connection:
-    """Open a log. If its first page is lost, open a copy with the first page of a new log.
+    """Open a log. If its schema is lost, open a copy with the schema of a new log.
 
-    Every log is made by the same statements, so its tables begin at the same pages. Compacting
-    puts them in another order, which is the same in every compacted log.
+    The schema says at which page each table begins. It lies in the first page, and in a log with
+    small pages in two further ones.
     """
     db = open_for_inspection(path)
     with suppress(*UNREADABLE):
         db.execute(f"SELECT {COLUMNS} FROM messages LIMIT 1").fetchall()  # noqa: S608 (fixed texts)
         return db
     db.close(True)
-    with closing(open_for_writing(scratch, LOG_SCHEMA)) as empty:
+    page_bytes = find_page_bytes(path, LOG_SCHEMA)
+    schema_pages = _make_schema_pages(path, scratch, page_bytes)
+    with path.open("rb") as damaged, scratch.open("wb") as repaired:
+        shutil.copyfileobj(damaged, repaired)
+        page_count = max(-(-repaired.tell() // page_bytes), *schema_pages)
+        repaired.truncate(page_count * page_bytes)
+        for number, page in schema_pages.items():
+            repaired.seek((number - 1) * page_bytes)
+            repaired.write(page)
+        repaired.seek(PAGE_COUNT_AT)
+        repaired.write(page_count.to_bytes(4, "big"))
+    return open_for_inspection(scratch)
+
+
+def _make_schema_pages(path: Path, scratch: Path, page_bytes: int) -> dict[int, bytes]:
+    """Return, by their numbers, the pages of the schema that the log at ``path`` must have had.
+
+    Every log is made by the same statements, so logs with one page size have their tables and
+    schema at the same pages. Compacting puts them in another order, which is the same in every
+    compacted log.
+    """
+    with closing(open_for_writing(scratch, LOG_SCHEMA, page_bytes=page_bytes)) as empty:
         if _is_compacted(path, empty):
             empty.execute("VACUUM")
-    page_bytes = LOG_SCHEMA.page_bytes
-    first = bytearray(scratch.read_bytes()[:page_bytes])
-    with path.open("rb") as damaged, scratch.open("wb") as repaired:
-        damaged.seek(page_bytes)
-        repaired.seek(page_bytes)
-        while data := damaged.read(1 << 20):
-            repaired.write(data)
-        pages = -(-max(repaired.tell(), page_bytes) // page_bytes)
-        repaired.truncate(pages * page_bytes)
-        first[PAGE_COUNT_AT : PAGE_COUNT_AT + 4] = pages.to_bytes(4, "big")
-        repaired.seek(0)
-        repaired.write(first)
-    return open_for_inspection(scratch)
+        roots = {number for (number,) in empty.execute("SELECT rootpage FROM sqlite_schema")}
+    content = scratch.read_bytes()
+    # In an empty log, each table and index has one page. The others are those of the schema.
+    return {
+        number: content[offset : offset + page_bytes]
+        for number, offset in enumerate(range(0, len(content), page_bytes), 1)
+        if number not in roots
+    }
 
 
 def _is_compacted(path: Path, empty: apsw.Connection) -> bool:
     """Return whether a table begins where a new log has its first index of messages."""
     page = empty.execute("SELECT rootpage FROM sqlite_schema WHERE name = 'messages_by_key'").get
     with path.open("rb") as file:
-        file.seek((page - 1) * LOG_SCHEMA.page_bytes)
-        return file.read(1) in TABLE_PAGES
+        file.seek((page - 1) * empty.pragma("page_size"))
+        return int.from_bytes(file.read(1)) in TABLE_PAGE_TYPES

@@ -20,6 +20,7 @@ from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, Store
 from lichen.store.local import LOCAL_SCHEMA, forget_beeps_default
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
 from lichen.store.maintenance.backup import (
+    COPIED_FILES,
     DATABASES,
     SCRATCH_SUFFIX,
     blob_name,
@@ -43,6 +44,7 @@ from lichen.store.maintenance.manifest import (
     read_pieces,
     using_folder,
 )
+from lichen.store.maintenance.pages import fit_pages
 from lichen.store.maintenance.parts import reconnect_hint
 from lichen.store.maintenance.repair import note_changed_log
 from lichen.store.maintenance.report import Progress, RestoredMembers
@@ -210,6 +212,9 @@ class Restore:
         scratch = self._scratch_for(name)
         with new_file(scratch, 0o400 if name == SECRET_FILE else 0o600) as file:
             file.writelines(pieces)
+        # The backup may be of a member who now has their own computer, or of an older release.
+        if name in COPIED_FILES:
+            fit_pages(scratch, SCHEMAS[name])
         self._place(scratch, name)
 
     def _scratch_for(self, name: str) -> Path:

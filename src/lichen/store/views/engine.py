@@ -588,7 +588,7 @@ class FoldEngine:
         self._db.execute("BEGIN IMMEDIATE")
         self._rows_before = self._db.total_changes()
         pages = self._db.pragma("page_count") - self._db.pragma("freelist_count")
-        factor = pages * VIEWS_SCHEMA.page_bytes / COMMIT_FILE_BYTES
+        factor = pages * self._db.pragma("page_size") / COMMIT_FILE_BYTES
         self._factor = min(
             max(factor, TURN_COMMIT_FACTOR if self._takes_turns else 1.0), COMMIT_FACTOR_MAX
         )
