@@ -42,6 +42,7 @@ def _make_older(path: Path, schema: Schema, version: int) -> None:
         return
     newer = apsw.Connection(str(path))
     found = newer.pragma("user_version")
+    page_bytes = newer.pragma("page_size")
     newer.pragma("wal_checkpoint(truncate)")
     newer.close()
     if found <= version:
@@ -49,7 +50,7 @@ def _make_older(path: Path, schema: Schema, version: int) -> None:
     scratch = path.with_suffix(".older")
     scratch.unlink(missing_ok=True)
     db = apsw.Connection(str(scratch))
-    db.pragma("page_size", schema.page_bytes)
+    db.pragma("page_size", page_bytes)
     for step in schema.steps[:version]:
         db.execute(step)
     db.execute("ATTACH ? AS newer", (str(path),))

@@ -2,6 +2,9 @@
 
 In the child ``lichen start`` runs as from a terminal: on a real folder, with real sockets, on
 127.0.0.1 only. The parent must have no thread and no open database.
+
+In a hosted member's folder, the peer opens a small store as a host does. It is an ordinary peer
+otherwise, since a member has no socket through which a story could drive it.
 """
 
 import gc
@@ -11,6 +14,7 @@ import signal
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +22,8 @@ import pytest
 
 from lichen.apps import all_apps
 from lichen.cli.main import run
+from lichen.store.member_folders import is_in_member_folder
+from lichen.store.store import Store
 
 FD_MAX = 256
 """Open files that a child does not inherit."""
@@ -90,6 +96,10 @@ class Forked:
         return self.wait()
 
 
+def _open_small(open_store: Callable[..., Store], directory: Path, **options: Any) -> Store:
+    return open_store(directory, **options | {"is_small": True})
+
+
 def _be_peer(
     home: Path, printed: Path, writing: int, plant: Callable[[pytest.MonkeyPatch], None] | None
 ) -> None:
@@ -105,6 +115,8 @@ def _be_peer(
         sys.stdin = os.fdopen(0)
         sys.stdout = os.fdopen(1, "w")
         sys.stderr = os.fdopen(2, "w")
+        if is_in_member_folder(home / "log.db"):
+            pytest.MonkeyPatch().setattr(Store, "open", partial(_open_small, Store.open))
         if plant is not None:
             plant(pytest.MonkeyPatch())
         options = ("--host", "127.0.0.1", "--port", "0", "--no-lan", "--no-web", "--json")

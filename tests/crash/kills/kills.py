@@ -48,7 +48,7 @@ from lichen.feed.message import FeedState, RawMessage  # noqa: E402
 from lichen.node.runtime.home import network_key_default  # noqa: E402
 from lichen.store.log import Stored  # noqa: E402
 from lichen.store.origin import forget_origin  # noqa: E402
-from lichen.store.schema import open_for_writing  # noqa: E402
+from lichen.store.schema import SMALL_PAGE_BYTES, open_for_writing  # noqa: E402
 from lichen.store.store import Binding, Store  # noqa: E402
 from lichen.store.views.private import PRIVATE_FILE  # noqa: E402
 from lichen.store.views.tables import VIEWS_SCHEMA  # noqa: E402
@@ -72,6 +72,7 @@ class Tally(msgspec.Struct):
     early: int = 0
     """Kills before the peer served."""
     stories: int = 0
+    member_kills: int = 0
 
 
 def run_kills(story: Story, tally: Tally, kills: int) -> None:
@@ -82,6 +83,7 @@ def run_kills(story: Story, tally: Tally, kills: int) -> None:
         scene.before(story)
         story.be_killed(scene.act)
         tally.kills += 1
+        tally.member_kills += story.is_member
         tally.early += not story.was_ready
         story.look_at_partner()
         check_folder(story, has_views=story.rng.random() < VIEWS_SHARE)
@@ -143,6 +145,8 @@ def check_folder(story: Story, *, has_views: bool, is_stopped: bool = False) -> 
             # As the peer does. A kill while the file is created leaves a journal to roll back.
             open_for_writing(copy / PRIVATE_FILE, VIEWS_SCHEMA).close()
             check_files(copy)
+            if story.was_ready:
+                _check_pages(story, copy)
             _check_messages(story, store)
             claim(not store.local.guard().is_guarded, "publishing waits for no reason")
             if story.was_ready:
@@ -153,6 +157,13 @@ def check_folder(story: Story, *, has_views: bool, is_stopped: bool = False) -> 
                 _check_views(store, copy)
         finally:
             store.close()
+
+
+def _check_pages(story: Story, directory: Path) -> None:
+    db = apsw.Connection(str(directory / "log.db"), flags=apsw.SQLITE_OPEN_READONLY)
+    page_bytes = db.pragma("page_size")
+    db.close()
+    claim((page_bytes == SMALL_PAGE_BYTES) == story.is_member, f"pages of {page_bytes} bytes")
 
 
 def _check_messages(story: Story, store: Store) -> None:
@@ -267,8 +278,8 @@ def main() -> int:
                 run_story(made, f"{chosen.seed}.{tally.stories}", tally, kills, chosen.bug)
     spent = time.monotonic() - began
     print(
-        f"{tally.kills} kills in {tally.stories} stories ({tally.early} before it served),"
-        f" nothing lost, {spent:.0f} s"
+        f"{tally.kills} kills in {tally.stories} stories ({tally.early} before it served,"
+        f" {tally.member_kills} with a member's store), nothing lost, {spent:.0f} s"
     )
     return 0
 

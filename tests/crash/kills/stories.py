@@ -17,6 +17,7 @@ import pytest
 from checks import claim
 from forked import WAIT_S_MAX, Ended, Forked
 from lichen_peer import LocalSocket
+from lives import MEMBER_FOLDER
 from peers import PeerError
 from people import FOLLOWED, Person, crowd, lowered_text
 
@@ -24,6 +25,8 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.runtime.home import Home
 
 CONTACT = "contact"
+MEMBER_SHARE = 0.5
+"""How often the killed peer has the store of a hosted member."""
 
 
 class Killed(Exception):  # noqa: N818 (says what is the case)
@@ -63,7 +66,9 @@ class Story:
     ) -> None:
         self.rng = Random(seed)
         self.folder = folder
-        self.home = folder / "peer"
+        self.is_member = Random(f"member {seed}").random() < MEMBER_SHARE
+        self.home = folder / (MEMBER_FOLDER if self.is_member else "peer")
+        self.home.parent.mkdir(parents=True, exist_ok=True)
         self.plant = plant
         self.partner = Partner(folder / "partner")
         self.own: FeedId | None = None

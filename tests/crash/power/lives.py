@@ -21,8 +21,9 @@ from lichen.store import origin, schema
 from lichen.store import store as stores
 from lichen.store.local import SavedAddress
 from lichen.store.log import Stored
+from lichen.store.member_folders import MEMBERS_FOLDER, is_in_member_folder
 from lichen.store.store import Binding, Store
-from lichen.store.views import View, base_views, deferral
+from lichen.store.views import View, base_views, deferral, engine
 from lichen.store.views.groups import note_read
 
 BINDING = Binding(b"n" * 32)
@@ -31,6 +32,8 @@ SETTING = "note"
 PEERS = tuple(FeedId(f"@{letter * 43}=.ed25519") for letter in "PQR")
 CHECKPOINTS = (32_768, 131_072, 16 * 1024 * 1024)
 """Checkpoint thresholds, small enough to be reached within a life."""
+MEMBER_FOLDER = f"{MEMBERS_FOLDER}/0123456789ab"
+"""A store in a folder that ends like this is a hosted member's: small, and with small pages."""
 
 
 def all_views() -> list[View]:
@@ -47,6 +50,8 @@ def by_turns(checkpoint_bytes: int = CHECKPOINTS[-1]) -> Iterator[None]:
         # What a cut leaves is written to new files, which would be taken for a copy.
         patch.setattr(origin, "file_system", lambda _directory: "")
         patch.setattr(schema, "CHECKPOINT_BYTES", checkpoint_bytes)
+        for module in schema, engine:
+            patch.setattr(module, "SMALL_CHECKPOINT_BYTES", checkpoint_bytes // 8)
         # Lives are short, and must both defer and fold, whatever the clock says.
         patch.setattr(deferral, "DEFERRED_MAX", 5)
         patch.setattr(deferral, "READING_S", 0)
@@ -56,7 +61,7 @@ def by_turns(checkpoint_bytes: int = CHECKPOINTS[-1]) -> Iterator[None]:
 def open_store(
     directory: Path, views: Sequence[View], on_notice: Callable[[str], None], now_ms: float
 ) -> Store:
-    """Open a store as the peer does."""
+    """Open a store as the peer does, or in a member's folder as a host does."""
     return Store.open(
         directory,
         binding=BINDING,
@@ -66,6 +71,7 @@ def open_store(
         on_notice=on_notice,
         clock_ms=lambda: now_ms,
         signature_threads=0,
+        is_small=is_in_member_folder(directory / "log.db"),
     )
 
 

@@ -18,7 +18,7 @@ sys.path[:0] = [str(Path(__file__).resolve().parent.parent)]
 import msgspec  # noqa: E402 (found by the line above, as are others)
 from checks import Expected, check_image  # noqa: E402
 from disk import Image, Platter, Promised  # noqa: E402
-from lives import Run  # noqa: E402
+from lives import MEMBER_FOLDER, Run  # noqa: E402
 from memory import Memory  # noqa: E402
 from older import make_older  # noqa: E402
 from people import identity_of  # noqa: E402
@@ -27,6 +27,8 @@ RUNS_MAX = 4
 CUTS_PER_RUN = 24
 OLDER_SHARE = 0.3
 """How often a run begins on data of an earlier version."""
+MEMBER_SHARE = 0.5
+"""How often a life is that of a hosted member's store."""
 
 
 class Tally(msgspec.Struct):
@@ -34,6 +36,7 @@ class Tally(msgspec.Struct):
 
     cuts: int = 0
     lives: int = 0
+    member_cuts: int = 0
 
 
 class CutFailed(AssertionError):  # noqa: N818 (says what is the case)
@@ -51,7 +54,9 @@ def quick_folder() -> Iterator[Path]:
 def live(life: str, folder: Path, tally: Tally) -> None:
     """Run a life of a few runs, each starting from what a power cut left of the last."""
     rng = Random(f"cuts {life}")
-    directory, image_directory = folder / "live", folder / "image"
+    is_member = Random(f"member {life}").random() < MEMBER_SHARE
+    name = MEMBER_FOLDER if is_member else "peer"
+    directory, image_directory = folder / "live" / name, folder / "image" / name
     Image({}).write(directory)
     memory = Memory()
     for number in range(rng.randint(1, RUNS_MAX)):
@@ -66,6 +71,7 @@ def live(life: str, folder: Path, tally: Tally) -> None:
         image.write(directory)
         if rng.random() < OLDER_SHARE and make_older(directory, rng):
             memory.halved = set(range(1, memory.noted + 1))
+        tally.member_cuts += CUTS_PER_RUN if is_member else 0
     tally.lives += 1
 
 
@@ -140,7 +146,10 @@ def main() -> int:
         print(f"seed {chosen.seed}", flush=True)
         tally = cut_many(chosen.cuts, chosen.seed)
     spent = time.monotonic() - began
-    print(f"{tally.cuts} power cuts in {tally.lives} lives, nothing lost, {spent:.0f} s")
+    print(
+        f"{tally.cuts} power cuts in {tally.lives} lives ({tally.member_cuts} in members' stores),"
+        f" nothing lost, {spent:.0f} s"
+    )
     return 0
 
 

@@ -8,7 +8,7 @@ import apsw
 import msgspec
 import pytest
 from disk import Image, Platter, Record
-from lives import by_turns, open_store
+from lives import MEMBER_FOLDER, by_turns, open_store
 from people import FORMAT, identity_of, people
 from power import quick_folder
 from recorder import Recorder
@@ -37,10 +37,12 @@ class Scene(msgspec.Struct):
 
     place: Path
     blobs: dict[BlobId, bytes] = {}
+    home_name: str = "home"
+    """A member's home has small pages, which its restore as an ordinary peer rewrites."""
 
     @property
     def home(self) -> Path:
-        return self.place / "home"
+        return self.place / self.home_name
 
     def make(self) -> None:
         """Make the peer's folder, and leave it as a crash does."""
@@ -93,7 +95,7 @@ def cut(work: Callable[[], object], scene: Scene, look: Callable[[Scene, bool], 
     rng = Random(2)
     ends = [len(recorder.records)] * (CUTS // 2)
     instants = sorted(ends + [rng.randrange(len(recorder.records)) for _ in ends])
-    platter, found = Platter(start), Scene(scene.place / "found", scene.blobs)
+    platter, found = Platter(start), Scene(scene.place / "found", scene.blobs, scene.home_name)
     for before, instant in zip([0, *instants], instants, strict=False):
         apply(platter, recorder.records[before:instant])
         platter.draw(rng).write(found.place)
@@ -185,9 +187,9 @@ def repair_and_look(scene: Scene) -> None:
 Act = Callable[[Scene], None]
 
 
-def play(act: Act) -> None:
+def play(act: Act, home_name: str = "home") -> None:
     with quick_folder() as place:
-        scene = Scene(place)
+        scene = Scene(place, home_name=home_name)
         scene.make()
         act(scene)
 
@@ -195,8 +197,9 @@ def play(act: Act) -> None:
 @pytest.mark.parametrize(
     "act", [back_up_and_look, restore_and_look, decrypt_and_look, repair_and_look]
 )
-def test_what_is_kept_outlives_a_power_cut(act: Act) -> None:
-    play(act)
+@pytest.mark.parametrize("home_name", ["home", MEMBER_FOLDER], ids=["usual", "member"])
+def test_what_is_kept_outlives_a_power_cut(act: Act, home_name: str) -> None:
+    play(act, home_name)
 
 
 @pytest.mark.parametrize(

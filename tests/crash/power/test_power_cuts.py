@@ -7,6 +7,7 @@ lives.
 import os
 from pathlib import Path
 
+import power
 import pytest
 from lives import Run
 from planted_bugs import BUGS
@@ -43,6 +44,14 @@ def test_nothing_is_lost_in_a_power_cut() -> None:
     tally = cut_many(CUTS, SEED)
     print(f"seed {SEED}: {tally.cuts} cuts in {tally.lives} lives")
     assert tally.cuts >= CUTS
+
+
+def test_a_members_own_messages_are_flushed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(power, "MEMBER_SHARE", 1)
+    assert cut_many(1, SEED).member_cuts > 0
+    BUGS["own_messages_are_not_flushed"](monkeypatch)
+    with pytest.raises(CutFailed):
+        live_many(LIVES_UNTIL_FOUND, LIKELY_LIVES["own_messages_are_not_flushed"])
 
 
 @pytest.mark.parametrize(
