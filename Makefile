@@ -261,12 +261,14 @@ $(INSTALLED)/ready: requirements.lock pyproject.toml $(shell find src/lichen -ty
 RELEASED := $(BUILD)/released
 FIRST_HOST := $(BUILD)/released-0.3.0
 RELEASED_0_4_0 := $(BUILD)/released-0.4.0
+RELEASED_0_5_0 := $(BUILD)/released-0.5.0
 
 $(RELEASED)/ready: COMMIT := d883760c
 $(FIRST_HOST)/ready: COMMIT := b76538dc
 $(RELEASED_0_4_0)/ready: COMMIT := a7f43747
+$(RELEASED_0_5_0)/ready: COMMIT := f7ebb7a9
 
-$(RELEASED)/ready $(FIRST_HOST)/ready $(RELEASED_0_4_0)/ready: | setup
+$(RELEASED)/ready $(FIRST_HOST)/ready $(RELEASED_0_4_0)/ready $(RELEASED_0_5_0)/ready: | setup
 	$(PYTHON) -m venv --clear $(@D)
 	git archive --prefix source/ $(COMMIT) | tar -x -C $(@D)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $(@D)/source/requirements.lock
@@ -301,7 +303,7 @@ bench-failures: setup ## the board of seven failures with 1,000 peers, into buil
 bench-git: setup js $(INSTALLED)/ready ## measure push, fetch and clone, git-ssb and plain git in the same run
 	$(BIN)/python bench/git.py
 
-bench-hosting: setup chromium $(INSTALLED)/ready $(FIRST_HOST)/ready ## measure a host with 30 members; with 45, 198 and in year three beside release 0.3.0
+bench-hosting: setup chromium $(INSTALLED)/ready $(FIRST_HOST)/ready $(RELEASED_0_5_0)/ready ## measure a host with 30 members beside release 0.5.0; with 45, 198 and in year three beside 0.3.0
 	$(BIN)/python bench/hosting.py $(PARTS)
 
 bench-lab: setup $(BASELINES)/ready ## measure the lab, beside networkx, NDlib, SimPy and Mesa on equal models
@@ -397,12 +399,12 @@ campaign-together: setup ## histories of circles: 11,000 with partitions and lia
 campaign-street: setup ## a whole street: each event for each role, then 500 lives; a failing one is shortened
 	$(BIN)/python tests/street/runner.py --campaign 500
 
-campaign-crash: setup ## 10,000 power cuts and 2,000 kills of the real peer; SEED=... for the same again
+campaign-crash: setup ## 10,000 power cuts and 2,000 kills of the real peer, half with members' stores; SEED=... for the same again
 	$(BIN)/python tests/crash/power/power.py --cuts 10000 $(if $(SEED),--seed $(SEED))
 	$(BIN)/python tests/crash/kills/kills.py --kills 2000 $(if $(SEED),--seed $(SEED))
 	LICHEN_FULL_SIZE=1 $(BIN)/pytest -m "" tests/crash/power
 
-campaign-damage: setup ## 400 randomly damaged data folders, checked or healed
+campaign-damage: setup ## 800 randomly damaged data folders, half of them members', checked or healed
 	LICHEN_DAMAGE_SEEDS=100 $(BIN)/pytest tests/store/maintenance/test_random_damage.py
 
 campaign-fuzz: setup ## the fuzz targets for long: every parser, any bytes

@@ -2,6 +2,12 @@
 
 The parts ``newcomer`` and ``members`` are here. Those of ``growth.py`` compare with release 0.3.0.
 
+``members`` compares with release 0.5.0. Each program admits new members to a street of its own.
+Then both run, and get their chat messages in turn, so that other work on the machine slows both
+alike. ``chat_kb`` is what a host writes to its files for a message. ``chat_disk_kb`` counts whole
+blocks of the file system instead, with all files flushed after each message, as the system does by
+itself if messages are a minute apart. It omits the file system's journal.
+
 python bench/hosting.py                                  all parts
 python bench/hosting.py members --members 5 --messages 2000
 python bench/hosting.py chat admission --chat-members 5 --admission-members 15
@@ -11,6 +17,7 @@ python bench/hosting.py key rebuild --history 5000 --folder DIR
 import argparse
 import html
 import io
+import os
 import re
 import shutil
 import statistics
@@ -18,7 +25,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from queue import SimpleQueue
@@ -32,18 +39,24 @@ import httpx
 import program
 from browsers import FLAGS
 from figures import PeakMemory, Row, Usage, dirtied_bytes, written_bytes
-from growth import Comparison, Size, Sizes
+from growth import Comparison, Figures, Size, Sizes
 from lichen_peer import LichenPeer
+from peers import wait_until
 from PIL import Image
 from playwright.sync_api import sync_playwright
 from street_history import POLL
 
-from street import Street
+from street import QUIET_SHARE, WAIT_S_MAX, Street
 
 PARTS = "newcomer", "members", *growth.PARTS
 TARGETS = {"peak_mib": 600, "idle_percent": 2, "chat_s_max": 3, "visit_kb": 200, "poll_s": 3}
+RATIOS_MAX = {"chat_kb": 0.4, "memory_mib": 0.85, "chat_s": 1.05}
+"""Of release 0.5.0. The time must not grow, but its median varies by a few percent."""
 NEWCOMER_MESSAGES = 2_000
-ROUNDS = 5
+CHAT_MESSAGES = 100
+"""Enough to include checkpoints, at which SQLite writes changed pages a second time."""
+PAUSE_S = 0.1
+"""A host has finished with a message once it is quiet for so long."""
 IDLE_S = 30
 EVENT_S_MAX = 60
 PHOTO_PIXELS = 4032, 3024
@@ -100,13 +113,30 @@ def _run(part: str, members: int, messages: int) -> list[str]:
     """Measure a part, print its table, and return the targets that it misses."""
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder, ExitStack() as stack:
         if part == "newcomer":
-            rows = [measure_newcomer(Street(stack, Path(folder, part), NEWCOMER_MESSAGES))]
+            row = measure_newcomer(Street(stack, Path(folder, part), NEWCOMER_MESSAGES))
+            rows, measured, ratios = [row], row.figures, {}
         else:
-            rows = measure_members(Street(stack, Path(folder, part), messages), members, messages)
-    found = rows[-1].figures
-    targets = {name: float(most) for name, most in TARGETS.items() if name in found}
+            alone, released, measured = measure_members(stack, Path(folder), members, messages)
+            ratios = {name: measured[name] / old for name, old in released.items() if old > 0}
+            times = {key: members * alone[key] for key in ("memory_mib", "idle_percent", "chat_kb")}
+            bench = f"a circle with {messages:,} messages, on one core"
+            rows = [
+                Row(bench, "an ordinary peer", alone),
+                Row(bench, f"{members} times that", times),
+                Row(bench, f"a host of {members}, 0.5.0", released),
+                Row(bench, f"a host of {members}, now", measured),
+                Row(bench, "ratio", ratios),
+                Row(bench, "target of the ratio", RATIOS_MAX),
+            ]
+    targets = {name: float(most) for name, most in TARGETS.items() if name in measured}
     figures.print_table([*rows, Row(rows[0].bench, "target", targets)])
-    return [f"{part}: {name} <= {most:g}" for name, most in targets.items() if found[name] > most]
+    missed = [f"{name} <= {most:g}" for name, most in targets.items() if measured[name] > most]
+    missed += [
+        f"{name} <= {most} of release 0.5.0"
+        for name, most in RATIOS_MAX.items()
+        if ratios.get(name, 0) > most
+    ]
+    return [f"{part}: {target}" for target in missed]
 
 
 def measure_newcomer(street: Street) -> Row:
@@ -132,43 +162,87 @@ def measure_newcomer(street: Street) -> Row:
     return Row(bench, "Chromium", {"visit_kb": sum(sizes) / 1000, "poll_s": poll_s})
 
 
-def measure_members(street: Street, count: int, messages: int) -> list[Row]:
-    """Measure the host's peer alone, and then with members who are all admitted at once."""
-    pid, own = street.peer.pid, street.own_browser()
-    alone = _use(street, [own])
+def measure_members(
+    stack: ExitStack, folder: Path, count: int, messages: int
+) -> tuple[Figures, Figures, Figures]:
+    """Return the figures of a peer without members, of a host of 0.5.0, and of a present host."""
+    released = Street(stack, folder / "released", messages, program.PYTHON_0_5_0)
+    present = Street(stack, folder / "present", messages)
+    own = present.own_browser()
+    alone = _use({present: [own]})[present]
     own.close()
-    times = {key: count * alone[key] for key in ("memory_mib", "idle_percent", "chat_kb")}
-    with PeakMemory(pid) as peak:
-        street.host()
-        phones = [street.ask(f"Neighbour {number}") for number in range(count)]
-        before = dirtied_bytes(pid)
-        with Usage(pid) as sync:
-            street.admit(count)
-            street.wait_for_logs(count, messages)
-        first = {"sync_cpu_s": sync.cpu_s, "sync_mb": (dirtied_bytes(pid) - before) / 1e6}
-        hosted = _use(street, phones)
-        _upload_photo(phones[0])
-    bench = f"a circle with {messages:,} messages, on one core"
-    return [
-        Row(bench, "an ordinary peer", alone),
-        Row(bench, f"{count} times that", times),
-        Row(bench, f"a host of {count}", {**hosted, **first, "peak_mib": peak.mib}),
-    ]
+    phones: dict[Street, list[httpx.Client]] = {}
+    first_syncs: dict[Street, Figures] = {}
+    with PeakMemory(released.peer.pid) as released_peak, PeakMemory(present.peer.pid) as peak:
+        for street in released, present:
+            street.host()
+            phones[street] = [street.ask(f"Neighbour {number}") for number in range(count)]
+            first_syncs[street] = _admit(street, count, messages)
+        used = _use(phones)
+        for street in released, present:
+            _upload_photo(phones[street][0])
+    return (
+        alone,
+        used[released] | first_syncs[released] | {"peak_mib": released_peak.mib},
+        used[present] | first_syncs[present] | {"peak_mib": peak.mib},
+    )
 
 
-def _use(street: Street, phones: Sequence[httpx.Client]) -> dict[str, float]:
-    """Open the chat on every phone, write a few messages on the first, and then do nothing."""
-    pid, streams = street.peer.pid, [_open_chat(phone, street.chat) for phone in phones]
-    street.settle()
-    before = written_bytes(pid)
-    times = [_send(street, phones, streams) for _ in range(ROUNDS)]
-    return {
-        "chat_s": statistics.median(times),
-        "chat_s_max": max(times),
-        "chat_kb": (written_bytes(pid) - before) / ROUNDS / 1000,
-        "idle_percent": 100 * street.load(IDLE_S),
-        "memory_mib": figures.memory_mib(pid),
+def _admit(street: Street, count: int, messages: int) -> Figures:
+    """Admit all who have asked at once, and return the costs of their first syncs."""
+    pid = street.peer.pid
+    before = dirtied_bytes(pid)
+    with Usage(pid) as sync:
+        street.admit(count)
+        street.wait_for_logs(count, messages)
+    return {"sync_cpu_s": sync.cpu_s, "sync_mb": (dirtied_bytes(pid) - before) / 1e6}
+
+
+def _use(phones: Mapping[Street, Sequence[httpx.Client]]) -> dict[Street, Figures]:
+    """Open the chat on every phone, write on the first of each street, and then do nothing."""
+    streams = {
+        street: [_open_chat(phone, street.chat) for phone in phones[street]] for street in phones
     }
+    for street in phones:
+        street.settle()
+        _flush(street)
+    before = {street: _written(street) for street in phones}
+    times: dict[Street, list[float]] = {street: [] for street in phones}
+    for _ in range(CHAT_MESSAGES):
+        for street in phones:
+            times[street].append(_send(street, phones[street], streams[street]))
+            _flush(street)
+    used = {}
+    for street in phones:
+        street.settle()
+        used[street] = {
+            "chat_s": statistics.median(times[street]),
+            "chat_s_max": max(times[street]),
+            **{
+                name: (total_kb - before[street][name]) / CHAT_MESSAGES
+                for name, total_kb in _written(street).items()
+            },
+        }
+    for street in phones:
+        used[street]["idle_percent"] = 100 * street.load(IDLE_S)
+    for street in phones:
+        used[street]["memory_mib"] = figures.memory_mib(street.peer.pid)
+    return used
+
+
+def _written(street: Street) -> Figures:
+    """Return the kB that a host has written since its start, by the figure that they go into."""
+    pid = street.peer.pid
+    return {"chat_kb": written_bytes(pid) / 1000, "chat_disk_kb": dirtied_bytes(pid) / 1000}
+
+
+def _flush(street: Street) -> None:
+    """Wait until a host is quiet, and write its databases from the system's cache to the disk."""
+    wait_until(lambda: street.load(PAUSE_S) < QUIET_SHARE, WAIT_S_MAX)
+    for pattern in "*.db*", "hosting/members/*/*.db*":
+        for path in street.peer.home.glob(pattern):
+            with path.open("rb") as file:
+                os.fsync(file.fileno())
 
 
 def _open_chat(phone: httpx.Client, path: str) -> SimpleQueue[float]:
@@ -202,7 +276,6 @@ def _send(
     took_s = max(stream.get(timeout=EVENT_S_MAX) for stream in streams) - began
     for phone in phones:
         assert text in phone.get(f"{street.chat}?part=1&seen=1").text, "everybody can read it"
-    street.settle()
     return took_s
 
 
