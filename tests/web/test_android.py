@@ -13,6 +13,8 @@ import httpx
 import pytest
 
 from lichen.api.client import OfflineClient
+from lichen.api.requests.health import GetHealth
+from lichen.features.hosting.host import Host
 from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.backups import Backups
 from lichen.node.recovery.checked_words import CHECKED
@@ -135,6 +137,19 @@ def test_pages_offer_only_what_a_phone_can_do(open_peer: Any) -> None:
             checklist = (await browser.get("/checklist")).text
             assert "Write down your recovery words" in checklist
             assert "Get notified" not in checklist
+
+    asyncio.run(scene())
+
+
+def test_a_hosts_folder_on_a_phone_says_why_nobody_is_hosted(open_peer: Any) -> None:
+    async def scene() -> None:
+        async with open_peer(has_lan=False, has_pubs=False) as service:
+            Host.of(service).change_terms()
+        async with signed_in(open_peer) as (service, _server, browser):
+            assert service.home.is_host
+            health = await GetHealth().call(OfflineClient(service))
+            assert health.status == "failing"
+            assert "A phone cannot host" in (await browser.get("/settings/hosting")).text
 
     asyncio.run(scene())
 
