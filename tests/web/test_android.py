@@ -167,6 +167,12 @@ def test_backups_go_to_the_shared_storage(open_peer: Any, until: Any) -> None:
             assert [*shared.iterdir()] == [shared / "Lichen"] == [find_marked(shared)]
             assert "lost with the phone" in (await browser.get("/recovery/backups")).text
             assert f'value="{shared / "Lichen"}"' in (await browser.get("/recovery/return")).text
+            await browser.post(
+                "/settings/data", data={"act": "backup", "folder": shared / "Lichen"}
+            )
+            assert (
+                f'value="{shared / "Lichen"}"' not in (await browser.get("/recovery/return")).text
+            )
             inside = {"act": "choose", "folder": str(android.TERMUX_FOLDER)}
             refusal = await browser.post("/recovery/backups", data=inside)
             assert "would be deleted with Termux" in refusal.text

@@ -4,6 +4,7 @@ Between the two, the key is only in the peer's memory. The forms carry its id.
 """
 
 import asyncio
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -26,6 +27,7 @@ from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Wat
 from lichen.node.interface.peer import Peer
 from lichen.node.later import later
 from lichen.node.runtime.service import Service
+from lichen.store.maintenance.manifest import find_plain_backups
 from lichen.store.maintenance.report import Progress
 from lichen.system import features
 from lichen.system.drives import find_drives
@@ -84,12 +86,22 @@ async def show_return(visit: OwnVisit, error: ApiError | None) -> Answer:
         "drives": [*map(spell_path, drives)],
     }
     shown = shown_form(visit, "web/recovery/return.html", data, error)
-    # A phone's owner has chosen the folder with one button, and has never seen its path.
     if features.RUNS_IN_TERMUX and drives and not visit.form:
-        folder = await asyncio.to_thread(find_marked, drives[0])
-        if folder != drives[0]:
-            return replace(shown, data={**shown.data, "typed": {"folder": spell_path(folder)}})
+        folder = await asyncio.to_thread(_folder_to_suggest, drives[0])
+        return replace(shown, data={**shown.data, "typed": {"folder": folder}})
     return shown
+
+
+def _folder_to_suggest(shared_storage: Path) -> str:
+    """Return the folder of automatic backups in a phone's shared storage; "" if there is none.
+
+    The owner has chosen it with one button, and so does not know its path.
+    """
+    folder = find_marked(shared_storage)
+    # Lichen puts no plain backup there. Another app could forge one, with a token that it knows.
+    if folder == shared_storage or find_plain_backups(folder):
+        return ""
+    return spell_path(folder)
 
 
 async def read_key(visit: OwnVisit) -> Answer:
