@@ -11,6 +11,7 @@ from lichen.features.recovery import move as moves
 from lichen.features.recovery.api.move import Move, MoveResult, PreviewMove
 from lichen.features.recovery.move_repositories import NEXT_SECRET
 from lichen.node.errors import ApiError
+from lichen.node.private.memberships import Memberships
 from lichen.node.runtime.service import Service
 
 pytestmark = pytest.mark.unix("git")
@@ -39,6 +40,11 @@ def peer(open_peer: Any) -> Any:
 
 def test_the_new_key_owns_what_was_handed_over(peer: Any, writer: Any, monkeypatch: Any) -> None:
     friend = writer(1).id
+    read_old = Memberships._read_old
+
+    async def read_old_slowly(memberships: Memberships) -> None:
+        await asyncio.sleep(0.2)
+        await read_old(memberships)
 
     async def scene() -> None:
         async with peer() as ana:
@@ -66,6 +72,8 @@ def test_the_new_key_owns_what_was_handed_over(peer: Any, writer: Any, monkeypat
                 "open",
                 "ours",
             }
+        # The new key reads the circle's old messages only after a while, as on a busy computer.
+        monkeypatch.setattr(Memberships, "_read_old", read_old_slowly)
         async with peer() as ana:
             assert not (ana.home.directory / NEXT_SECRET).exists()
             who = await call(ana, "git.who", repo="open", add=[friend])

@@ -74,6 +74,8 @@ async def folded(peer: Peer) -> None:
     """Wait briefly for the views to catch up with the log."""
     await peer.folded(ReposView.name, InvolvedView.name, "abouts", "index")
     with suppress(ApiError):
+        # A key that has just arrived opens old messages, which are in no view until they are read.
+        await peer.groups.folded()
         await peer.private.folded(PrivateReposView.name, PrivateInvolvedView.name)
 
 
