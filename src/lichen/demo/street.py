@@ -81,6 +81,13 @@ class Street:
     async def readmit(self, name: str) -> None:
         """Bring back somebody who has left the street or was removed, unless that was for good."""
         peers = self._peers
+        # Whoever asks again before the steward has recorded their leaving is a member for a
+        # moment, in which a waiting scene would go on.
+        feed = peers[name].feed
+        await peers.catch_up(HOST, name)
+        await peers.ask_until(
+            HOST, api.GetCircle(self.circle), lambda circle: feed not in circle.leavers
+        )
         await peers.act(name, api.Join(self.circle), HOST)
         await peers.act(HOST, api.Admit(self.circle, everybody=True), name)
 
