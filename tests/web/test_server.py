@@ -81,7 +81,7 @@ def test_another_error_of_the_port_names_the_port(monkeypatch: pytest.MonkeyPatc
     def refuse(_port: int) -> socket.socket:
         raise PermissionError(13, "Permission denied")
 
-    monkeypatch.setattr(web, "_bind", refuse)
+    monkeypatch.setattr(web, "listen", refuse)
     with pytest.raises(ApiError, match="port 8990: Permission denied"):
         web._listen(None)
 
