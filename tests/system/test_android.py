@@ -60,3 +60,18 @@ def test_a_container_is_on_the_file_system_of_termux_and_system_mounts_are_no_dr
     # On the read-only root, no copy of a data folder would be noticed.
     assert drives.file_system(tmp_path) == "f2fs"
     assert drives.find_drives() == []
+
+
+@pytest.mark.usefixtures("on_android")
+@pytest.mark.parametrize(
+    ("path", "is_deleted"),
+    [
+        ("/root/backups", True),
+        ("/sdcard/Lichen", False),
+        ("/storage/emulated/0/Lichen", False),
+        ("/sdcard/Android/data/com.termux/files", True),
+        ("/storage/1A2B-3C4D/Android/data/com.termux/files", True),
+    ],
+)
+def test_termux_takes_its_folder_on_every_disk_along(path: str, is_deleted: bool) -> None:
+    assert drives.is_deleted_with_termux(Path(path)) is is_deleted

@@ -16,7 +16,8 @@ from pathlib import Path
 
 IS_ANDROID = sys.platform == "android" or os.environ.get("ANDROID_ROOT") == "/system"
 """In a container the platform is "linux", but proot-distro passes this variable on."""
-TERMUX_FOLDER = Path("/data/data/com.termux/files")
+TERMUX_PACKAGE = "com.termux"
+TERMUX_FOLDER = Path("/data/data", TERMUX_PACKAGE, "files")
 """Has all files of Termux and its containers. A container sees it at the same path."""
 SHARED_STORAGE = Path("/sdcard")
 """What file managers show. Termux can use it after ``termux-setup-storage``."""

@@ -91,12 +91,16 @@ def is_same_disk(path: Path, other: Path) -> bool:
 
 
 def is_deleted_with_termux(path: Path) -> bool:
-    """Return whether a path is on Android, and outside its shared storage and added disks."""
+    """Return whether uninstalling Termux deletes what is at a path; False on other systems."""
     if not android.IS_ANDROID:
         return False
     real = Path(os.path.realpath(path))
-    outside = (Path(os.path.realpath(android.SHARED_STORAGE)), Path("/storage"))
-    return not any(map(real.is_relative_to, outside))
+    # Each disk has a folder for each app, which goes with the app. On a memory card, Termux can
+    # write only there.
+    if android.TERMUX_PACKAGE in real.parts:
+        return True
+    disks = (Path(os.path.realpath(android.SHARED_STORAGE)), Path("/storage"))
+    return not any(map(real.is_relative_to, disks))
 
 
 def _device_of(path: Path) -> int:
