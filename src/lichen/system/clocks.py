@@ -29,8 +29,8 @@ def zone_file() -> Path | None:
 def local_rules() -> dt.tzinfo | None:
     """Return the rules of the local time zone, or None if the C library applies them correctly.
 
-    That of Windows misreads a name in ``TZ``, and has only this year's dates of summer time. That
-    of a container on Android does not know the phone's zone.
+    The C library of Windows misreads a name in ``TZ``, and has only this year's dates of summer
+    time. In a container on Android, the C library does not know the phone's zone.
     """
     if sys.platform != "win32" and not android.IS_ANDROID:
         return None

@@ -266,7 +266,7 @@ def place_file(path: Path, to: Path) -> None:
 
 
 def _link(path: Path, to: Path) -> None:
-    # Termux has no such call. proot would move the file into a hidden folder of its container and
+    # Termux has no os.link. proot would move the file into a hidden folder of its container and
     # leave symbolic links, so a backup that is taken out of the container would lack the file.
     if android.IS_ANDROID or not hasattr(os, "link"):
         raise OSError(errno.ENOSYS, os.strerror(errno.ENOSYS))

@@ -26,7 +26,7 @@ _IFREQ_NAME = slice(0, 16)
 _IFREQ_FLAGS = slice(16, 18)
 _IFREQ_IPV4 = slice(20, 24)
 _ADDRESSES_MAX = 128
-"""A phone has about five IPv4 addresses."""
+"""The size of the table that the kernel fills. It leaves further addresses out."""
 
 
 class InterfaceAddress(NamedTuple):
@@ -98,7 +98,7 @@ def _describe(probe: socket.socket, ifreq: bytes) -> InterfaceAddress:
 
 
 def _ioctl(probe: socket.socket, request: int, argument: bytes) -> bytes:
-    if sys.platform == "win32":
+    if sys.platform == "win32":  # only for the type checker: Windows has no fcntl
         raise NotImplementedError
     import fcntl  # noqa: PLC0415 (not on every system)
 

@@ -96,9 +96,10 @@ def unix_socket(kind: socket.SocketKind = socket.SOCK_STREAM) -> socket.socket:
 
 
 def short_folder() -> Path:
-    """Return the folder for Unix sockets whose usual path is too long. All users may write there.
+    """Return the folder for Unix sockets whose usual path is too long.
 
-    No environment variable is read, since cron or su may not set it.
+    Other users may be able to write there, so the caller needs a private subfolder. No environment
+    variable is read, since cron or su may not set it.
     """
     return android.TERMUX_FOLDER / "usr/tmp" if sys.platform == "android" else Path("/tmp")  # noqa: S108
 

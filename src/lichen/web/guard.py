@@ -79,13 +79,17 @@ class Guard:
 
     def _object_to(self, scope: Scope) -> str:
         headers = Headers(scope=scope)
-        hosts = self._hosts
-        if self._accepts_subdomains:
-            host = headers.get("host", "")
-            domain = host.partition(".")[2]
-            if domain.startswith("localhost") and domain in hosts:
-                hosts = frozenset({host})
-        return find_objection(scope["method"], headers, hosts)
+        host = headers.get("host", "")
+        is_subdomain = self._accepts_subdomains and self._is_under_localhost(host)
+        return find_objection(scope["method"], headers, {host} if is_subdomain else self._hosts)
+
+    def _is_under_localhost(self, host: str) -> bool:
+        """Return whether a ``Host`` is ``NAME.localhost``, with this server's port.
+
+        No site can rebind such a name, because browsers resolve it without DNS.
+        """
+        _name, _dot, domain = host.partition(".")
+        return domain.startswith("localhost") and domain in self._hosts
 
     def _add_headers(self, sent: MutableHeaders) -> None:
         present = {name for name, _ in sent.raw}
