@@ -46,6 +46,13 @@ def test_what_is_written_apart_arrives_afterwards() -> None:
         assert "At home" in ana.get("/").text
 
 
+def test_a_look_inside_a_peer_waits_as_its_methods_do() -> None:
+    with peers() as (ana, bo):
+        with bo.offline():
+            post = ana.publish({"type": "post", "text": "While you were away"})
+        assert bo._service.store.log.get(post.key) is not None
+
+
 def test_a_block_is_not_waited_for() -> None:
     with peers() as (ana, bo):
         ana.publish({"type": "contact", "contact": bo.id, "blocking": True})

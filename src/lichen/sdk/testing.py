@@ -65,7 +65,7 @@ class RunningPeer:
 
     def __init__(self, network: _Network, service: Service, web: WebServer) -> None:
         self._network = network
-        self._service = service
+        self._service_as_is = service
         self._client = OfflineClient(service)
         self._web = web
         self._browser = build_opener(ProxyHandler({}), HTTPCookieProcessor())
@@ -74,7 +74,17 @@ class RunningPeer:
     @property
     def id(self) -> FeedId:
         """The id of this peer's feed."""
-        return self._service.keyring.id
+        return self._service_as_is.keyring.id
+
+    @property
+    def _service(self) -> Service:
+        """The peer's internals, for Lichen's own tests, once the peers are in sync.
+
+        A call returns before its messages have reached the views or the other peers. Without the
+        wait, a test that looks inside a peer next would pass or fail by chance.
+        """
+        self._network.wait_for_sync()
+        return self._service_as_is
 
     @overload
     def call[T](self, request: Request[T], /) -> T: ...
@@ -101,7 +111,7 @@ class RunningPeer:
 
         A content with ``recps`` is encrypted for them.
         """
-        context = self._service.context
+        context = self._service_as_is.context
         return self._network.step(lambda: context.publish([content], as_given=True))[0]
 
     def get(self, path: str) -> Response:
@@ -164,6 +174,7 @@ class _Network:
 
     def __init__(self, runner: asyncio.Runner) -> None:
         self._runner = runner
+        self._loop = runner.get_loop()
         self._online: list[Service] = []
         self._services: list[Service] = []
         self.opened = AsyncExitStack()
@@ -178,6 +189,11 @@ class _Network:
                 return await action()
 
         return self._runner.run(run())
+
+    def wait_for_sync(self) -> None:
+        """Wait until the peers are in sync, unless a step is running: it has waited already."""
+        if not self._loop.is_running():
+            self.step(lambda: asyncio.sleep(0))
 
     async def start(self, homes: Sequence[Home], apps: Sequence[App]) -> list[RunningPeer]:
         settings = Settings(
