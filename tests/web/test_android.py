@@ -159,6 +159,9 @@ def test_backups_go_to_the_shared_storage(open_peer: Any, until: Any) -> None:
         async with signed_in(open_peer) as (service, _server, browser):
             service.store.local.set_setting(CHECKED, service.keyring.id)
             assert "termux-setup-storage" in (await browser.get("/recovery/backups")).text
+            # The button may be pressed on an old page, after the permission was withdrawn.
+            denial = await browser.post("/recovery/backups", data={"act": "shared-storage"})
+            assert "To allow access to it, run: termux-setup-storage" in denial.text
             shared = android.SHARED_STORAGE
             shared.mkdir()
             assert 'value="shared-storage"' in (await browser.get("/recovery/backups")).text

@@ -88,7 +88,7 @@ def locate(folder: Path, marker: str) -> Path:
             others.append(place)
     if os.path.lexists(folder / MARKER_FILE) and not os.access(folder / MARKER_FILE, os.R_OK):
         raise no_permission(folder / MARKER_FILE)
-    raise OtherDisk(others[0]) if others else _absent()
+    raise OtherDisk(others[0]) if others else missing_disk()
 
 
 def no_permission(path: Path) -> ApiError:
@@ -97,7 +97,8 @@ def no_permission(path: Path) -> ApiError:
     return ApiError("not-found", words, N_("Give that user access to it, and try again."))
 
 
-def _absent() -> ApiError:
+def missing_disk() -> ApiError:
+    """Return the error for a backup folder whose disk is not there, with advice."""
     hint = missing_disk_hint(N_("Connect it, or choose another folder."))
     return ApiError("not-found", N_("The disk with your backup folder is not there."), hint)
 
@@ -126,7 +127,7 @@ def find_marked(folder: Path) -> Path:
 def write_error(error: OSError, folder: Path, marker: str) -> ApiError:
     """Return what a failed write into the folder means for the owner."""
     if read_marker(folder) != marker:
-        return _absent()
+        return missing_disk()
     return _full() if reason_of(error) == DISK_FULL else cannot_write(folder, error)
 
 
@@ -158,7 +159,7 @@ def back_up(
         yield from work.run()
     except StoreError as error:
         if read_marker(folder) != marker:
-            raise _absent() from error
+            raise missing_disk() from error
         is_full = isinstance(error, StoreWriteFailed) and error.reason == DISK_FULL
         if is_full and shutil.disk_usage(folder).free <= shutil.disk_usage(directory).free:
             raise _full() from error

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.forms import form_page, shown_form
 from lichen.features.maintenance.folders import spell_path
+from lichen.features.recovery.backup_folder import missing_disk
 from lichen.features.recovery.backups import Backups, Status
 from lichen.features.recovery.host_warning import host_warnings
 from lichen.features.recovery.wording import same_disk_warning
@@ -16,7 +17,6 @@ from lichen.node.interface.page import Answer, Moved, OwnVisit, Watch, digest_of
 from lichen.node.recovery.checked_words import is_checked
 from lichen.system import features
 from lichen.system.drives import find_drives
-from lichen.words import N_
 
 PATH = "/recovery/backups"
 SHARED_FOLDER = "Lichen"
@@ -88,7 +88,7 @@ def _make_shared_folder() -> str:
     """Create the folder in a phone's shared storage, and return its path. Raises ApiError."""
     drives = find_drives(is_writable=True)
     if not (features.RUNS_IN_TERMUX and drives):
-        raise ApiError("not-found", N_("The disk with your backup folder is not there."))
+        raise missing_disk()
     folder = drives[0] / SHARED_FOLDER
     try:
         folder.mkdir(exist_ok=True)
