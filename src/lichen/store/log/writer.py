@@ -22,8 +22,8 @@ from lichen.store.schema import Schema, durable, immediate
 
 __all__ = ["LOG_SCHEMA", "RECEIVED_STEPS_PER_MS", "LogWriter", "is_possible"]
 
-# A repair puts the schema of a new log in place of a lost one (maintenance/rescue.py). With small
-# pages that takes three, whose numbers depend on the order and length of these statements.
+# A repair puts the schema of a new log in place of a lost one (maintenance/rescue.py). A schema
+# fills three small pages, whose numbers depend on the order and length of these statements.
 LOG_SCHEMA = Schema(
     name="log",
     application_id=0x4C63_6C6F,

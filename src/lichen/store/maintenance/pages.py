@@ -20,7 +20,7 @@ SAMPLE_BYTES = 4 * 1024 * 1024
 TABLE_PAGE_TYPES = (0x05, 0x0D)
 """The first byte of an inner page and of a leaf of a table."""
 _PAGE_TYPES = (*TABLE_PAGE_TYPES, 0x02, 0x0A)
-"""Those of tables, and those of indexes."""
+"""The first byte of any page of a table or an index."""
 _PAGE_HEADER = struct.Struct(">BHHH")
 """A page's type, the offset of its first free block, its number of cells, and their offset."""
 

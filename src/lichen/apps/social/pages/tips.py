@@ -147,7 +147,9 @@ async def next_tip(visit: Visit) -> Tip | None:
         NOTIFY: bool(visit.device) and not _can_subscribe(visit),
     }
     autostart = visit.peer.autostart
-    if autostart and not autostart.has_desktop and not visit.device:
+    is_peer_on_phone = autostart is not None and not autostart.has_desktop
+    # A linked device is another machine, whose browser may show notifications.
+    if is_peer_on_phone and not visit.device:
         needless |= dict.fromkeys(NOT_ON_ANDROID, True)
     if not visit.has_public_network:
         needless |= dict.fromkeys(PUBLIC, True)
