@@ -103,16 +103,16 @@ COMPILE := $(BIN)/uv pip compile --quiet --system-certs --universal --python-ver
 lock: setup ## renew the lock files from pyproject.toml, with the latest release of each library
 	printf 'hatchling>=1.27\neditables>=0.5\n' > $(BUILD)/backend.in
 	echo 'pygments>=3' > $(BUILD)/overrides.in
-	$(COMPILE) pyproject.toml $(BUILD)/backend.in --extra dev --override $(BUILD)/overrides.in -o requirements-dev.lock
-	$(COMPILE) pyproject.toml -c requirements-dev.lock -o requirements.lock
-	$(COMPILE) pyproject.toml --extra hosting -c requirements-dev.lock -o requirements-hosting.lock
-	printf 'matplotlib\nnumpy\nscipy\n' | $(COMPILE) --no-annotate - -c requirements-dev.lock -o requirements-lab.lock
-	echo pillow-heif | $(COMPILE) --no-deps --no-annotate - -c requirements-dev.lock -o requirements-heic.lock
-	$(COMPILE) $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
-	$(COMPILE) --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
+	$(COMPILE) pyproject.toml $(BUILD)/backend.in --extra dev --override $(BUILD)/overrides.in -o requirements/dev.lock
+	$(COMPILE) pyproject.toml -c requirements/dev.lock -o requirements/base.lock
+	$(COMPILE) pyproject.toml --extra hosting -c requirements/dev.lock -o requirements/hosting.lock
+	printf 'matplotlib\nnumpy\nscipy\n' | $(COMPILE) --no-annotate - -c requirements/dev.lock -o requirements/lab.lock
+	echo pillow-heif | $(COMPILE) --no-deps --no-annotate - -c requirements/dev.lock -o requirements/heic.lock
+	$(COMPILE) $(BUILD)/backend.in -c requirements/dev.lock -o requirements/build.lock
+	$(COMPILE) --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements/lowest.lock
 	$(COMPILE) bench/baselines.in -o bench/baselines.lock
 	$(COMPILE) tests/install/tools.in -o tests/install/tools.lock
-	echo uv | $(COMPILE) --no-annotate - -c tests/install/tools.lock -o requirements-uv.lock
+	echo uv | $(COMPILE) --no-annotate - -c tests/install/tools.lock -o requirements/uv.lock
 
 ## Parts of the tests
 
@@ -136,7 +136,7 @@ docs: setup ## build the manual into build/site; fails on a dead link or anchor
 
 LOWEST := $(BUILD)/lowest
 
-$(LOWEST)/ready: requirements-lowest.lock pyproject.toml
+$(LOWEST)/ready: requirements/lowest.lock pyproject.toml
 	$(PYTHON) -m venv --clear $(LOWEST)
 	$(LOWEST)/bin/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<
 	$(LOWEST)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
@@ -196,7 +196,7 @@ PIP_INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check 
 UV_INSTALL := $(BIN)/python -m uv pip install --quiet --system-certs --python $(BIN)/python
 EDITABLE := --no-deps --no-build-isolation --editable .
 # With the extra `hosting`, so that a founder can get a certificate without installing more.
-RUN_LOCKS := requirements-hosting.lock requirements-build.lock
+RUN_LOCKS := requirements/hosting.lock requirements/build.lock
 
 $(RUNNABLE): $(RUN_LOCKS) pyproject.toml $(VENV)/created
 	$(PIP_INSTALL) --require-hashes $(addprefix -r ,$(RUN_LOCKS))
@@ -204,7 +204,7 @@ $(RUNNABLE): $(RUN_LOCKS) pyproject.toml $(VENV)/created
 	touch $@
 
 # Without Dask, which only sweeps on a cluster need.
-LAB_LOCKS := requirements.lock requirements-build.lock requirements-lab.lock
+LAB_LOCKS := requirements/base.lock requirements/build.lock requirements/lab.lock
 
 $(LAB_READY): $(LAB_LOCKS) pyproject.toml $(VENV)/created
 	$(PIP_INSTALL) --require-hashes $(addprefix -r ,$(LAB_LOCKS))
@@ -212,11 +212,11 @@ $(LAB_READY): $(LAB_LOCKS) pyproject.toml $(VENV)/created
 	touch $@
 
 # The lock files are complete. Resolving them again would refuse the override in `make lock`.
-DEV_PACKAGES := --no-deps --require-hashes $(addprefix -r ,$(RUN_LOCKS) requirements-dev.lock)
+DEV_PACKAGES := --no-deps --require-hashes $(addprefix -r ,$(RUN_LOCKS) requirements/dev.lock)
 
 # uv is several times faster, but does not read pip's settings. If it reaches no index, pip installs.
-$(READY): $(RUN_LOCKS) requirements-dev.lock requirements-uv.lock pyproject.toml $(VENV)/created
-	$(PIP_INSTALL) --require-hashes --only-binary uv -r requirements-uv.lock && $(UV_INSTALL) $(DEV_PACKAGES) \
+$(READY): $(RUN_LOCKS) requirements/dev.lock requirements/uv.lock pyproject.toml $(VENV)/created
+	$(PIP_INSTALL) --require-hashes --only-binary uv -r requirements/uv.lock && $(UV_INSTALL) $(DEV_PACKAGES) \
 		|| $(PIP_INSTALL) $(DEV_PACKAGES)
 	$(PIP_INSTALL) $(EDITABLE)
 	mkdir -p $(BUILD) && touch $(RUNNABLE) $@
@@ -237,7 +237,7 @@ $(INSTALLERS)/ready: tests/install/tools.lock
 # uv builds the source archive, and then the wheel from that archive.
 archives: $(INSTALLERS)/ready
 	rm -rf dist
-	$(INSTALLERS)/bin/uv build --quiet --python $(INSTALLERS)/bin/python --build-constraints requirements-build.lock --require-hashes --no-create-gitignore
+	$(INSTALLERS)/bin/uv build --quiet --python $(INSTALLERS)/bin/python --build-constraints requirements/build.lock --require-hashes --no-create-gitignore
 
 dist: setup chromium archives ## build wheel and source archive into dist/; check, install and update them with uv and pipx
 	$(BIN)/pytest -m campaign --timeout 900 tests/install
@@ -250,9 +250,9 @@ clean: ## remove what setup and tests made; never a peer's data
 
 INSTALLED := $(BUILD)/installed
 
-$(INSTALLED)/ready: requirements.lock pyproject.toml $(shell find src/lichen -type f -not -name '*.pyc')
+$(INSTALLED)/ready: requirements/base.lock pyproject.toml $(shell find src/lichen -type f -not -name '*.pyc')
 	$(PYTHON) -m venv --clear $(INSTALLED)
-	$(INSTALLED)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements.lock
+	$(INSTALLED)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements/base.lock
 	rm -f $(BUILD)/lichen-*.whl
 	$(BIN)/python -m pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation --wheel-dir $(BUILD) .
 	$(INSTALLED)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --force-reinstall $(BUILD)/lichen-*.whl
@@ -268,6 +268,7 @@ $(FIRST_HOST)/ready: COMMIT := b76538dc
 $(RELEASED_0_4_0)/ready: COMMIT := a7f43747
 $(RELEASED_0_5_0)/ready: COMMIT := f7ebb7a9
 
+# These releases keep their lock file at the top of the source.
 $(RELEASED)/ready $(FIRST_HOST)/ready $(RELEASED_0_4_0)/ready $(RELEASED_0_5_0)/ready: | setup
 	$(PYTHON) -m venv --clear $(@D)
 	git archive --prefix source/ $(COMMIT) | tar -x -C $(@D)

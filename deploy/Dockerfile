@@ -1,8 +1,8 @@
 # From the top of the source: docker build -f deploy/Dockerfile -t lichen .
 FROM python:3.14-slim AS build
 WORKDIR /source
-COPY requirements.lock ./
-RUN python -m venv /opt/lichen && /opt/lichen/bin/pip install --require-hashes -r requirements.lock
+COPY requirements/base.lock requirements/
+RUN python -m venv /opt/lichen && /opt/lichen/bin/pip install --require-hashes -r requirements/base.lock
 COPY pyproject.toml README.md LICENSE ./
 COPY src src
 RUN /opt/lichen/bin/pip install --no-deps .

@@ -1,11 +1,11 @@
 # From the top of the source: docker build -f deploy/host.Dockerfile -t lichen-host .
 FROM python:3.14-slim AS build
 WORKDIR /source
-COPY requirements-hosting.lock requirements-heic.lock ./
-RUN python -m venv /opt/lichen && /opt/lichen/bin/pip install --require-hashes -r requirements-hosting.lock
+COPY requirements/hosting.lock requirements/heic.lock requirements/
+RUN python -m venv /opt/lichen && /opt/lichen/bin/pip install --require-hashes -r requirements/hosting.lock
 # --build-arg HEIC=yes adds the extra `heic`.
 ARG HEIC=no
-RUN [ "$HEIC" != yes ] || /opt/lichen/bin/pip install --require-hashes --no-deps -r requirements-heic.lock
+RUN [ "$HEIC" != yes ] || /opt/lichen/bin/pip install --require-hashes --no-deps -r requirements/heic.lock
 COPY pyproject.toml README.md LICENSE ./
 COPY src src
 RUN /opt/lichen/bin/pip install --no-deps .

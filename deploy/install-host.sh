@@ -42,17 +42,17 @@ PYTHON=$(runuser -u lichen -- "python$PYTHON_VERSION" -c 'import ensurepip, sys;
         apt-get install --yes python3-venv
     fi
     python3 -m venv "$WHEELS/builder"
-    pip install --require-hashes -r requirements-uv.lock
+    pip install --require-hashes -r requirements/uv.lock
     export UV_PYTHON_INSTALL_DIR="$OWN_PYTHONS"
     "$WHEELS/builder/bin/uv" python install --quiet --system-certs --no-bin "$PYTHON_VERSION"
     PYTHON=$("$WHEELS/builder/bin/uv" python find --system --managed-python "$PYTHON_VERSION")
 }
 
 "$PYTHON" -m venv --clear "$WHEELS/builder"
-pip install --require-hashes -r requirements-build.lock
-pip download --require-hashes -r requirements-hosting.lock --dest "$WHEELS"
+pip install --require-hashes -r requirements/build.lock
+pip download --require-hashes -r requirements/hosting.lock --dest "$WHEELS"
 if [ "$*" = --heic ] || "$PROGRAM/bin/python" -m pip show pillow-heif >/dev/null 2>&1; then
-    pip download --require-hashes --no-deps -r requirements-heic.lock --dest "$WHEELS"
+    pip download --require-hashes --no-deps -r requirements/heic.lock --dest "$WHEELS"
 fi
 pip wheel --no-deps --no-build-isolation --wheel-dir "$WHEELS" .
 

@@ -16,27 +16,27 @@ def pins(lock: str) -> set[str]:
 
 def test_a_peer_runs_with_the_versions_that_are_tested() -> None:
     """Both go into one environment, so neither may replace a package of the other."""
-    assert pins("requirements.lock") | pins("requirements-build.lock") < pins(
-        "requirements-dev.lock"
+    assert pins("requirements/base.lock") | pins("requirements/build.lock") < pins(
+        "requirements/dev.lock"
     )
 
 
 def test_a_host_runs_with_the_versions_that_are_tested() -> None:
-    assert pins("requirements.lock") < pins("requirements-hosting.lock")
-    assert pins("requirements-heic.lock") < pins("requirements-dev.lock")
-    assert pins("requirements-hosting.lock") < pins("requirements-dev.lock")
+    assert pins("requirements/base.lock") < pins("requirements/hosting.lock")
+    assert pins("requirements/heic.lock") < pins("requirements/dev.lock")
+    assert pins("requirements/hosting.lock") < pins("requirements/dev.lock")
 
 
 def test_the_lab_runs_with_the_versions_that_are_tested() -> None:
-    assert pins("requirements-lab.lock") < pins("requirements-dev.lock")
+    assert pins("requirements/lab.lock") < pins("requirements/dev.lock")
 
 
 @pytest.mark.parametrize(("goal", "has_tools"), [("run", False), ("demo", False), ("unit", True)])
 def test_only_development_installs_the_tools(goal: str, has_tools: bool) -> None:
     command = ["make", "--dry-run", "--always-make", goal]
     said = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=True).stdout
-    assert "requirements-hosting.lock" in said
-    assert ("requirements-dev.lock" in said) == has_tools
+    assert "requirements/hosting.lock" in said
+    assert ("requirements/dev.lock" in said) == has_tools
 
 
 @pytest.mark.parametrize(
@@ -54,7 +54,7 @@ def test_pip_installs_the_tools_only_if_uv_fails(
     ready = tmp_path / "tools-ready"
     command = ["make", "--silent", "setup", f"VENV={tmp_path}", f"READY={ready}"]
     said = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=False).stdout
-    assert re.findall(r"-m (\w+) .*--require-hashes .*requirements-dev.lock", said) == tried
+    assert re.findall(r"-m (\w+) .*--require-hashes .*requirements/dev.lock", said) == tried
     assert ready.exists() == is_ready
 
 
