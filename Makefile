@@ -59,7 +59,7 @@ lint-python: setup
 	$(BIN)/python tests/structure/assignments.py src
 
 types: setup
-	$(BIN)/mypy
+	$(BIN)/python tests/structure/type_check.py
 
 lint-frontend: setup
 	$(BIN)/python tests/frontend/check.py

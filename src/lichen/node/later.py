@@ -16,8 +16,8 @@ class _Later:
     def __getattr__(self, name: str) -> object:
         return getattr(self._value(), name)
 
-    def __call__(self, *args: object) -> object:
-        return self._value()(*args)
+    def __call__(self, *args: object, **keywords: object) -> object:
+        return self._value()(*args, **keywords)
 
     def __getitem__(self, key: object) -> object:
         return self._value()[key]

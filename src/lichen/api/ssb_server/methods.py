@@ -1,87 +1,102 @@
 """The table of the methods of ssb-server. Each handler is imported on first use."""
 
-from typing import Any
+from functools import partial
 
 from lichen.api import streams as own
 from lichen.node.interface.app import Method, answer, duplex, sink, source
 from lichen.node.later import later
 
 _WITH_HELP = ("blobs", "friends", "gossip", "links2", "ooo", "query")
-
-
-def _in(place: str) -> Any:
-    return later(f"{__package__}.{place}")
-
-
-def _stream(place: str) -> Method:
-    return source(_in(f"streams.{place}"), reads="always")
+_describe = later("lichen.api.ssb_server.help:describe")
 
 
 def _help(group: str) -> Method:
-    return answer(lambda call: _in("help:describe")(group, call), reads="always")
+    return answer(partial(_describe, group), reads="always")
 
 
 METHODS: dict[str, Method] = {
-    "address": answer(_in("server:address"), reads="always"),
-    "multiserver.address": answer(_in("server:address"), reads="always"),
-    "multiserver.parse": answer(_in("server:parse_address"), reads="always"),
-    "auth": answer(_in("server:auth"), reads="always"),
-    "version": answer(_in("server:version"), reads="always"),
-    "progress": answer(_in("server:progress"), reads="always"),
-    "add": answer(_in("messages:add")),
-    "createWriteStream": sink(_in("messages:create_write_stream")),
-    "del": answer(_in("messages:delete")),
-    "rebuild": answer(_in("messages:rebuild")),
-    "getLatest": answer(_in("messages:get_latest"), reads="always"),
-    "getFeedState": answer(_in("messages:get_feed_state"), reads="always"),
-    "getVectorClock": answer(_in("messages:get_vector_clock"), reads="always"),
-    "latest": source(_in("messages:latest"), reads="always"),
-    "latestSequence": answer(_in("messages:latest_sequence"), reads="always"),
-    "blobs.add": sink(_in("blobs:add")),
-    "blobs.changes": source(_in("blobs:changes")),
-    "blobs.createWants": source(_in("blobs:create_wants")),
-    "blobs.ls": source(_in("blobs:ls"), reads="always"),
-    "blobs.meta": answer(_in("blobs:meta"), reads="always"),
-    "blobs.push": answer(_in("blobs:push")),
-    "friends.createFriendStream": source(_in("friends:create_friend_stream"), reads="always"),
-    "friends.get": answer(_in("friends:get"), reads="always"),
-    "friends.hopStream": source(_in("friends:hop_stream"), reads="always"),
-    "friends.hops": answer(_in("friends:hops"), reads="always"),
-    "friends.stream": source(_in("friends:stream")),
-    "gossip.add": answer(_in("gossip:add")),
-    "gossip.changes": source(_in("gossip:changes")),
-    "gossip.connect": answer(_in("gossip:connect")),
-    "gossip.disable": answer(_in("gossip:disable")),
-    "gossip.disconnect": answer(_in("gossip:disconnect")),
-    "gossip.enable": answer(_in("gossip:enable")),
-    "gossip.get": answer(_in("gossip:get"), reads="always"),
-    "gossip.peers": answer(_in("gossip:peers"), reads="always"),
-    "gossip.ping": duplex(_in("gossip:ping")),
-    "gossip.reconnect": answer(_in("gossip:reconnect")),
-    "gossip.remove": answer(_in("gossip:remove")),
-    "replicate.block": answer(_in("replicate:block")),
-    "replicate.changes": source(_in("replicate:changes")),
-    "replicate.request": answer(_in("replicate:request")),
-    "replicate.upto": source(_in("replicate:upto"), reads="always"),
-    "ebt.block": answer(_in("replicate:block")),
-    "ebt.peerStatus": answer(_in("replicate:peer_status"), reads="always"),
-    "ebt.request": answer(_in("replicate:request")),
-    "ooo.get": answer(_in("ooo:get"), reads="always"),
-    "private.publish": answer(_in("private:publish")),
-    "private.unbox": answer(_in("private:unbox"), reads="always"),
-    "private.read": source(_in("query.handlers:read_private")),
-    "query.read": source(_in("query.handlers:read_messages")),
-    "query.explain": answer(_in("query.handlers:explain"), reads="always"),
-    "backlinks.read": source(_in("query.handlers:read_backlinks")),
-    "links2.read": source(_in("query.handlers:read_links")),
-    "createLogStream": _stream("messages:create_log_stream"),
-    "createRawLogStream": _stream("messages:create_raw_log_stream"),
-    "createSequenceStream": _stream("messages:create_sequence_stream"),
-    "createUserStream": _stream("messages:create_user_stream"),
-    "createHistoryStream": _stream("messages:create_history_stream"),
-    "createFeedStream": _stream("messages:create_feed_stream"),
-    "messagesByType": _stream("messages:messages_by_type"),
-    "links": _stream("links:links"),
+    "address": answer(later("lichen.api.ssb_server.server:address"), reads="always"),
+    "multiserver.address": answer(later("lichen.api.ssb_server.server:address"), reads="always"),
+    "multiserver.parse": answer(
+        later("lichen.api.ssb_server.server:parse_address"), reads="always"
+    ),
+    "auth": answer(later("lichen.api.ssb_server.server:auth"), reads="always"),
+    "version": answer(later("lichen.api.ssb_server.server:version"), reads="always"),
+    "progress": answer(later("lichen.api.ssb_server.server:progress"), reads="always"),
+    "add": answer(later("lichen.api.ssb_server.messages:add")),
+    "createWriteStream": sink(later("lichen.api.ssb_server.messages:create_write_stream")),
+    "del": answer(later("lichen.api.ssb_server.messages:delete")),
+    "rebuild": answer(later("lichen.api.ssb_server.messages:rebuild")),
+    "getLatest": answer(later("lichen.api.ssb_server.messages:get_latest"), reads="always"),
+    "getFeedState": answer(later("lichen.api.ssb_server.messages:get_feed_state"), reads="always"),
+    "getVectorClock": answer(
+        later("lichen.api.ssb_server.messages:get_vector_clock"), reads="always"
+    ),
+    "latest": source(later("lichen.api.ssb_server.messages:latest"), reads="always"),
+    "latestSequence": answer(
+        later("lichen.api.ssb_server.messages:latest_sequence"), reads="always"
+    ),
+    "blobs.add": sink(later("lichen.api.ssb_server.blobs:add")),
+    "blobs.changes": source(later("lichen.api.ssb_server.blobs:changes")),
+    "blobs.createWants": source(later("lichen.api.ssb_server.blobs:create_wants")),
+    "blobs.ls": source(later("lichen.api.ssb_server.blobs:ls"), reads="always"),
+    "blobs.meta": answer(later("lichen.api.ssb_server.blobs:meta"), reads="always"),
+    "blobs.push": answer(later("lichen.api.ssb_server.blobs:push")),
+    "friends.createFriendStream": source(
+        later("lichen.api.ssb_server.friends:create_friend_stream"), reads="always"
+    ),
+    "friends.get": answer(later("lichen.api.ssb_server.friends:get"), reads="always"),
+    "friends.hopStream": source(later("lichen.api.ssb_server.friends:hop_stream"), reads="always"),
+    "friends.hops": answer(later("lichen.api.ssb_server.friends:hops"), reads="always"),
+    "friends.stream": source(later("lichen.api.ssb_server.friends:stream")),
+    "gossip.add": answer(later("lichen.api.ssb_server.gossip:add")),
+    "gossip.changes": source(later("lichen.api.ssb_server.gossip:changes")),
+    "gossip.connect": answer(later("lichen.api.ssb_server.gossip:connect")),
+    "gossip.disable": answer(later("lichen.api.ssb_server.gossip:disable")),
+    "gossip.disconnect": answer(later("lichen.api.ssb_server.gossip:disconnect")),
+    "gossip.enable": answer(later("lichen.api.ssb_server.gossip:enable")),
+    "gossip.get": answer(later("lichen.api.ssb_server.gossip:get"), reads="always"),
+    "gossip.peers": answer(later("lichen.api.ssb_server.gossip:peers"), reads="always"),
+    "gossip.ping": duplex(later("lichen.api.ssb_server.gossip:ping")),
+    "gossip.reconnect": answer(later("lichen.api.ssb_server.gossip:reconnect")),
+    "gossip.remove": answer(later("lichen.api.ssb_server.gossip:remove")),
+    "replicate.block": answer(later("lichen.api.ssb_server.replicate:block")),
+    "replicate.changes": source(later("lichen.api.ssb_server.replicate:changes")),
+    "replicate.request": answer(later("lichen.api.ssb_server.replicate:request")),
+    "replicate.upto": source(later("lichen.api.ssb_server.replicate:upto"), reads="always"),
+    "ebt.block": answer(later("lichen.api.ssb_server.replicate:block")),
+    "ebt.peerStatus": answer(later("lichen.api.ssb_server.replicate:peer_status"), reads="always"),
+    "ebt.request": answer(later("lichen.api.ssb_server.replicate:request")),
+    "ooo.get": answer(later("lichen.api.ssb_server.ooo:get"), reads="always"),
+    "private.publish": answer(later("lichen.api.ssb_server.private:publish")),
+    "private.unbox": answer(later("lichen.api.ssb_server.private:unbox"), reads="always"),
+    "private.read": source(later("lichen.api.ssb_server.query.handlers:read_private")),
+    "query.read": source(later("lichen.api.ssb_server.query.handlers:read_messages")),
+    "query.explain": answer(later("lichen.api.ssb_server.query.handlers:explain"), reads="always"),
+    "backlinks.read": source(later("lichen.api.ssb_server.query.handlers:read_backlinks")),
+    "links2.read": source(later("lichen.api.ssb_server.query.handlers:read_links")),
+    "createLogStream": source(
+        later("lichen.api.ssb_server.streams.messages:create_log_stream"), reads="always"
+    ),
+    "createRawLogStream": source(
+        later("lichen.api.ssb_server.streams.messages:create_raw_log_stream"), reads="always"
+    ),
+    "createSequenceStream": source(
+        later("lichen.api.ssb_server.streams.messages:create_sequence_stream"), reads="always"
+    ),
+    "createUserStream": source(
+        later("lichen.api.ssb_server.streams.messages:create_user_stream"), reads="always"
+    ),
+    "createHistoryStream": source(
+        later("lichen.api.ssb_server.streams.messages:create_history_stream"), reads="always"
+    ),
+    "createFeedStream": source(
+        later("lichen.api.ssb_server.streams.messages:create_feed_stream"), reads="always"
+    ),
+    "messagesByType": source(
+        later("lichen.api.ssb_server.streams.messages:messages_by_type"), reads="always"
+    ),
+    "links": source(later("lichen.api.ssb_server.streams.links:links"), reads="always"),
     **own.METHODS,
     "help": _help(""),
     **{f"{name}.help": _help(name) for name in _WITH_HELP},

@@ -446,7 +446,7 @@ async def send_file(visit: Visit) -> Answer:
     return Sent(text.encode(), MEDIA_TYPE, _DOWNLOAD)
 
 
-PAGES = everyday(
+PAGES: tuple[Page, ...] = everyday(
     Page("/gatherings", show_list, needs_circles="without public network"),
     Page("/gatherings/new", show_form),
     Page("/gatherings/new", save, "POST"),
@@ -463,8 +463,8 @@ PAGES = everyday(
     Page("/gatherings/{gathering}/dismiss", dismiss, "POST"),
     Page("/gatherings/{gathering}/gathering.ics", send_file),
 )
-PRIVATE_PAGES = tuple(page.path for page in PAGES)
-WATCHES = everyday(
+PRIVATE_PAGES: tuple[str, ...] = tuple(page.path for page in PAGES)
+WATCHES: tuple[Watch, ...] = everyday(
     Watch("gatherings.due", watch_due, ignores_chat=True),
     Watch("gatherings.one", watch_one),
     Watch("gatherings.lines", watch_lines),

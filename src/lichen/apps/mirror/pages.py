@@ -109,7 +109,7 @@ async def _listing(
     }
 
 
-PAGES = (
+PAGES: tuple[Page, ...] = (
     *form_page("/mirror", show_mirror, decide),
     Page("/mirror/{feed}", show_feed),
 )

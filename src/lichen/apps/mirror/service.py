@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import AsyncIterator, Collection, Iterable
+from typing import Any
 
 from msgspec.structs import asdict, replace
 
@@ -187,4 +188,4 @@ def _copies(
     return api.Copies(len(holders), sum(holder.messages >= newest for holder in holders), holders)
 
 
-METHODS = method_table(add, remove, _list, _get_copies, set_quota, publish)
+METHODS: dict[str, Any] = method_table(add, remove, _list, _get_copies, set_quota, publish)

@@ -20,6 +20,7 @@ from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError, store_errors
+from lichen.node.interface.app import Method
 from lichen.node.later import later
 from lichen.node.runtime.home import refuse_retired
 from lichen.node.runtime.service import Service
@@ -362,7 +363,7 @@ def _state_of(member: "Member") -> str:
     return record.state
 
 
-METHODS = own_methods(
+METHODS: dict[str, Method] = own_methods(
     start_hosting,
     host_on_wifi,
     trust_wifi,

@@ -5,7 +5,7 @@ from lichen.appkit.forms import form_page, read_form
 from lichen.features.radio import api, has_radio, radios_of
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, Watch, digest_of
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch, digest_of
 from lichen.node.later import later
 
 PATH = "/network/radio"
@@ -95,6 +95,6 @@ def _read_settings(visit: OwnVisit) -> api.AddRadio:
     )
 
 
-PAGES = form_page(PATH, show_radio, act_on_radio)
-WATCHES = (Watch("web.radio", watch_radio, is_polled=True),)
-PRIVATE_PAGES = (PATH,)
+PAGES: tuple[Page, ...] = form_page(PATH, show_radio, act_on_radio)
+WATCHES: tuple[Watch, ...] = (Watch("web.radio", watch_radio, is_polled=True),)
+PRIVATE_PAGES: tuple[str, ...] = (PATH,)

@@ -7,6 +7,7 @@ from msgspec.structs import asdict
 
 from lichen.api.call import own_methods
 from lichen.features.radio import api, radios_of
+from lichen.node.interface.app import Method
 from lichen.node.runtime.service import Service
 
 
@@ -37,4 +38,4 @@ async def allow_radio(service: Service, request: api.AllowRadio) -> api.RadioCon
     return api.RadioConsent(request.is_allowed)
 
 
-METHODS = own_methods(get_radio, add_radio, remove_radio, allow_radio)
+METHODS: dict[str, Method] = own_methods(get_radio, add_radio, remove_radio, allow_radio)

@@ -70,7 +70,7 @@ class Shell:
         self.transports = list(TRANSPORTS)
         self.restricted: Callable[[str], Sequence[Transport] | None] = lambda _address: None
         """Returns the transports for an address known only from a message, else None."""
-        self.site_transports = self.restricted
+        self.site_transports: Callable[[str], Sequence[Transport] | None] = self.restricted
         """Returns the transports for a saved address that may be the site of a circle."""
         self.is_guarded = True
         self.automatic = AutomaticSigning(store.local, keyring.id)

@@ -423,7 +423,7 @@ async def merge(visit: Visit) -> Answer:
     return Moved(f"{path}?proposed" if is_still_open else path)
 
 
-PAGES = everyday(
+PAGES: tuple[Page, ...] = everyday(
     Page("/git/{repo}/issues", partial(show_list, ISSUE)),
     Page("/git/{repo}/pulls", partial(show_list, PULL)),
     *pages_of("/git/{repo}/issues/new", partial(new_form, False)),
@@ -437,6 +437,8 @@ PAGES = everyday(
     Page("/issues/{message}/react", react, "POST"),
     Page("/issues/{message}/merge", merge, "POST"),
 )
-WATCHES = everyday(Watch("git.issue", watch_issue), Watch("git.revision", watch_revision))
+WATCHES: tuple[Watch, ...] = everyday(
+    Watch("git.issue", watch_issue), Watch("git.revision", watch_revision)
+)
 
 __path__: list[str] = []  # released as a package; see lichen.moved

@@ -18,7 +18,7 @@ _EXPORTS = (
     Page("/git/{repo}.git/git-upload-pack", code.upload, "POST", is_fetch=True),
     Page("/git/{repo}/source.zip", in_repo(code.send_archive)),
 )
-PAGES = _EXPORTS + everyday(
+PAGES: tuple[Page, ...] = _EXPORTS + everyday(
     *issues.PAGES,
     *form_page("/git", repos.show_repos, repos.create),
     Page("/git/message/{message}", repos.open_message),
@@ -41,7 +41,7 @@ PAGES = _EXPORTS + everyday(
     Page("/git/{repo}/copies", in_repo(team.ask_for_copies), "POST"),
     Page("/git/{repo}/keep", in_repo(team.keep_repo), "POST"),
 )
-WATCHES = everyday(
+WATCHES: tuple[Watch, ...] = everyday(
     *issues.WATCHES,
     Watch("git.changed", repos.watch_repo),
     Watch("git.names", repos.watch_names),
