@@ -56,7 +56,7 @@ lint-python: setup
 	$(BIN)/ruff format --check
 	$(BIN)/lint-imports --no-cache --no-logo
 	$(BIN)/python tests/structure/cycles.py lichen
-	$(BIN)/python tests/structure/assignments.py src
+	$(BIN)/python tests/structure/assignments.py src tests bench docs examples
 
 types: setup
 	$(BIN)/python tests/structure/type_check.py

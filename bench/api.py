@@ -133,7 +133,8 @@ def _wait_until_idle(server: Server) -> None:
 
 def _workloads(corpus: Path) -> dict[str, list[Options]]:
     """Return the calls of each row, whose label begins with the method."""
-    authors, targets = collections.Counter[str](), collections.Counter[str]()
+    authors = collections.Counter[str]()
+    targets = collections.Counter[str]()
     for line in corpus.read_bytes().splitlines():
         value = orjson.loads(line)["value"]
         authors[value["author"]] += 1
@@ -179,7 +180,8 @@ def _at_most(figures: dict[str, float], name: str, most: float) -> str:
 
 def _read(server: Server, label: str, calls: list[Options]) -> dict[str, float]:
     with server.connect() as client:
-        used, began = cpu_s(server.pid), time.monotonic()
+        used = cpu_s(server.pid)
+        began = time.monotonic()
         items = sum(client.read(label.partition(" ")[0], options) for options in calls)
         seconds = time.monotonic() - began
     return {"items": items, "seconds": seconds, "cpu_s": cpu_s(server.pid) - used}

@@ -40,7 +40,10 @@ class Counter:
     def open(self, name: str, options: object) -> None:
         """Ask for a stream."""
         self._call += 1
-        self.items, self.is_open, self.gap_s, self.took_s = 0, True, 0.0, 0.0
+        self.items = 0
+        self.is_open = True
+        self.gap_s = 0.0
+        self.took_s = 0.0
         asked = (tuple(name.split(".")), orjson.dumps([options]))
         self._connection.perform(OpenCall(self._call, *asked, CallKind.SOURCE))
         self._began = time.monotonic()

@@ -124,7 +124,8 @@ def _time_picture(writing: Page, reading: Page, photograph: bytes) -> float:
     writing.click('button[value="publish"]')
     reading.click(".fresh", timeout=SEEN_MS_MAX)
     wait_until(lambda: reading.evaluate("window.shown ?? 0"), SEEN_MS_MAX / 1000, POLL_S)
-    shown, pressed = reading.evaluate("shown"), writing.evaluate("sessionStorage.pressed")
+    shown = reading.evaluate("shown")
+    pressed = writing.evaluate("sessionStorage.pressed")
     return float(shown) - float(pressed)
 
 
@@ -148,7 +149,8 @@ def measure_files(folder: Path) -> list[figures.Row]:
 
 def _fetch(kind: str, here: Path, seed: int) -> dict[str, float]:
     here.mkdir()
-    sender, receiver = make_peer(kind, here / "sender"), make_peer(kind, here / "receiver")
+    sender = make_peer(kind, here / "sender")
+    receiver = make_peer(kind, here / "receiver")
     rng = random.Random(seed)
     try:
         sender.start()

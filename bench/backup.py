@@ -78,9 +78,11 @@ def _back_up(kind: str, home: Path, stick: Path) -> dict[str, float]:
         work = Backup(home, stick, has_secret=False, program="bench", now_ms=0)
     else:
         work = EncryptedBackup(home, stick, generate_identity(bytes(32)), program="bench", now_ms=0)
-    began, cpu_before_s = time.monotonic(), time.process_time()
+    began = time.monotonic()
+    cpu_before_s = time.process_time()
     verifying = [time.monotonic() for step in work.run() if step.stage == "verify"]
-    total_s, cpu_s = time.monotonic() - began, time.process_time() - cpu_before_s
+    total_s = time.monotonic() - began
+    cpu_s = time.process_time() - cpu_before_s
     rmtree(stick)
     # Unlike getrusage, this does not include the peak of the parent process.
     peak_kib = Path("/proc/self/status").read_text().partition("VmHWM:")[2].split()[0]

@@ -38,7 +38,8 @@ def cascade(asked: dict[str, Any]) -> tuple[float, float]:
     Runs that die out at the start say nothing about time and are left out.
     """
     graph = nx.Graph(zip(asked["first"], asked["second"], strict=True))
-    taken, reached = [], []
+    taken = []
+    reached = []
     for seed in range(asked["runs"]):
         model = IndependentCascadesModel(graph, seed=seed)
         config = ModelConfig.Configuration()
@@ -58,7 +59,9 @@ def cascade(asked: dict[str, Any]) -> tuple[float, float]:
 
 def arrivals(asked: dict[str, Any]) -> tuple[float, list[float]]:
     """Broadcast over links with delays; return each peer's arrival time."""
-    starts, ends, delays = asked["starts"], asked["ends"], asked["delays"]
+    starts = asked["starts"]
+    ends = asked["ends"]
+    delays = asked["delays"]
 
     def once() -> dict[int, float]:
         heard: dict[int, float] = {}
@@ -86,7 +89,9 @@ class Crowd(mesa.Model):
         super().__init__(seed=1)
         self.simulator = DEVSimulator()
         self.simulator.setup(self)
-        starts, ends, delays = asked["starts"], asked["ends"], asked["delays"]
+        starts = asked["starts"]
+        ends = asked["ends"]
+        delays = asked["delays"]
         self.listeners = [Listener(self) for _peer in range(len(starts) - 1)]
         for peer, listener in enumerate(self.listeners):
             slots = range(starts[peer], starts[peer + 1])

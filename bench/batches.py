@@ -62,7 +62,8 @@ def read_messages(path: Path) -> list[RawMessage]:
 def measure_audit(store: Store) -> dict[str, float]:
     """Wait for the audit; return its size and duration."""
     left = store.log.unaudited_count()
-    cpu, began = time.process_time(), time.perf_counter()
+    cpu = time.process_time()
+    began = time.perf_counter()
     store.wait_audited().result()
     return {
         "left_to_audit": left,

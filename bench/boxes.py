@@ -142,12 +142,14 @@ def _try_all(home: Path, count: int) -> dict[str, float]:
         )
         await service.open()
         try:
-            store, view = service.store, PrivateView.name
+            store = service.store
+            view = PrivateView.name
             assert store.log.count() == count
             await asyncio.wrap_future(store.wait_folded())
             await asyncio.wrap_future(store.wait_folded(*(v.name for v in _private_views(service))))
             await asyncio.wrap_future(store.rebuild([view]))
-            used, began = time.process_time(), time.perf_counter()
+            used = time.process_time()
+            began = time.perf_counter()
             await asyncio.wrap_future(store.wait_folded(view))
             return {"seconds": time.perf_counter() - began, "cpu_s": time.process_time() - used}
         finally:
@@ -186,7 +188,8 @@ def _write_texts(kind: BoxKind, count: int) -> list[bytes]:
 def _ours(texts: list[bytes], open_all: Open, threads: int) -> dict[str, float]:
     parts = [texts[start : start + CHUNK] for start in range(0, len(texts), CHUNK)]
     with ThreadPoolExecutor(threads) as pool:
-        used, began = time.process_time(), time.perf_counter()
+        used = time.process_time()
+        began = time.perf_counter()
         list(pool.map(open_all, parts))
         return {"seconds": time.perf_counter() - began, "cpu_s": time.process_time() - used}
 

@@ -134,7 +134,8 @@ def _time_round(writing: Page, reading: Page, number: int) -> float:
     writing.wait_for_timeout(PAUSES_MS[number % len(PAUSES_MS)])
     writing.click('button[value="publish"]')
     reading.wait_for_selector(".fresh", timeout=SEEN_MS_MAX)
-    seen, pressed = reading.evaluate("seen"), writing.evaluate("sessionStorage.pressed")
+    seen = reading.evaluate("seen")
+    pressed = writing.evaluate("sessionStorage.pressed")
     return float(seen) - float(pressed)
 
 

@@ -18,7 +18,8 @@ from visitor import Visitor
 
 from lichen.sdk.web import segment_of
 
-SHORT, LONG = 50, 5_000
+SHORT = 50
+LONG = 5_000
 RUN = 25
 """The messages that one side writes before the other does."""
 ROUNDS = 20
@@ -47,7 +48,8 @@ def measure(folder: Path) -> list[Row]:
             peers.append(peer.start())
             stack.callback(peer.kill)
         reader, brief, talker = peers
-        short, long = _talk(reader, brief, SHORT), _talk(reader, talker, LONG)
+        short = _talk(reader, brief, SHORT)
+        long = _talk(reader, talker, LONG)
         with Visitor(reader.open_web()) as visitor:
             rows = [_open(visitor, kind, short[kind], long[kind]) for kind in short]
         with sync_playwright() as playwright:

@@ -21,7 +21,8 @@ from playwright.sync_api import Playwright, sync_playwright
 
 from lichen.sdk.web import segment_of
 
-CONVERSATION, CIRCLE = "conversation", "private circle's chat"
+CONVERSATION = "conversation"
+CIRCLE = "private circle's chat"
 SETTLE_S = 0.8
 """After a message is shown, for its delivery mark, its read mark and the counters."""
 SEND = """text => {

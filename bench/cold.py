@@ -41,7 +41,8 @@ def measure(folder: Path, messages: int) -> list[Row]:
     while not _is_folded(peer):
         time.sleep(POLL_S)
     peer.stop()
-    times, memory = [], 0.0
+    times = []
+    memory = 0.0
     for _ in range(STARTS):
         began = time.monotonic()
         peer.start()

@@ -69,7 +69,8 @@ class Community(Contents):
         return self._rng.recent(self._recent[kind]) if kind in self._recent else None
 
     def _letter(self, author: Author) -> str:
-        rng, readers = self._rng, [author.id, NEWCOMER.id]
+        rng = self._rng
+        readers = [author.id, NEWCOMER.id]
         text = orjson.dumps({"type": "post", "text": write_words(rng, 30), "recps": readers})
         keys = {"one_time_secret": rng.octets(32), "body_key": rng.octets(32)}
         box = box1(text, readers, nonce=rng.octets(24), **keys)

@@ -75,7 +75,8 @@ class Expenses:
 
     def _enter(self, number: int, day: dt.date) -> None:
         """Write a bill or repayment, and for some an edit or an objection."""
-        place, rng = self._place, self._rng
+        place = self._place
+        rng = self._rng
         payer, other = rng.sample(place.members, 2)
         note = f"Shopping {number}"
         if number % 10 == 5:
@@ -137,7 +138,8 @@ class Expenses:
         """Request the overview right after a bill for everybody has been stored."""
         place = self._place
         self._arrivals += 1
-        payer, note = place.members[self._arrivals % 8], f"Dinner {self._arrivals}"
+        payer = place.members[self._arrivals % 8]
+        note = f"Dinner {self._arrivals}"
         bill = self._bill(payer, note, FIRST_DAY + dt.timedelta(DAYS), self._present)
         place.write(payer, bill)
         place.deliver()

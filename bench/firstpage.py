@@ -92,7 +92,8 @@ def _run(sender: LichenPeer, main_author: str, home: Path) -> dict[str, float]:
                 if time.monotonic() - began > SYNC_S_MAX:
                     raise TimeoutError(f"{shown} threads are shown after {SYNC_S_MAX} s")
                 time.sleep(POLL_S)
-            readable_s, held = time.monotonic() - began, receiver.held()
+            readable_s = time.monotonic() - began
+            held = receiver.held()
             synced_s, received = _wait_for_calm(receiver, began, visitor, looks)
             wait_until(lambda: receiver.call("lichen.folding") is None, SYNC_S_MAX)
             folded_s = time.monotonic() - began
@@ -116,11 +117,13 @@ def _wait_for_calm(
 
     Feeds that a nearby author blocks never arrive, so the total is not known in advance.
     """
-    held, grown_at = receiver.held(), time.monotonic()
+    held = receiver.held()
+    grown_at = time.monotonic()
     while time.monotonic() - grown_at < SETTLE_S:
         time.sleep(POLL_S)
         if (now := receiver.held()) != held:
-            held, grown_at = now, time.monotonic()
+            held = now
+            grown_at = time.monotonic()
             looks.append(visitor.get("/").ms)
     return grown_at - began, held
 

@@ -68,7 +68,8 @@ def _publish(writer: LichenPeer, roots: dict[str, str]) -> Times:
     """Publish each reply when it is due; several at once where the disk has been slower."""
     sent: Times = {watch: [] for watch in roots}
     plan = list(roots) * (REPLIES // THREADS)
-    began, done = time.monotonic(), 0
+    began = time.monotonic()
+    done = 0
     while done < REPLIES:
         time.sleep(max(0, began + done / RATE - time.monotonic()))
         now = time.monotonic()
@@ -87,7 +88,8 @@ def _read_counts(lines: Iterable[bytes], counted: Times) -> None:
         for line in lines:
             event = orjson.loads(line[5:]) if line.startswith(b"data:") else {}
             if event.get("watch") in counted and event["answer"]:
-                times, count = counted[event["watch"]], int(event["answer"]["text"].split()[0])
+                times = counted[event["watch"]]
+                count = int(event["answer"]["text"].split()[0])
                 times += [time.monotonic()] * (count - len(times))
                 if sum(map(len, counted.values())) >= REPLIES:
                     return

@@ -58,7 +58,8 @@ def main() -> None:
     show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as name:
         folder = Path(name)
-        log, lines = chosen.log, chosen.lines
+        log = chosen.log
+        lines = chosen.lines
         if log is None:
             log, lines = queries.prepare(folder / "small", chosen.messages)
         for rows in tables(folder, log, None if chosen.tables else lines, chosen.runs):
@@ -125,7 +126,8 @@ def fold_once(log: Path, subjects: queries.Subjects, *, has_search: bool) -> dic
     without = () if has_search else (SearchView.name,)
     gc.set_threshold(OBJECTS_NEW_MAX)  # as in a peer
     with queries.open_store(log, without) as store, figures.PeakMemory(os.getpid()) as peak:
-        cpu, began = figures.cpu_s(os.getpid()), time.perf_counter()
+        cpu = figures.cpu_s(os.getpid())
+        began = time.perf_counter()
         store.hold_folding(False)
         store.wait_folded().result()
         for question in queries.questions_of(store, subjects).values():

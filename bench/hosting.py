@@ -114,7 +114,9 @@ def _run(part: str, members: int, messages: int) -> list[str]:
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder, ExitStack() as stack:
         if part == "newcomer":
             row = measure_newcomer(Street(stack, Path(folder, part), NEWCOMER_MESSAGES))
-            rows, measured, ratios = [row], row.figures, {}
+            rows = [row]
+            measured = row.figures
+            ratios = {}
         else:
             alone, released, measured = measure_members(stack, Path(folder), members, messages)
             ratios = {name: measured[name] / old for name, old in released.items() if old > 0}
@@ -271,7 +273,8 @@ def _send(
     for stream in streams:
         while not stream.empty():
             stream.get()
-    began, text = time.monotonic(), f"Sent at {time.time_ns()}"
+    began = time.monotonic()
+    text = f"Sent at {time.time_ns()}"
     phones[0].post(f"{street.chat}?part=1", data={"text": text}).raise_for_status()
     took_s = max(stream.get(timeout=EVENT_S_MAX) for stream in streams) - began
     for phone in phones:

@@ -131,7 +131,8 @@ def synced(
     here.mkdir(mode=0o700)
     (here / "secret").touch(0o600)
     (here / "secret").write_text(encode_secret_file(community.NEWCOMER))
-    sender, newcomer = make_peer(kind, home), LichenPeer(here, within=within, serving=WITH_WEB)
+    sender = make_peer(kind, home)
+    newcomer = LichenPeer(here, within=within, serving=WITH_WEB)
     newcomer.python = python
     try:
         sender.start()
@@ -153,7 +154,8 @@ def synced(
 
 def prepare_sender(kind: str, folder: Path, size: int) -> tuple[Path, dict[FeedId, int]]:
     """Return the home of a stopped peer that follows and has everybody, and its clock."""
-    home, done = folder / kind, folder / f"{kind}.json"
+    home = folder / kind
+    done = folder / f"{kind}.json"
     if not done.exists():
         corpus = folder / "corpus" / "corpus.jsonl.gz"
         if not corpus.with_name("corpus.json").exists():
@@ -182,7 +184,8 @@ def prepare_sender(kind: str, folder: Path, size: int) -> tuple[Path, dict[FeedI
 def _sync(peer: LichenPeer, address: str, visitor: Visitor, total: int) -> dict[str, float]:
     found: dict[str, float] = {}
     home_ms: list[float] = []
-    wal_bytes, cpu_before_s = 0, figures.cpu_s(peer.pid)
+    wal_bytes = 0
+    cpu_before_s = figures.cpu_s(peer.pid)
     with figures.Usage(peer.pid) as usage:
         began = home_at = time.monotonic()
         peer.connect(address)
@@ -191,7 +194,8 @@ def _sync(peer: LichenPeer, address: str, visitor: Visitor, total: int) -> dict[
             time.sleep(POLL_S)
             wal_bytes = max(wal_bytes, sum(each.stat().st_size for each in peer.home.glob("*-wal")))
             if time.monotonic() >= home_at:
-                page, home_at = visitor.get("/"), time.monotonic() + HOME_EVERY_S
+                page = visitor.get("/")
+                home_at = time.monotonic() + HOME_EVERY_S
                 home_ms.append(page.ms)
                 if page.body.count(b'<section class="thread">') >= THREADS:
                     found.setdefault("readable_s", time.monotonic() - began)
@@ -236,7 +240,8 @@ def _requests(peer: LichenPeer, page: str) -> Generator[float]:
 
 
 def _sync_rows(name: str, small: dict[str, float], large: dict[str, float]) -> list[Row]:
-    bench, growth = f"first sync: {name}", {key: large[key] / small[key] for key in small}
+    bench = f"first sync: {name}"
+    growth = {key: large[key] / small[key] for key in small}
     over = [f"{key} is above {limit:g}" for key, limit in LIMITS.items() if large[key] > limit]
     return [
         Row(bench, "smaller", small),
@@ -246,7 +251,8 @@ def _sync_rows(name: str, small: dict[str, float], large: dict[str, float]) -> l
 
 
 def _page_row(name: str, page: str, few: list[float], many: list[float]) -> Row:
-    before, after = percentile(few, 0.99), percentile(many, 0.99)
+    before = percentile(few, 0.99)
+    after = percentile(many, 0.99)
     found = {"small_p50_ms": statistics.median(few), "small_p99_ms": before}
     found |= {"p50_ms": statistics.median(many), "p99_ms": after, "growth": after / before}
     return Row(f"pages: {name}", page, found, _judge("p99_ms", found["growth"]))

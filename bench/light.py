@@ -82,7 +82,8 @@ def measure_commands(folder: Path) -> list[Row]:
 
 def measure_sync(folder: Path, messages: int) -> list[Row]:
     """Return the figures of a first sync, and of starts with the log that it has brought."""
-    syncs, starts = {}, {}
+    syncs = {}
+    starts = {}
     for name, python in PROGRAMS.items():
         with large.synced("lichen", folder, messages, python) as (peer, syncs[name]):
             starts[name] = _time_starts(peer, messages // OWN_PRIVATE_PARTS)
@@ -106,7 +107,9 @@ def _time_starts(peer: LichenPeer, own_messages: int) -> dict[str, float]:
     peer.wait_until_ready(large.WAIT_S_MAX)
     peer.stop()
     peer.serving = WITHOUT_WEB
-    private, complete, missing = peer.home / "private.db", [], []
+    private = peer.home / "private.db"
+    complete = []
+    missing = []
     for _ in range(STARTS):
         complete.append(_time_start(peer))
         aside = private.rename(private.with_suffix(".complete"))

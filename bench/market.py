@@ -37,14 +37,17 @@ from lichen.store.views.engine import CACHE_KIB, COMMIT_ROWS
 from lichen.store.views.order import SLICE_ROWS
 
 SERVING = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")
-BEGAN_MS, APART_MS = 1.6e12, 1_800_000
-PAGES, OFFERS = 300, 20
+BEGAN_MS = 1.6e12
+APART_MS = 1_800_000
+PAGES = 300
+OFFERS = 20
 WAIT_S_MAX = 600
 
 
 def entry(account: MsgId, people: list[FeedId], number: int) -> content.Content:
     """Return an entry; the two pay in turns."""
-    payer, payee = people[number % 2], people[1 - number % 2]
+    payer = people[number % 2]
+    payee = people[1 - number % 2]
     hours = Decimal(1 + number // 2 % 32) / 4
     payload = content.encode_entry(account, "h", payer, payee, hours, note=f"Work {number}")
     return {**payload, "recps": [*people]}
@@ -57,7 +60,8 @@ def confirmation(account: MsgId, people: list[FeedId], key: MsgId) -> content.Co
 
 def fold_alone(file: Path, events: int) -> Row:
     """Fold messages that are opened already into a file, newest first as the engine does."""
-    rng, view = Random(1), AccountsView()
+    rng = Random(1)
+    view = AccountsView()
     people = [feed_id_from_bytes(rng.randbytes(32)) for _ in range(2)]
     account, *keys = (msg_id_from_bytes(rng.randbytes(32)) for _ in range(2 * events + 1))
     rows = []
@@ -78,12 +82,14 @@ def fold_alone(file: Path, events: int) -> Row:
         db.pragma("temp_store", "memory")
         db.pragma("cache_size", -CACHE_KIB)
         db.execute(view.schema)
-        began, began_cpu = time.monotonic(), time.process_time()
+        began = time.monotonic()
+        began_cpu = time.process_time()
         for first in reversed(range(0, len(rows), COMMIT_ROWS)):
             with db:
                 for start in reversed(range(first, first + COMMIT_ROWS, SLICE_ROWS)):
                     view.fold(db, rows[start : start + SLICE_ROWS])
-        seconds, cpu_s = time.monotonic() - began, time.process_time() - began_cpu
+        seconds = time.monotonic() - began
+        cpu_s = time.process_time() - began_cpu
         assert db.execute("SELECT count(*) FROM market_entries WHERE state = 3").get == events
     figures = {"events_per_s": events / seconds, "events_per_cpu_s": events / cpu_s}
     return Row("folding", "the view alone", figures, "goal: 20,000")
@@ -155,7 +161,8 @@ def offers(giver: LichenPeer, taker: LichenPeer) -> Row:
     times_ms = []
     with Visitor(taker.open_web()) as visitor:
         for number in range(OFFERS):
-            title, began = f"Ladder with {number} rungs", time.monotonic()
+            title = f"Ladder with {number} rungs"
+            began = time.monotonic()
             giver.call("market.add", {"side": "have", "title": title})
             while title.encode() not in visitor.get("/market").body:
                 assert time.monotonic() - began < WAIT_S_MAX, "the offer does not arrive"

@@ -30,7 +30,8 @@ LINES = "JSON lines"
 def measure(corpus: Path, folder: Path, runs: int = RUNS) -> list[Row]:
     """Return the medians for each kind of log, and their ratios to those of JSON lines."""
     folder = Path(tempfile.mkdtemp(dir=folder))
-    lines, data = folder / "messages.jsonl", corpus.read_bytes()
+    lines = folder / "messages.jsonl"
+    data = corpus.read_bytes()
     lines.write_bytes(gzip.decompress(data) if corpus.suffix == ".gz" else data)
     count = lines.read_bytes().count(b"\n")
     sources = {LINES: lines} | {name: _write(lines, name) for name in LOGS}

@@ -40,7 +40,8 @@ class Run(msgspec.Struct, frozen=True):
 
 def run(name: str, seed: int, scale: float) -> Run:
     """Run one test."""
-    size, before = max(SIZE_MIN, round(TESTS[name].size * scale)), time.process_time()
+    size = max(SIZE_MIN, round(TESTS[name].size * scale))
+    before = time.process_time()
     with rare_collections():
         figures = TESTS[name].measure(seed, size)
     passes = all(figure.passes for figure in figures)

@@ -100,7 +100,8 @@ def main() -> int:
 def make_posts() -> Iterator[bytes]:
     """Yield a feed of one greeting and the posts, with the content that ``lichen post`` writes."""
     assert {len(text) for text in POSTS} == {140}
-    identity, state = generate_identity(b"p" * 32), None
+    identity = generate_identity(b"p" * 32)
+    state = None
     for number, text in enumerate(("Hello", *POSTS)):
         content = encode_compact(encode_post(Post(text))).encode()
         made = ClassicFormat().create(content, identity, state, 1.8e12 + number * PAUSE_MS)
@@ -120,7 +121,8 @@ def measure(texts: Iterable[bytes]) -> Iterator[Sizes]:
         message = ClassicFormat().chain_text(text)
         if isinstance(message, Rejected):
             sys.exit(f"The log has an invalid message: {message.reason.value}.")
-        previous, started = heads.get(message.author), time.process_time()
+        previous = heads.get(message.author)
+        started = time.process_time()
         packed = pack(message.data, previous)
         seconds = time.process_time() - started
         heads[message.author] = Previous(message.key, message.timestamp)

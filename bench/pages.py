@@ -187,7 +187,8 @@ def measure_baseline(fixture: Fixture, folder: Path) -> list[Row]:
 def _figures(pid: int, visits: Iterable[Visited]) -> dict[str, float]:
     """Make visits, one after the other, and return what they cost."""
     before = cpu_s(pid)
-    pages, end = [], time.monotonic() + ROW_S_MAX
+    pages = []
+    end = time.monotonic() + ROW_S_MAX
     for page in islice(visits, REQUESTS_MAX):
         pages.append(page)
         if time.monotonic() > end:

@@ -38,9 +38,12 @@ THRESHOLDS = NormalDist(0.25, 0.10)
 """The share of everybody that must act for somebody to act too."""
 STEPS = 10
 """The pledge has a step at each tenth of everybody."""
-DAY_S, LOOKS = 40, 4
+DAY_S = 40
+LOOKS = 4
 """A day in virtual seconds, and how often a day somebody who is online looks at their peer."""
-DAYS, DEADLINE_DAYS, EARLIER_DAYS = 14, 7, 3
+DAYS = 14
+DEADLINE_DAYS = 7
+EARLIER_DAYS = 3
 """The days of a run, until the deadline, and by which a copy's deadline is earlier."""
 ACTED = "acted"
 """The type of the message by which somebody shows that they act without a pledge."""
@@ -79,7 +82,8 @@ class Village(Watcher):
     """People on the lab's ring of friends. Neighbours form circles, and their stewards a parent."""
 
     def __init__(self, setting: Setting) -> None:
-        self.setting, size = setting, setting.people
+        self.setting = setting
+        size = setting.people
         follows = {one: to - {size} for one, to in draw_follows(setting.seed, size).items()}
         firsts = range(0, size, setting.circle_size)
         for first in firsts[1:]:  # a link into a circle also makes friends
@@ -131,7 +135,10 @@ class Person:
     """The owner of a peer of the lab, who reads only its log."""
 
     def __init__(self, village: Village, peer: LabPeer, threshold: float) -> None:
-        self.village, self.peer, self.id, self.threshold = village, peer, peer.id, threshold
+        self.village = village
+        self.peer = peer
+        self.id = peer.id
+        self.threshold = threshold
         self.joined: dict[MsgId, Sequence[Person]] = {}
         """The people of each circle, the steward first."""
         self.has_answered = self.is_acting = self.is_imitating = False
@@ -193,7 +200,8 @@ class Person:
         own = self.poll_in(next(iter(self.joined)))
         if own is None:
             return
-        poll, needed = own.poll, self.threshold * self.village.setting.people
+        poll = own.poll
+        needed = self.threshold * self.village.setting.people
         steps = [step for step, number in enumerate(poll.numbers) if number >= needed]
         if steps and not self.has_answered:
             self.publish(content.encode_answer(poll, Vote((steps[0],))))
@@ -206,8 +214,10 @@ class Person:
     def delegate(self) -> None:
         """Ask, pass down, close, report and bring back the result, whichever is due."""
         child, parent = self.joined
-        top, own = self.poll_in(parent), self.poll_in(child)
-        now_ms, day_ms = START_MS + 1000 * self.peer.world.now, 1000 * DAY_S
+        top = self.poll_in(parent)
+        own = self.poll_in(child)
+        now_ms = START_MS + 1000 * self.peer.world.now
+        day_ms = 1000 * DAY_S
         if top is None:
             if self is self.joined[parent][0]:
                 self._ask(parent, round(now_ms) + DEADLINE_DAYS * day_ms)
@@ -267,15 +277,20 @@ def found(people: Sequence[Person], children: Sequence[MsgId] = ()) -> MsgId:
 def run(setting: Setting) -> Result:
     """Run a day in which the peers meet, and then the days of the question."""
     with rare_collections():
-        village, rng = Village(setting), Rng(setting.seed, "offline")
-        world, people = village.world, village.people
-        answered, acting, imitating = [], [], []
+        village = Village(setting)
+        rng = Rng(setting.seed, "offline")
+        world = village.world
+        people = village.people
+        answered = []
+        acting = []
+        imitating = []
         for look in range(-LOOKS, DAYS * LOOKS):
             if look % LOOKS == 0:
                 village.begin_day(rng)
             world.run(world.now + DAY_S / LOOKS / 2)
             for person in (each for each in people if each.peer.is_up):
-                has_news, is_delegate = person.read_minutes(), len(person.joined) > 1
+                has_news = person.read_minutes()
+                is_delegate = len(person.joined) > 1
                 if look >= 0 and is_delegate:
                     person.delegate()
                 if look >= 0 and (has_news or is_delegate):

@@ -67,7 +67,8 @@ SEED = 2020
 RUNS = 200
 STARTS = 5
 SETTLE_S_MAX = 600
-REPLIES, LIKES = 5, 5
+REPLIES = 5
+LIKES = 5
 """Of the thread and the message that is asked about."""
 
 
@@ -118,7 +119,8 @@ def measure(folder: Path, messages: int, large: int) -> list[figures.Row]:
 
 def prepare(folder: Path, messages: int) -> tuple[Path, Path | None]:
     """Make a peer's data folder from a corpus, with nothing folded; return its lines as well."""
-    home, corpus = folder / "home", folder / "corpus"
+    home = folder / "home"
+    corpus = folder / "corpus"
     generate_corpus(messages, AUTHORS, SEED, corpus)
     home.mkdir(mode=0o700)
     shutil.copy(corpus / "secret", home / "secret")
@@ -171,7 +173,8 @@ def fold_and_ask(log: Path) -> None:
     delete_database(log / "views.db")
     own = parse_secret_file((log / "secret").read_text()).id
     with open_store(log) as store:
-        cpu, began = time.process_time(), time.perf_counter()
+        cpu = time.process_time()
+        began = time.perf_counter()
         store.hold_folding(False)
         store.wait_folded().result()
         folding = {
@@ -228,8 +231,11 @@ def choose(store: Store, own: FeedId) -> Subjects:
 
 def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object]]:
     """Return the queries, as pages and programs make them."""
-    views, own = store.views, about.own
-    ten, fifty, thousand = LogPage(limit=10), LogPage(limit=50), LogPage(limit=1000)
+    views = store.views
+    own = about.own
+    ten = LogPage(limit=10)
+    fifty = LogPage(limit=50)
+    thousand = LogPage(limit=1000)
     middle = store.log.last_no // 2
 
     def profile() -> object:
@@ -303,7 +309,8 @@ def measure_start(home: Path, messages: int) -> figures.Row:
     peer = LichenPeer(home).start()
     peer.wait_until_ready(SETTLE_S_MAX)
     peer.stop()
-    times, used = [], []
+    times = []
+    used = []
     for _ in range(STARTS):
         began = time.monotonic()
         peer.start()

@@ -134,13 +134,16 @@ class Timer:
     """Times the pages of one place."""
 
     def __init__(self, place: Place, visits: int) -> None:
-        self._place, self._visits = place, visits
+        self._place = place
+        self._visits = visits
 
     def page(
         self, subject: str, path: str, shows: str, change: Callable[[int], None] | None = None
     ) -> Row:
         """Time a page. With ``change``, a new message arrives right before each visit."""
-        peer, times_ms, used_s = self._place.peer, [], 0.0
+        peer = self._place.peer
+        times_ms = []
+        used_s = 0.0
         self._place.deliver()
         peer.wait_until_ready(WAIT_S_MAX)
         with Visitor(peer.open_web()) as visitor:
@@ -161,7 +164,8 @@ class Timer:
 def question_rows(place: Place, timer: Timer, readers: str) -> Iterator[Row]:
     for kind in (Kind.PROPOSAL, Kind.PLEDGE):
         asked = place.ask(kind, "Clear the stream")
-        subject, path = f"question, {readers} {kind}", f"/questions/{segment_of(asked.key)}"
+        subject = f"question, {readers} {kind}"
+        path = f"/questions/{segment_of(asked.key)}"
         yield timer.page(subject, path, asked.title)
 
         def answer(number: int, asked: Poll = asked) -> None:

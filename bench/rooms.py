@@ -28,11 +28,14 @@ from peers import JsPeer, wait_until
 from lichen.feed.refs import feed_id_from_bytes
 from lichen.wire.events import BodyType, SendItems
 
-BLOBS, BLOB_BYTES = 12, 4_000_000
-RUNS, RUN_BYTES = 200, 256_000
+BLOBS = 12
+BLOB_BYTES = 4_000_000
+RUNS = 200
+RUN_BYTES = 256_000
 ROUND_TRIPS = 200
 MEMBERS = 1000
-CLAIMS, RACES = 1000, 100
+CLAIMS = 1000
+RACES = 100
 AnyRoom = LichenRoom | JsPeer
 
 
@@ -82,7 +85,8 @@ async def _stream(room: AnyRoom) -> dict[str, float]:
         origin.send(near, *run)
         await target.until(lambda: sum(map(len, target.items[far])) == RUN_BYTES)
         target.items.clear()
-    used_s, one_way_ms = cpu_s(room.pid) - before, []
+    used_s = cpu_s(room.pid) - before
+    one_way_ms = []
     for _ in range(ROUND_TRIPS):
         await asyncio.sleep(0.025)
         began = time.perf_counter()

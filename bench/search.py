@@ -73,7 +73,9 @@ def main() -> None:
     show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as name:
         folder = Path(name)
-        log, lines, large = chosen.log, chosen.lines, chosen.large_log
+        log = chosen.log
+        lines = chosen.lines
+        large = chosen.large_log
         if log is None:
             log, lines = queries.prepare(folder / "small", chosen.messages)
         if large is None and chosen.large:
@@ -150,7 +152,8 @@ def open_store(log: Path) -> Store:
 def fold(store: Store) -> list[figures.Row]:
     """Fold only the search view, in this process; return its cost and size."""
     store.hold_folding()
-    cpu, began = time.process_time(), time.perf_counter()
+    cpu = time.process_time()
+    began = time.perf_counter()
     store.wait_folded(SearchView.name).result()
     cpu, wall = time.process_time() - cpu, time.perf_counter() - began
     total = store.log.last_no

@@ -31,7 +31,8 @@ DOMAIN = "street.test"
 ONE_CORE = "taskset", "-c", str(max(os.sched_getaffinity(0)))
 SERVING = *WITH_WEB, "--no-pubs"
 WAIT_S_MAX = 3600
-QUIET_S, QUIET_SHARE = 3, 0.1
+QUIET_S = 3
+QUIET_SHARE = 0.1
 """A peer has finished its work once it uses less than this share of a core for so long."""
 _HIDDEN = re.compile('<input type="hidden" name="([^"]*)" value="([^"]*)"')
 
@@ -57,7 +58,8 @@ class Site:
 
     def host(self) -> None:
         """Turn hosting on, and agree to a poster."""
-        file, domain = self._folder / "site.pem", f"{DOMAIN}:{self._port}"
+        file = self._folder / "site.pem"
+        domain = f"{DOMAIN}:{self._port}"
         self._certificate.private_key_and_cert_chain_pem.write_to_path(file)
         address = "--domain", domain, "--interface", "127.0.0.1", "--certificate", str(file)
         self.peer.command("host start", *address)
@@ -98,7 +100,8 @@ class Site:
     def admit(self, count: int) -> float:
         """Wait for so many requests, admit them at once, and return when that began."""
         wait_until(lambda: len(self._codes()) == count, FOLD_S_MAX)
-        codes, began = self._codes(), time.monotonic()
+        codes = self._codes()
+        began = time.monotonic()
         self.peer.call("poster.admit", self.circle, codes, {"shareHistory": True})
         return began
 
@@ -135,7 +138,8 @@ class Site:
         def name_site(request: httpx.Request) -> None:
             request.extensions["sni_hostname"] = link.host
 
-        context, authority = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), link.netloc.decode()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        authority = link.netloc.decode()
         self._authority.configure_trust(context)
         client = httpx.Client(
             base_url=f"{link.scheme}://127.0.0.1:{link.port}",

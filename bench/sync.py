@@ -80,7 +80,8 @@ def _subjects(file: Path) -> dict[str, str]:
     """Return the subjects of the queries. Any will do, since indexes cover all messages."""
     with file.open("rb") as lines:
         first = orjson.loads(next(lines))
-    author, key = first["value"]["author"], first["key"]
+    author = first["value"]["author"]
+    key = first["key"]
     return {"own": author, "author": author, "root": key, "liked": key}
 
 

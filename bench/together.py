@@ -25,7 +25,9 @@ from lichen.lab.acceptance.harness import Figure
 PICTURES = Path(__file__).resolve().parents[1] / "docs" / "pictures"
 SPREAD_PERCENT_MAX = 10
 PARTS = ("pledge", "bytes", "pages")
-BLUE, ORANGE, GREY = "#0b62a4", "#b34700", "#595959"
+BLUE = "#0b62a4"
+ORANGE = "#b34700"
+GREY = "#595959"
 STYLE: Any = {
     "svg.hashsalt": "lichen",
     "svg.fonttype": "none",
@@ -45,7 +47,8 @@ STYLE: Any = {
 def picture(file: Path) -> Iterator[Axes]:
     """Draw an SVG file. Its background is white, so that it is readable on a dark page too."""
     with mpl.rc_context(STYLE):
-        drawing, text = Drawing(figsize=(7.2, 3.9), layout="constrained"), io.StringIO()
+        drawing = Drawing(figsize=(7.2, 3.9), layout="constrained")
+        text = io.StringIO()
         yield drawing.subplots()
         drawing.savefig(text, format="svg", metadata={"Date": None})
     file.parent.mkdir(exist_ok=True)
@@ -78,7 +81,8 @@ def report_pledge(results: Sequence[Result], folder: Path) -> list[Figure]:
             axes.plot(days, percents, style, color=color, label=f"{label}: {percents[-1]:.1f} %")
         axes.legend(loc="center", bbox_to_anchor=(0.42, 0.45), frameon=False)
         axes.set(xlabel="days", ylabel="% of everybody", xlim=(0, days[-1]), ylim=(-3, 103))
-        people, offline = worst.setting.people, 100 * worst.setting.offline
+        people = worst.setting.people
+        offline = 100 * worst.setting.offline
         axes.set_title(f"{people:,} simulated people, {offline:.0f} % offline each day")
     most = max(each.imitating[-1] for each in results)
     return [
@@ -137,7 +141,8 @@ def main() -> int:
     parser.add_argument("--small", action="store_true", help="a quick trial; it may miss bounds")
     parser.add_argument("--pictures", type=Path, default=PICTURES, help="the folder for them")
     options = parser.parse_args()
-    parts, figures = options.parts or PARTS, []
+    parts = options.parts or PARTS
+    figures = []
     if unknown := set(parts) - set(PARTS):
         parser.error(f"no such part: {', '.join(unknown)}")
     print_table([machine()])

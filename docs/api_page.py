@@ -195,7 +195,8 @@ class Types:
 
     def name(self, hint: Any) -> str:
         """Return the JSON type of an annotation as Markdown, with a link for each struct."""
-        origin, args = get_origin(hint), get_args(hint)
+        origin = get_origin(hint)
+        args = get_args(hint)
         if origin is Annotated:
             return self.name(args[0])
         if origin in (Union, UnionType):

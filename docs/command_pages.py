@@ -54,7 +54,8 @@ class Reference:
         pages = {"reference/commands.md": list(self._index())}
         for title, names in self.sections.items():
             for name in names:
-                top, path = _below(self.root, name), f"reference/{self._path(title, name)}"
+                top = _below(self.root, name)
+                path = f"reference/{self._path(title, name)}"
                 if isinstance(top.command, click.Group):
                     pages[path] = [f"# {top.command_path}", *self._body(top), SEE_INDEX]
                     contexts = list(_walk(top))

@@ -251,7 +251,8 @@ def _class(cls: type, node: ast.ClassDef, doc: str) -> Definition:
                 for each in fields
                 if each.name in members
             )
-        signature, outline = f"{node.name}({typed})", f"{node.name}({plain})"
+        signature = f"{node.name}({typed})"
+        outline = f"{node.name}({plain})"
     return Definition(node.name, f"class {signature}", outline, doc, tuple(members.values()))
 
 

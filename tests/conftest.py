@@ -212,7 +212,8 @@ class Site:
         await self.stack.aclose()
         parts = await self.stack.enter_async_context(_open_parts(self.service.home.directory))
         self.service, self.server, self.browser = parts
-        self.own, self.browser.cookies = self.service.keyring.id, cookies
+        self.own = self.service.keyring.id
+        self.browser.cookies = cookies
 
     async def get(self, path: str, headers: Mapping[str, str] | None = None) -> Any:
         """Open a page."""

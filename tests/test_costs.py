@@ -110,14 +110,16 @@ def messages(tmp_path_factory: pytest.TempPathFactory) -> list[Any]:
 
 
 def test_folding(messages: list[RawMessage], tmp_path: Path) -> None:
-    formats, views = {"classic": ClassicFormat()}, views_of(all_apps())
+    formats = {"classic": ClassicFormat()}
+    views = views_of(all_apps())
     with closing(
         Store.open(tmp_path, binding=Binding(b"n" * 32), formats=formats, views=())
     ) as store:
         store.ingest(messages).result(60)
         with closing(FoldEngine(tmp_path / "counted.db", store.log, views, print)) as engine:
             db = engine._db
-            rows, pages = db.total_changes(), db.pragma("page_count")
+            rows = db.total_changes()
+            pages = db.pragma("page_count")
             with counting() as counts:
                 counts.watch(db)
                 while engine.fold_slice((), is_held=False) is not None:
@@ -148,7 +150,8 @@ def test_pages(
         return tries[0] & tries[1] & tries[2]
 
     async def scene(site: Any) -> None:
-        store, anna = site.service.store, writer(1)
+        store = site.service.store
+        anna = writer(1)
         site.service.shell.ingested(await asyncio.wrap_future(store.ingest(messages)), None)
         for feed in sorted(store.log.clock())[:20]:
             await site.call("publish", {"type": "contact", "contact": feed, "following": True})
@@ -188,7 +191,8 @@ def wal_bytes(directory: Path) -> int:
 
 def sealed(content: dict[str, str], author: Any, group: Any) -> str:
     """Encrypt a content for a group, as an author's next message."""
-    plain, previous = orjson.dumps({**content, "recps": [group.id]}), author.messages[-1].key
+    plain = orjson.dumps({**content, "recps": [group.id]})
+    previous = author.messages[-1].key
     box = box2(plain, author.id, previous, [group.recipient], message_key=b"k" * 32)
     return f"{b64encode(box).decode()}.box2"
 
@@ -197,14 +201,17 @@ def test_bytes_written(
     visit: Callable[[Any], None], writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(deferral, "READING_S", 0)
-    found, anna = {}, writer(1)
+    found = {}
+    anna = writer(1)
 
     # The clock is stepped below, which must not be taken for a stall.
     monkeypatch.setattr(limits, "BEAT_LATE_S", math.inf)
 
     async def measure(site: Any, content: Callable[[], Any]) -> float:
         """Return the median for messages a minute apart, so that periodic work counts."""
-        loop, store, sizes = asyncio.get_running_loop(), site.service.store, []
+        loop = asyncio.get_running_loop()
+        store = site.service.store
+        sizes = []
         for _ in range(7):
             before = wal_bytes(store.directory)
             anna.write(content())

@@ -35,7 +35,8 @@ class Record(msgspec.Struct):
 
 
 def main() -> int:
-    record, handle = Record(), Node.handle
+    record = Record()
+    handle = Node.handle
 
     def recorded(self: Node, event: Event, now: float) -> list[Effect]:
         record.add(event, time.monotonic())  # the same clock in all processes

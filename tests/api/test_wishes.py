@@ -296,7 +296,8 @@ def test_a_new_method_cannot_forget_or_hide_the_refusal(visit: Any, member: str)
 def test_a_wish_binds_unfinished_work_but_no_background_work(
     visit: Any, is_cancelled: bool
 ) -> None:
-    started, ended = asyncio.Event(), asyncio.Event()
+    started = asyncio.Event()
+    ended = asyncio.Event()
     tasks = []
 
     async def later(peer: Peer) -> None:

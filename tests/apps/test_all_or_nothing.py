@@ -12,7 +12,8 @@ from lichen.node.runtime.service import Service
 def test_one_transaction_has_all_messages(
     visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch, what: str, count: int
 ) -> None:
-    publish, sizes = Service.publish_sealed, []
+    publish = Service.publish_sealed
+    sizes = []
 
     async def counting(service: Service, texts: Any) -> Any:
         sizes.append(len(texts))

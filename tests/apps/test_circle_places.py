@@ -85,7 +85,8 @@ def test_another_apps_message_starts_a_thread_in_a_group(pair: list[RunningPeer]
     ana, bo = pair
     group = ana.call(CreateGroup("Kin", [bo.id]))
     bo.call(AcceptInvitation(group.id))
-    path, to = f"/groups/{segment_of(group.root)}", {"recps": [group.id]}
+    path = f"/groups/{segment_of(group.root)}"
+    to = {"recps": [group.id]}
     key = ana.publish({"type": "riddle", "title": "Who <b>flies?", "number": 7, **to}).key
     hint = ana.publish({"type": "riddle-hint", **to}).key
     ana.publish({"type": "riddle", "title": "Part of it", "root": key, **to})
@@ -142,7 +143,8 @@ def test_a_conversation_can_consist_of_another_apps_message(pair: list[RunningPe
 def test_a_group_leads_to_its_circle_and_gives_it_a_chat(pair: list[RunningPeer]) -> None:
     ana, bo = pair
     group = ana.call(CreateGroup("Kin", [bo.id]))
-    path, to = f"/groups/{segment_of(group.root)}", {"recps": [group.id]}
+    path = f"/groups/{segment_of(group.root)}"
+    to = {"recps": [group.id]}
     circle = found(ana, **to)
     link = f'href="/circles/{segment_of(circle)}"'
     assert f'href="{path}/invitation"' in main_of(bo, "/parts")

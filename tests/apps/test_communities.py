@@ -57,7 +57,9 @@ class Street:
         self._give_bea_things()
 
     def _give_bea_things(self) -> None:
-        ben, bea, there = self.ben, self.bea, {"circle": self.circle}
+        ben = self.ben
+        bea = self.bea
+        there = {"circle": self.circle}
         bea.call(api.SetProfile(self.circle, name="Beatrix", place="No. 77", text="Keeps bees"))
         bea.call("market.add", {"title": "Ladder", "way": "lend", **there})
         picnic = {"title": "Picnic", "start": "2099-05-01 12:00", **there}
@@ -89,7 +91,8 @@ class Street:
         new_key = self.spare_keys.pop()
         self._invite(new_key)
         self.steward.call(api.Replace(self.circle, new_key.id, self.bea.id, anyway=True))
-        self.bea, self.standing = new_key, "here"
+        self.bea = new_key
+        self.standing = "here"
 
     def continued(self) -> None:
         """A deputy takes over, and everybody follows: first Ben, and later a newcomer."""

@@ -32,7 +32,8 @@ def test_a_failing_fold_is_logged_and_reported_until_it_is_rebuilt(
     view: type[SearchView], visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        peer, store = site.service.peer_for(""), site.service.store
+        peer = site.service.peer_for("")
+        store = site.service.store
         post = {"type": "post", "text": TEXT}
         if view is PrivateSearchView:
             post["recps"] = [peer.id]

@@ -50,7 +50,10 @@ class Street:
     def __init__(
         self, ana: RunningPeer, ben: RunningPeer, bea: RunningPeer, new: RunningPeer
     ) -> None:
-        self.ana, self.ben, self.bea, self.new = ana, ben, bea, new
+        self.ana = ana
+        self.ben = ben
+        self.bea = bea
+        self.new = new
         self.first_key = bea.id
         self.steward = ana
         self.members = [ana, ben, bea, new]
@@ -112,7 +115,8 @@ def test_her_things_after(street: Street, history: str) -> None:
     events = history.split()
     for event in events:
         street.happen(event)
-    ben, bea = street.ben, street.bea
+    ben = street.ben
+    bea = street.bea
     is_gone = "left" in events or "removed" in events
     circle = segment_of(street.circle)
 
@@ -135,7 +139,8 @@ def test_her_things_after(street: Street, history: str) -> None:
 
     # What a member's continuation says about Bea does not hold for the things of the original.
     name = "Beatrice" if "replaced" in events and history != "split replaced" else "Bea"
-    activity, found = ben.get("/activity"), ben.get("/search?q=Picnic")
+    activity = ben.get("/activity")
+    found = ben.get("/search?q=Picnic")
     assert f"{name} announced a gathering" in text_of(activity)
     assert re.search(f"{name}( their old identity)? ?Mill Lane", text_of(found))
     picnic_path = f"/gatherings/{segment_of(street.picnic)}"
@@ -175,7 +180,8 @@ def test_search_names_the_street_as_it_is_called_now(street: Street) -> None:
 
 @pytest.mark.parametrize("end", ["replaced", "left the chat"])
 def test_nobody_is_sent_to_an_owner_who_cannot_act(street: Street, end: str) -> None:
-    ana, bea = street.ana, street.bea
+    ana = street.ana
+    bea = street.bea
     call(bea, "git.who", {"repo": street.repo, "add": [ana.id]})
     remove = api.RemoveForGood(street.circle, [bea.id])
     assert "lichen git hand-over" in _refusal_of(ana, remove)

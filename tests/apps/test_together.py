@@ -71,7 +71,8 @@ def test_a_name_that_is_taken_names_both(brought: dict[str, Any], told: str) -> 
 
 
 def test_work_that_fails_stops_nothing(visit: Visit, capsys: pytest.CaptureFixture[str]) -> None:
-    seen, is_broken = [], asyncio.Event()
+    seen = []
+    is_broken = asyncio.Event()
 
     @asynccontextmanager
     async def breaks(_service: Any) -> AsyncIterator[None]:

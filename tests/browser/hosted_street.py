@@ -44,7 +44,8 @@ class HostedStreet:
     """Everything ends with the stack."""
 
     def __init__(self, folder: Path, stack: ExitStack, *, has_room: bool) -> None:
-        self.folder, self._stack = folder, stack
+        self.folder = folder
+        self._stack = stack
         made = stack.enter_context(homes("public", "strict" if has_room else "public", "public"))
         self.server, self.computer, self.mobile = (
             each.machine.with_file("/etc/hosts", folder / "hosts") for each in made
@@ -100,7 +101,8 @@ class HostedStreet:
 
     def _certify_server(self) -> Path:
         """Return a certificate that peers trust, and browsers do not."""
-        authority, file = trustme.CA(), self.folder / "server.pem"
+        authority = trustme.CA()
+        file = self.folder / "server.pem"
         authority.cert_pem.write_to_path(self.pebble.trusted, append=True)
         issued = authority.issue_cert(ROOM, self.server.host)
         issued.private_key_and_cert_chain_pem.write_to_path(file)

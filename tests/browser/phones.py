@@ -56,7 +56,8 @@ class Phone:
     """Uses the pages of a peer by the names of their controls."""
 
     def __init__(self, window: Window, *, by_keyboard: bool = False) -> None:
-        self.peer, self.page = window.peer, window.page
+        self.peer = window.peer
+        self.page = window.page
         self.page.set_viewport_size(NARROW)
         self.main = self.page.get_by_role("main")
         self._window = window

@@ -96,7 +96,9 @@ def allow_publishing(window: Window) -> None:
 
 def write_again(life: Life, window: Window) -> None:
     """Publish once the page allows it; the JavaScript peer must accept that as the next message."""
-    page, js_peer, count = window.page, life.js_peer, life.js_peer.received(life.feed)
+    page = window.page
+    js_peer = life.js_peer
+    count = life.js_peer.received(life.feed)
     expect(page.get_by_role("heading", name="You can publish")).to_be_visible()
     page.get_by_role("main").get_by_role("link", name="Write").click()
     page.get_by_label("Your text").fill("I am back.")

@@ -29,7 +29,8 @@ HIDE = """(value) => {
 def test_from_a_reply_to_a_muted_thread(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
-    ada, bo = make_web_peer(), make_web_peer()
+    ada = make_web_peer()
+    bo = make_web_peer()
     root = ada.call("publish", {"type": "post", "text": "The oven is dry"})["key"]
     ada.follow(bo.feed)
     bo.follow(ada.feed)
@@ -89,8 +90,11 @@ def test_from_a_reply_to_a_muted_thread(
 def test_requests_are_opened_dismissed_and_followed_without_scripts(
     make_web_peer: MakeWebPeer, open_window: OpenWindow, tmp_path: Path
 ) -> None:
-    ada, file = make_web_peer(), tmp_path / "strangers.jsonl"
-    ana, eve, zed = Person(1, "Ana"), Person(2, HOSTILE), Person(3, "Zed")
+    ada = make_web_peer()
+    file = tmp_path / "strangers.jsonl"
+    ana = Person(1, "Ana")
+    eve = Person(2, HOSTILE)
+    zed = Person(3, "Zed")
     ada.follow(ana.id)
     ana.follow(eve, zed)
     window = open_window(ada)

@@ -70,7 +70,8 @@ def until_seen(window: Window, name: str) -> None:
 @pytest.fixture
 def two(make_web_peer: MakeWebPeer) -> tuple[WebPeer, WebPeer]:
     """Return two peers whose owners follow each other, connected."""
-    ada, bo = make_web_peer(), make_web_peer()
+    ada = make_web_peer()
+    bo = make_web_peer()
     for peer, other in ((ada, bo), (bo, ada)):
         peer.follow(other.feed)
     ada.connect(bo.address)
@@ -112,7 +113,8 @@ def test_dropped_and_pasted_files_are_listed_described_and_removed(
 ) -> None:
     window = open_window(two[0])
     window.go("/write")
-    page, text = window.page, window.page.get_by_label("Your text")
+    page = window.page
+    text = window.page.get_by_label("Your text")
     data = b64encode(picture("green")).decode()
     dropped = page.evaluate_handle(TO_DROP, ["green.png", "image/png", data])
     for event in ("dragover", "drop"):
@@ -233,9 +235,11 @@ def test_a_phone_retries_an_upload_swipes_through_pictures_and_uses_the_menu(
 def test_a_location_is_warned_of_and_a_long_screenshot_scrolls(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
-    window, out = open_window(make_web_peer()), BytesIO()
+    window = open_window(make_web_peer())
+    out = BytesIO()
     window.go("/write")
-    page, warning = window.page, window.page.get_by_text("says where it was made")
+    page = window.page
+    warning = window.page.get_by_text("says where it was made")
     choose(page, chosen("garden.mp4", mp4(b"vide", beside=PLACE)))
     expect(warning).to_be_visible()
     page.get_by_role("button", name="Remove").click()
@@ -278,7 +282,8 @@ def test_bad_files_are_refused_with_a_reason_and_the_text_stays(
 def test_a_missing_picture_says_what_it_shows_and_appears_when_it_comes(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
-    ada, bo = make_web_peer(), make_web_peer()
+    ada = make_web_peer()
+    bo = make_web_peer()
     bo.follow(ada.feed)
     ada.follow(bo.feed)
     ada.connect(bo.address)

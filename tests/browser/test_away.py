@@ -154,7 +154,8 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     page.clock.install()
     origin = pair(page, peer)
     page.wait_for_url(f"{origin}/welcome")
-    strip, name = page.locator("[data-peer]"), page.get_by_label("What is your name?")
+    strip = page.locator("[data-peer]")
+    name = page.get_by_label("What is your name?")
 
     # Asleep: the connection stays open, and is silent.
     os.kill(peer.pid, signal.SIGSTOP)

@@ -27,7 +27,8 @@ def agree_while_away(page: Page) -> None:
 
 
 def test_split_agree_and_pay_back(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:
-    ana, bea = make_web_peer(), make_web_peer()
+    ana = make_web_peer()
+    bea = make_web_peer()
     befriend(ana, bea)
     ana.connect(bea.address)
     lane = ana.call("circles.create", {"name": "Lane", "private": True, "people": [bea.feed]})["id"]

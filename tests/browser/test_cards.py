@@ -20,7 +20,8 @@ def test_a_card_in_a_chat_stays_under_the_finger(
     asked = {"kind": "date", "title": "Supper", "options": dates, "to": [peer.feed]}
     key = peer.call("polls.ask", asked)["id"]
     card, rows, counts = map(page.locator, (".poll-card", ".poll-row", ".poll-count"))
-    box, before = card.bounding_box(), peer.received(peer.feed)
+    box = card.bounding_box()
+    before = peer.received(peer.feed)
 
     rows.nth(0).dblclick()
     rows.nth(2).click()

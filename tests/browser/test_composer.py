@@ -25,14 +25,17 @@ def choose(page: Page, typed: str, option: str) -> None:
 def test_a_post_is_suggested_undone_published_and_found(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    anna, bert = make_web_peer(), make_web_peer()
+    anna = make_web_peer()
+    bert = make_web_peer()
     befriend(anna, bert)
     bert.publish({"type": "about", "about": bert.feed, "name": f"Bert {HOSTILE}"})
     bert.publish({"type": "post", "text": "Hello", "channel": "garden"})
     anna.connect(bert.address)
     anna.wait_for({bert.feed: 3})
-    window, plain = open_window(anna), open_window(anna, java_script_enabled=False)
-    page, text = window.page, window.page.get_by_label("Your text")
+    window = open_window(anna)
+    plain = open_window(anna, java_script_enabled=False)
+    page = window.page
+    text = window.page.get_by_label("Your text")
     plain.go("/settings/writing")
     plain.page.get_by_role("button", name="300 seconds").click()
     expect(plain.page.get_by_role("button", name="300 seconds", pressed=True)).to_be_visible()

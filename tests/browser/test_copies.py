@@ -10,7 +10,8 @@ from windows import MakeWebPeer, OpenWindow
 def test_the_count_grows_on_an_open_page(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    own, friend = make_web_peer(), make_web_peer()
+    own = make_web_peer()
+    friend = make_web_peer()
     befriend(own, friend)
     for peer in (own, friend):
         peer.publish({"type": "post", "text": "The ferry is late."})
@@ -29,16 +30,20 @@ def test_the_count_grows_on_an_open_page(
 def test_an_open_chat_follows_a_message_to_its_reader(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    own, bystander, cleo = make_web_peer(), make_web_peer(), make_web_peer()
+    own = make_web_peer()
+    bystander = make_web_peer()
+    cleo = make_web_peer()
     befriend(own, bystander)
     befriend(own, cleo)
-    window, requests = open_window(own), list[Request]()
+    window = open_window(own)
+    requests = list[Request]()
     with window.page.expect_response(lambda got: "private.fresh" in (got.request.post_data or "")):
         window.go(path_of([cleo.feed]))
     window.page.on("request", lambda request: requests.append(request))  # noqa: PLW0108
     window.page.get_by_label("Your text").fill("The ferry is late.")
     window.page.keyboard.press("Enter")
-    status, warning = window.page.locator(".copies"), window.page.locator(".route")
+    status = window.page.locator(".copies")
+    warning = window.page.locator(".route")
 
     def expect_state(state: str, text: str) -> None:
         expect(status.locator("summary")).to_have_text(text)

@@ -22,7 +22,8 @@ def test_the_menu_a_link_and_quitting(
         monkeypatch.setenv(name, str(tmp_path))
     peer = make_web_peer()
     window = open_window(peer)
-    page, entry = window.page, entry_for(peer.home)
+    page = window.page
+    entry = entry_for(peer.home)
     window.go("/welcome/start")
     for button in ("Add Lichen to the menu", "Remove from the menu", "Add Lichen to the menu"):
         assert entry.path.exists() == button.startswith("Remove")

@@ -140,7 +140,8 @@ def test_what_is_reported_to_a_peer_that_has_stopped_is_sent_when_it_is_back(
     window = open_window(peer)
     page = window.page
     window.go("/write")
-    state, strip = page.locator(".bar-state"), page.locator(STRIP)
+    state = page.locator(".bar-state")
+    strip = page.locator(STRIP)
     expect(state).to_have_text("Not connected")
     page.get_by_label("Your text").press_sequentially("The peer stops")
     peer.stop()
@@ -166,7 +167,8 @@ def test_what_is_reported_to_a_peer_that_has_stopped_is_sent_when_it_is_back(
 def test_words_typed_while_the_peer_was_gone_outlive_the_window(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    peer, author = make_web_peer(), Person(93, "Runa")
+    peer = make_web_peer()
+    author = Person(93, "Runa")
     peer.follow(author.id)
     root = author.post(1000, "Who comes on Sunday?")
     author.post(900, "And who brings bread?", root=root, branch=root)
@@ -208,7 +210,8 @@ def test_words_typed_while_the_peer_was_gone_outlive_the_window(
 def test_a_draft_goes_on_in_another_browser_and_neither_loses_text(
     open_window: OpenWindow, peer: WebPeer
 ) -> None:
-    computer, phone = open_window(peer), open_window(peer)
+    computer = open_window(peer)
+    phone = open_window(peer)
 
     def add(window: Window, text: str) -> None:
         with window.page.expect_response("**/draft"):

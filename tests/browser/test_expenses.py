@@ -36,7 +36,10 @@ class Lake:
     """A new private circle of Ana, Bea and Cy."""
 
     def __init__(self, ana: WebPeer, bea: WebPeer, cy: WebPeer) -> None:
-        self.ana, self.bea, self.cy = self.peers = ana, bea, cy
+        self.ana = ana
+        self.bea = bea
+        self.cy = cy
+        self.peers = (ana, bea, cy)
         name = f"Lake {next(_circle_numbers)} {'W' * 40}"
         self.id = self.call(
             ana, "circles.create", name=name, private=True, people=[bea.feed, cy.feed]
@@ -238,12 +241,14 @@ def test_the_outbox_empties_the_form_of_a_bill(lake: Lake, open_window: OpenWind
 
 
 def test_open_pages_follow_a_bill(lake: Lake, open_window: OpenWindow) -> None:
-    overview, chat = open_window(lake.ana), open_window(lake.ana)
+    overview = open_window(lake.ana)
+    chat = open_window(lake.ana)
     overview.go(lake.path)
     chat.go(f"/circles/{segment_of(lake.id)}")
     with chat.page.expect_navigation():
         chat.page.locator("main a[href^='/groups/']").first.click()
-    headline, card = overview.page.locator(".expense-figure"), chat.page.locator(".expense-card")
+    headline = overview.page.locator(".expense-figure")
+    card = chat.page.locator(".expense-card")
     bill = lake.add_bill(lake.bea, "90 EUR", "Canoes")
     expect(headline).to_have_text("30.00 EUR")
     expect(card).to_contain_text("30.00")

@@ -43,10 +43,12 @@ def attend_over_a_bad_line(page: Page) -> None:
 def test_announce_attend_change_and_remind(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
-    one, other = make_web_peer(), make_web_peer()
+    one = make_web_peer()
+    other = make_web_peer()
     befriend(one, other)
     one.connect(other.address)
-    host, guest = open_window(one, java_script_enabled=False).page, open_window(other).page
+    host = open_window(one, java_script_enabled=False).page
+    guest = open_window(other).page
     Image.new("RGB", (300, 100), "green").save(tmp_path / "hall.png")
 
     host.goto(f"{one.origin}/gatherings/new")

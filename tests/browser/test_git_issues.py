@@ -16,7 +16,8 @@ HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 def test_request_review_and_merge(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
-    one, two = make_web_peer(), make_web_peer()
+    one = make_web_peer()
+    two = make_web_peer()
     befriend(one, two)
     one.connect(two.address)
     repo = one.call("git.create", {"name": "notes"})
@@ -26,7 +27,8 @@ def test_request_review_and_merge(
     two.wait_for({one.feed: one.received(one.feed)})
     theirs.commit(HOSTILE, {"a": "one\nthree\n", HOSTILE: HOSTILE})
     theirs.git("push", repo["url"], "main:fix")
-    owner, author = open_window(one).page, open_window(two, java_script_enabled=False).page
+    owner = open_window(one).page
+    author = open_window(two, java_script_enabled=False).page
     pulls = f"/git/{segment_of(repo['id'])}/pulls"
 
     author.goto(f"{two.origin}{pulls}/new")

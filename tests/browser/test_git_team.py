@@ -16,7 +16,8 @@ ODD = '"><b>x](y)' + "W" * 40
 def test_a_check_a_removal_and_a_hand_over(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
-    ana, ben = make_web_peer(), make_web_peer()
+    ana = make_web_peer()
+    ben = make_web_peer()
     befriend(ana, ben)
     ana.connect(ben.address)
     ben.call("social.setProfile", {"name": ODD})

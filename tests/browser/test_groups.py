@@ -159,7 +159,8 @@ def test_a_group_is_created_and_written_to_by_keyboard(window: Window) -> None:
 
 
 def test_a_group_among_circles_with_long_words(window: Window) -> None:
-    page, peer = window.page, window.peer
+    page = window.page
+    peer = window.peer
     window.go("/groups/new")
     page.get_by_label("Name of the group").fill("Harbour")
     page.get_by_role("button", name="Start the group").click()

@@ -82,7 +82,9 @@ class Story:
     """The steps in Chromium, in their order."""
 
     def __init__(self, street: HostedStreet, browser: Browser, stack: ExitStack) -> None:
-        self.street, self.ana, self.stack = street, street.ana, stack
+        self.street = street
+        self.ana = street.ana
+        self.stack = stack
         self.faults: list[str] = []
         self.words = self.feed = ""
         street.pebble.trust_in(street.folder)
@@ -97,7 +99,8 @@ class Story:
         return page
 
     def ana_prints_the_poster(self) -> str:
-        street, laptop = self.street, self.laptop
+        street = self.street
+        laptop = self.laptop
         link = street.link_in(street.follow_guide("host setup --invite"))
         made = street.follow_guide("devices site")
         ask_for_a_date(street)
@@ -134,7 +137,8 @@ class Story:
         audit(self.phone)
 
     def she_sends_a_photo(self) -> None:
-        phone, photo = self.phone, io.BytesIO()
+        phone = self.phone
+        photo = io.BytesIO()
         Image.effect_noise((1600, 1200), 80).convert("RGB").save(photo, "JPEG")
         with phone.expect_navigation():
             tap(phone, "Chat")
@@ -164,7 +168,8 @@ class Story:
         expect(phone.locator(".popup:visible")).to_have_count(0)
 
     def she_is_notified(self) -> None:
-        phone, service = self.phone, self.street.start_push_service()
+        phone = self.phone
+        service = self.street.start_push_service()
         phone.add_init_script(service.init_script)
         phone.goto(f"{self.street.origin}/activity/settings")
         phone.get_by_label("Show names and text").check()
@@ -177,7 +182,9 @@ class Story:
         assert (told["title"], told["body"]) == ("Ana · Mill Lane", "Who has a ladder?")
 
     def she_gets_a_new_phone(self) -> None:
-        old, new, origin = self.phone, self.new_phone(), self.street.origin
+        old = self.phone
+        new = self.new_phone()
+        origin = self.street.origin
         old.goto(f"{origin}/account")
         tap(old, "Write down my words", "Show my words")
         self.words = whole_text(old.locator(".recovery-words"))
@@ -233,7 +240,8 @@ class Story:
         return witness
 
     def she_moves_out(self) -> Path:
-        phone, backup = self.phone, self.street.folder / "download"
+        phone = self.phone
+        backup = self.street.folder / "download"
         tap(phone, "Change host")
         phone.get_by_label("no longer read or write here").check()
         audit(phone)

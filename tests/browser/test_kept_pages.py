@@ -238,7 +238,8 @@ def test_kept_pages_go_with_their_reader(lane: Lane) -> None:
 
 
 def test_a_member_sees_the_expenses_and_adds_a_bill_while_the_host_is_off(lane: Lane) -> None:
-    page, circle = lane.page, {"circle": lane.circle}
+    page = lane.page
+    circle = {"circle": lane.circle}
     lane.ana.call("market.expenses.create", circle | {"amount": "90 EUR", "note": "Paint"})
     lane.go(expenses_path(lane.circle))
     lane.sees("You owe Ana 45.00 EUR")

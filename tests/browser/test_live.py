@@ -28,10 +28,12 @@ MARK_ANSWERED = 'addEventListener("answer", (event) => (event.target.dataset.ans
 def test_a_neighbour_comes_and_goes_without_a_reload(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    here, there = make_web_peer(), make_web_peer()
+    here = make_web_peer()
+    there = make_web_peer()
     there.publish({"type": "about", "about": there.feed, "name": "Tove"})
     here.follow(there.feed)
-    network, home = open_window(here), open_window(here)
+    network = open_window(here)
+    home = open_window(here)
     network.go("/network")
     home.go("/")
     for window in (network, home):
@@ -57,7 +59,8 @@ def test_a_neighbour_comes_and_goes_without_a_reload(
 def test_a_page_finds_its_peer_again_after_a_restart(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    peer, author = make_web_peer(), Person(90, "Runa")
+    peer = make_web_peer()
+    author = Person(90, "Runa")
     folder = peer.home.parent
     peer.follow(author.id)
     author.post(1000, "Before the pause.")
@@ -80,7 +83,9 @@ def test_a_page_finds_its_peer_again_after_a_restart(
 def test_catching_up_says_how_far_it_is(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    reader, carrier, author = make_web_peer(), make_web_peer(), Person(91, "Sixten")
+    reader = make_web_peer()
+    carrier = make_web_peer()
+    author = Person(91, "Sixten")
     for number in range(IMPORTED):
         author.post(1000 + number, f"{number}. {ENTRY}")
     bring(carrier, carrier.home.parent / "diary.jsonl", author)
@@ -115,7 +120,8 @@ class HeldWebPeer(WebPeer):
 def test_a_signature_is_not_checked_yet_until_it_is(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, has_scripts: bool
 ) -> None:
-    peer, author = make_web_peer(HeldWebPeer), Person(92, "Solveig")
+    peer = make_web_peer(HeldWebPeer)
+    author = Person(92, "Solveig")
     peer.follow(author.id)
     for number in range(IMPORTED):
         author.post(1000 * (IMPORTED - number), f"Number {number}.")
@@ -162,7 +168,8 @@ def test_somebody_nearby_is_connected_only_when_asked(
     ports: tuple[int, int],
 ) -> None:
     monkeypatch.setenv("LICHEN_TEST_LAN_PORTS", " ".join(map(str, ports)))
-    here, there = make_web_peer(LanPeer, serving=("--host", "127.0.0.1")), make_web_peer()
+    here = make_web_peer(LanPeer, serving=("--host", "127.0.0.1"))
+    there = make_web_peer()
     window = open_window(here)
     window.go("/network")
     expect(window.page.get_by_text("You are not announced.")).to_be_visible()

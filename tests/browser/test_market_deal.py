@@ -23,10 +23,12 @@ def deliver(sender: WebPeer, receiver: WebPeer) -> None:
 
 
 def test_the_bicycle(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:
-    one, other = make_web_peer(), make_web_peer()
+    one = make_web_peer()
+    other = make_web_peer()
     befriend(one, other)
     one.connect(other.address)
-    seller, buyer = open_window(one, java_script_enabled=False).page, open_window(other).page
+    seller = open_window(one, java_script_enabled=False).page
+    buyer = open_window(other).page
     account = one.call("market.accounts.propose", {"people": [other.feed], "limit": "100 EUR"})
     seller.goto(f"{one.origin}/market/add")
     seller.get_by_label("What?").fill("Green bicycle")
@@ -64,7 +66,8 @@ def test_the_bicycle(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> Non
     expect(buyer.get_by_role("link", name="Paid: 70 EUR")).to_be_visible()
 
     (case,) = map(json.loads, one.source("market.mine", {"all": True}))
-    deal, offer = case["deal"]["id"], case["offer"]["id"]
+    deal = case["deal"]["id"]
+    offer = case["offer"]["id"]
     assert (case["deal"]["state"], case["offer"]["state"]) == ("done", "closed")
     assert other.call("market.deal", {"id": deal})["deal"] == case["deal"]
     assert other.call("market.thing", {"offer": offer})["holdings"][0]["owner"] == other.feed

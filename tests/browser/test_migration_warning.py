@@ -13,7 +13,8 @@ from windows import MakeWebPeer, OpenWindow
 def test_the_warning_passes_axe_and_fits_a_phone(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
-    peer, old = make_web_peer(), tmp_path / ("W" * 60)
+    peer = make_web_peer()
+    old = tmp_path / ("W" * 60)
     (old / "flume").mkdir(parents=True)
     (old / "secret").symlink_to(peer.home / "secret")
     peer.command("import", str(old))

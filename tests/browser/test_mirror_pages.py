@@ -13,13 +13,15 @@ HOSTILE = '"><img src=x onerror=alert(1)>{name}' + "W" * 24
 def test_from_a_name_to_a_published_list(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
-    ada, bo = make_web_peer(), make_web_peer()
+    ada = make_web_peer()
+    bo = make_web_peer()
     ada.follow(bo.feed)
     bo.publish({"type": "about", "about": bo.feed, "name": HOSTILE})
     bo.publish({"type": "mirror", "feeds": {lab_feed_id(1): 12}})
     ada.connect(bo.address)
     ada.wait_for({bo.feed: 2})
-    plain, scripted = open_window(ada, java_script_enabled=False), open_window(ada).page
+    plain = open_window(ada, java_script_enabled=False)
+    scripted = open_window(ada).page
     page = plain.page
 
     def look(text: str) -> None:

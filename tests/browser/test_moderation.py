@@ -11,7 +11,8 @@ HOSTILE = '"><img src=x onerror=alert(1)>{people}' + "W" * 24
 
 
 def test_from_a_channel_to_a_mute(make_web_peer: MakeWebPeer, open_window: OpenWindow) -> None:
-    ada, bo = make_web_peer(), make_web_peer()
+    ada = make_web_peer()
+    bo = make_web_peer()
     ada.follow(bo.feed)
     bo.follow(lab_feed_id(1))
     bo.publish({"type": "about", "about": bo.feed, "name": HOSTILE})
@@ -19,7 +20,8 @@ def test_from_a_channel_to_a_mute(make_web_peer: MakeWebPeer, open_window: OpenW
     bo.publish({"type": "post", "text": "The oven is dry", "channel": HOSTILE})
     ada.connect(bo.address)
     ada.wait_for({bo.feed: 4})
-    plain, scripted = open_window(ada, java_script_enabled=False), open_window(ada).page
+    plain = open_window(ada, java_script_enabled=False)
+    scripted = open_window(ada).page
     page = plain.page
 
     def press(button: str, then: str) -> None:

@@ -15,10 +15,12 @@ ODD = '"><b>x](y)' + "W" * 60
 def test_an_open_page_shows_an_offer_and_its_withdrawal(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
-    one, other = make_web_peer(), make_web_peer()
+    one = make_web_peer()
+    other = make_web_peer()
     befriend(one, other)
     one.connect(other.address)
-    author, reader = open_window(one, java_script_enabled=False).page, open_window(other).page
+    author = open_window(one, java_script_enabled=False).page
+    reader = open_window(other).page
     Image.new("RGB", (300, 100), "green").save(tmp_path / "thing.png")
     reader.goto(f"{other.origin}/market")
     expect(reader.get_by_text("Nothing in this list")).to_be_visible()

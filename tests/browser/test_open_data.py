@@ -17,7 +17,8 @@ HOSTILE = "<img src=x onerror=alert(1)>" + "W" * 30
 def test_taking_data_out(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
-    own, friend = make_web_peer(), make_web_peer()
+    own = make_web_peer()
+    friend = make_web_peer()
     befriend(own, friend)
     friend.publish({"type": "about", "about": friend.feed, "name": HOSTILE})
     for peer in (own, friend):
@@ -25,7 +26,8 @@ def test_taking_data_out(
     own.connect(friend.address)
     own.wait_for({friend.feed: 3})
     window = open_window(own, java_script_enabled=False)
-    page, person = window.page, f"/people/{segment_of(friend.feed)}"
+    page = window.page
+    person = f"/people/{segment_of(friend.feed)}"
     window.go(person)
     page.get_by_role("link", name="News reader").click()
     addresses = [page.get_by_label("Address for the news reader").input_value()]

@@ -12,14 +12,17 @@ HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 
 
 def test_meet_follow_and_name(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:
-    one, other, picture = make_web_peer(), make_web_peer(), BytesIO()
+    one = make_web_peer()
+    other = make_web_peer()
+    picture = BytesIO()
     Image.new("RGB", (64, 64), "green").save(picture, "PNG")
     image = other.add_blob(picture.getvalue())
     other.call("social.setProfile", {"name": "\u0412ert", "image": image})
     one.call("social.setProfile", {"name": "Bert"})
     root = one.call("social.post", {"text": "Moss?"})["message"]["key"]
     other.publish({"type": "post", "text": "Here.", "root": root})
-    page, plain = open_window(one).page, open_window(one, java_script_enabled=False).page
+    page = open_window(one).page
+    plain = open_window(one, java_script_enabled=False).page
 
     page.goto(f"{one.origin}/network")
     one.connect(other.address)

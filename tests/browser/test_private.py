@@ -150,7 +150,8 @@ def test_each_page_with_many_people_and_long_words(window: Window) -> None:
 
 
 def test_a_draft_is_kept_until_it_is_sent(window: Window, crowd: WebPeer) -> None:
-    page, path = window.page, f"/private/{segment_of(crowd.feed)}"
+    page = window.page
+    path = f"/private/{segment_of(crowd.feed)}"
     window.go(path)
     page.get_by_label("Your text").fill("half a thought")
     expect(page.get_by_text("Draft saved on this computer, encrypted.")).to_be_visible()
@@ -172,7 +173,8 @@ def test_an_earlier_draft_that_was_not_saved_does_not_replace_the_preview(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
     window = open_window(make_web_peer())
-    page, path = window.page, f"/private/{segment_of(window.peer.feed)}"
+    page = window.page
+    path = f"/private/{segment_of(window.peer.feed)}"
     window.go(path)
     page.route("**/draft", lambda route: route.abort())  # as leaving the page does
     page.get_by_label("Your text").fill("half")
@@ -194,7 +196,8 @@ def test_while_the_peer_is_away_a_browser_keeps_nothing_that_can_be_read(
 ) -> None:
     peer = make_web_peer()
     window = open_window(peer)
-    page, path = window.page, f"/private/{segment_of(peer.feed)}"
+    page = window.page
+    path = f"/private/{segment_of(peer.feed)}"
     window.go(path)
     page.get_by_label("Your text").fill("begun")
     expect(page.get_by_text("Draft saved on this computer, encrypted.")).to_be_visible()
@@ -234,12 +237,15 @@ def test_while_the_peer_is_away_a_browser_keeps_nothing_that_can_be_read(
 def test_each_message_is_sent_once_and_a_refused_one_comes_back(
     window: Window, tmp_path: Path
 ) -> None:
-    page, peer, twins = window.page, window.peer, [Person(n, "Anna") for n in (240, 241)]
+    page = window.page
+    peer = window.peer
+    twins = [Person(n, "Anna") for n in (240, 241)]
     bring(peer, tmp_path / "twins.jsonl", *twins)
     for twin in twins:
         peer.follow(twin.id)
     window.go(f"/private/{segment_of(twins[0].id)}")
-    text, lines = page.get_by_label("Your text"), page.get_by_role("article")
+    text = page.get_by_label("Your text")
+    lines = page.get_by_role("article")
     count = peer.received(peer.feed)
 
     def lose_response(route: Route) -> None:
@@ -257,7 +263,8 @@ def test_each_message_is_sent_once_and_a_refused_one_comes_back(
     assert peer.received(peer.feed) == count + 2
 
     window.go(f"/private/{segment_of(Person(242).id)}")
-    bubble, held = page.locator("[data-outbox] .chat-line"), list[Route]()
+    bubble = page.locator("[data-outbox] .chat-line")
+    held = list[Route]()
     page.route("**/*?part=1", lambda route: held.append(route), times=1)  # noqa: PLW0108
     page.keyboard.type("Ask @Anna now\n")
     expect(bubble).to_have_text("Ask @Anna now Sending …", use_inner_text=True)
@@ -279,7 +286,8 @@ def test_each_message_is_sent_once_and_a_refused_one_comes_back(
 def test_on_a_phone_nothing_moves_while_one_reads_further_up(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
-    ada, bo = make_web_peer(), make_web_peer()
+    ada = make_web_peer()
+    bo = make_web_peer()
     ada.follow(bo.feed)
     bo.connect(ada.address)
 
@@ -293,7 +301,8 @@ def test_on_a_phone_nothing_moves_while_one_reads_further_up(
         bo.publish({"type": "post", "text": f"Number {number}.", "recps": [ada.feed, bo.feed]})
     ada.wait_for({bo.feed: PAGE_SIZE + 20})
     window = open_window(ada, has_touch=True, is_mobile=True)
-    page, lines = window.page, window.page.get_by_role("article")
+    page = window.page
+    lines = window.page.get_by_role("article")
     page.set_viewport_size(NARROW)
     window.go(f"/private/{segment_of(bo.feed)}")
     expect(lines.last).to_be_in_viewport()
@@ -332,7 +341,8 @@ def test_going_back_after_signing_out_shows_nothing_private(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
     window = open_window(make_web_peer())
-    page, path = window.page, f"/private/{segment_of(window.peer.feed)}"
+    page = window.page
+    path = f"/private/{segment_of(window.peer.feed)}"
     window.go(path)
     send(page, "The heron is back.")
     window.go("/settings/devices")
@@ -365,7 +375,8 @@ def test_a_conversation_is_created_by_keyboard(window: Window) -> None:
 def test_a_reply_moves_a_request_to_chats(
     make_web_peer: MakeWebPeer, open_window: OpenWindow, tmp_path: Path
 ) -> None:
-    window, eve = open_window(make_web_peer()), Person(300, "Eve")
+    window = open_window(make_web_peer())
+    eve = Person(300, "Eve")
     text = f"May I borrow this? ![a ladder](&{'A' * 43}=.sha256)"
     eve.post(60_000, text, recps=[eve.id, window.peer.feed])
     bring(window.peer, tmp_path / "eve.jsonl", eve)
@@ -385,9 +396,11 @@ def test_a_reply_moves_a_request_to_chats(
 
 
 def test_enter_during_an_upload_waits_for_the_file(window: Window) -> None:
-    page, held = window.page, list[Route]()
+    page = window.page
+    held = list[Route]()
     window.go(f"/private/{segment_of(Person(301, 'Cy').id)}")
-    field, lines = page.get_by_label("Your text"), page.get_by_role("article")
+    field = page.get_by_label("Your text")
+    lines = page.get_by_role("article")
     page.route("**/files", lambda route: held.append(route))  # noqa: PLW0108
 
     def enter(text: str, *names: str) -> Route:

@@ -121,7 +121,8 @@ def test_a_push_reaches_the_worker(browser: Browser, served: tuple[WebPeer, str]
         told = mock.read()
         assert mock.sender_key == page.evaluate("localStorage.getItem('mock-push')")
 
-        (worker,), tools = context.service_workers, context.new_cdp_session(page)
+        (worker,) = context.service_workers
+        tools = context.new_cdp_session(page)
         tools.send("ServiceWorker.enable")
         message = {"origin": origin, "registrationId": "0", "data": json.dumps(told)}
 

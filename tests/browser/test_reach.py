@@ -17,7 +17,8 @@ def test_the_switches_work_without_scripts(
     page = window.page
     window.go("/network")
     page.get_by_role("link", name="Choose how friends reach you").click()
-    router, serving = page.locator("#mapping"), page.locator("#introducer")
+    router = page.locator("#mapping")
+    serving = page.locator("#introducer")
     expect(router).to_contain_text("Anybody who scans")
     router.get_by_role("button", name="Switch on").click()
     expect(router).to_contain_text("Start it without --host.")
@@ -41,7 +42,8 @@ def test_the_switches_work_without_scripts(
 def test_the_pages_follow_a_friend_who_introduces(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    own, ana = make_web_peer(), make_web_peer()
+    own = make_web_peer()
+    ana = make_web_peer()
     ana.publish({"type": "about", "about": ana.feed, "name": "Ana"})
     ana.follow(own.feed)
     own.follow(ana.feed)

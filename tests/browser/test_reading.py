@@ -22,7 +22,8 @@ SIDES = """elements => elements.map((element) => {
 @pytest.fixture(scope="module")
 def pair(make_web_peer: MakeWebPeer) -> Pair:
     """Return a reader, and the connected peer whose two posts it has."""
-    reader, author = make_web_peer(), make_web_peer()
+    reader = make_web_peer()
+    author = make_web_peer()
     author.publish({"type": "about", "about": author.feed, "name": "A very long name " * 6})
     author.publish({"type": "post", "text": "Peace\n\nשבת\n\n- سلام"})
     author.publish({"type": "post", "text": "A line\n" * 40})
@@ -42,7 +43,8 @@ def test_a_feed_without_scripts(pair: Pair, open_window: OpenWindow) -> None:
     window = open_window(reader, java_script_enabled=False)
     page = window.page
     page.set_viewport_size(NARROW)
-    long, mixed = page.get_by_role("article").first, page.get_by_role("article").last
+    long = page.get_by_role("article").first
+    mixed = page.get_by_role("article").last
     assert lines_of(long.locator(".name")) == 1
     assert lines_of(long.locator(".voice")) == 12
     long.get_by_text("Show more").click()
@@ -71,7 +73,8 @@ def test_a_feed_without_scripts(pair: Pair, open_window: OpenWindow) -> None:
 
 def test_a_feed_by_keyboard(pair: Pair, open_window: OpenWindow) -> None:
     window = open_window(pair[0])
-    page, keyboard = window.page, window.page.keyboard
+    page = window.page
+    keyboard = window.page.keyboard
     mixed = page.get_by_role("article").last
     keyboard.type("jjkj")
     expect(mixed).to_be_focused()

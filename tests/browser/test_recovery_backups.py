@@ -9,7 +9,8 @@ from windows import NARROW, MakeWebPeer, OpenWindow
 
 
 def test_setting_up(open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path) -> None:
-    own, stick = make_web_peer(), tmp_path / "stick"
+    own = make_web_peer()
+    stick = tmp_path / "stick"
     stick.mkdir()
     own.call("lichen.noteWordsChecked", own.feed)
     window = open_window(own)

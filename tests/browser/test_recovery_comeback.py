@@ -35,7 +35,8 @@ def test_words_and_two_friends_bring_everything_back(
         life.peer.publish({"type": "circle", "name": "The oven"})
         life.peer.connect(friend.address)
         window = lose(life, open_window, friend)
-        page, words = window.page, life.words.split()
+        page = window.page
+        words = life.words.split()
         page.get_by_label("Recovery words").fill(" ".join([*words[:-1], "zzzz"]))
         page.get_by_role("button", name="Continue").click()
         expect(page.get_by_role("alert")).to_contain_text("Word 24")
@@ -85,7 +86,8 @@ def test_an_older_encrypted_backup_is_completed_by_a_friend(
     stick.mkdir()
     with living(make_web_peer(), tmp_path) as life:
         wait_until(lambda: life.peer.received(life.js_peer.feed))
-        identity, now_ms = read_words(life.words), time.time() * 1000
+        identity = read_words(life.words)
+        now_ms = time.time() * 1000
         list(EncryptedBackup(life.peer.home, stick, identity, program="", now_ms=now_ms).run())
         window = lose(life, open_window)
         page = window.page

@@ -37,7 +37,9 @@ def test_after_a_fork_friends_accept_the_new_identity(
     make_web_peer: MakeWebPeer, open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
-    mia, ana, bo = make_web_peer(), make_web_peer(), make_web_peer()
+    mia = make_web_peer()
+    ana = make_web_peer()
+    bo = make_web_peer()
     old = mia.feed
     for peer, name in (mia, "Mia"), (ana, "Ana"), (bo, "Bo"):
         peer.call("social.setProfile", {"name": name})
@@ -61,7 +63,8 @@ def test_after_a_fork_friends_accept_the_new_identity(
     audit_page(page)
 
     (moved,) = mia.command("identity move")
-    new, place = moved["new"], mia.address.split("~")[0].removeprefix("net:")
+    new = moved["new"]
+    place = mia.address.split("~")[0].removeprefix("net:")
     (invite,) = mia.command("invite friend", "--address", place)
     ana.call("lichen.join", invite["link"])
     bo.wait_for({new: 4})  # through Ana, his only connection

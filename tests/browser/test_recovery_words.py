@@ -14,7 +14,8 @@ def test_from_settings_to_checked_words(
 ) -> None:
     peer = make_web_peer()
     window = open_window(peer)
-    page, urls = window.page, []
+    page = window.page
+    urls = []
     page.on("request", lambda request: urls.append(request.url))
     page.add_init_script("window.print = () => { document.title = 'printed' }")
     window.go("/settings")

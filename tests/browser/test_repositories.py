@@ -26,7 +26,8 @@ def test_create_browse_release_and_clone(
     page.get_by_label("Name", exact=True).fill("seeds")
     page.get_by_role("button", name="Create repository").click()
     url = page.get_by_text("git remote add").inner_text().split()[4]
-    root, work = page.url, Work(tmp_path / "work", lichen_environment(peer.home)).init()
+    root = page.url
+    work = Work(tmp_path / "work", lichen_environment(peer.home)).init()
     sha = work.commit(HOSTILE, FILES)
     work.git("tag", "-am", "First", "v1")
     work.git("push", url, "main", "main:trunk", "v1")

@@ -16,10 +16,12 @@ HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 def test_edit_tag_bookmark_write_and_delete(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
-    one, other = make_web_peer(), make_web_peer()
+    one = make_web_peer()
+    other = make_web_peer()
     befriend(one, other)
     one.connect(other.address)
-    plain, page = open_window(one, java_script_enabled=False).page, open_window(other).page
+    plain = open_window(one, java_script_enabled=False).page
+    page = open_window(other).page
     post = segment_of(one.call("social.post", {"text": "At eight"})["message"]["key"])
 
     def look_at(path: str) -> None:

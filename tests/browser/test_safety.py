@@ -214,12 +214,14 @@ def test_search_and_channels(scene: Scene) -> None:
 
 
 def test_circles_and_questions(scene: Scene, tmp_path: Path) -> None:
-    author, peer = scene.author, scene.window.peer
+    author = scene.author
+    peer = scene.window.peer
     circle = author.say(type="circle", name=PAYLOADS[0])
     author.say(type="circle", circle=circle, after=circle, add=[peer.feed], name=PAYLOADS[1])
     paths = ["/circles", *(f"/circles/{segment_of(circle)}{end}" for end in ("", "/minutes"))]
     for texts, kind in zip(packs(PAYLOADS, PACKED * 2), cycle(("chooseOne", "signUp", "pledge"))):
-        text, choices = texts[0], [1, 2] if kind == "pledge" else texts
+        text = texts[0]
+        choices = [1, 2] if kind == "pledge" else texts
         details = {"type": kind, "choices": choices, "needed": [2] * len(texts), "unit": text}
         key = author.say(type="poll", circle=circle, title=text, body=text, details=details)
         answer = {"type": kind, "choice": 0, "choices": [0], "amount": 1}

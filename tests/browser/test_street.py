@@ -24,8 +24,12 @@ from scenes import befriend
 from lichen.apps.circles.app import CHECK_S
 from windows import MakeWebPeer, OpenWindow, WebPeer, deliver
 
-STREET, PARTY, ROTA, LADDER = "Mill Lane", "Street party", "Bins rota", "Buy a ladder?"
-NOTICE, NEW_NOTICE = "Shed code is 9999", "Shed code is 1234"
+STREET = "Mill Lane"
+PARTY = "Street party"
+ROTA = "Bins rota"
+LADDER = "Buy a ladder?"
+NOTICE = "Shed code is 9999"
+NEW_NOTICE = "Shed code is 1234"
 DRILL = "Drill"
 TOTALS = "#grid thead td b"
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
@@ -116,7 +120,8 @@ class Street:
         ana.peer.call("circles.pin", {"circle": STREET, "text": NOTICE})
 
     def ben_joins_by_the_poster(self) -> None:
-        ana, ben = self.ana, self.ben
+        ana = self.ana
+        ben = self.ben
         self.ask_to_join(ben, "Ben")
         self.open_requests(1)
         ana.sees(ben.main.locator(".number").inner_text())
@@ -147,7 +152,8 @@ class Street:
         self.welcome(self.cy.peer, self.mal)
 
     def dee_joins_by_invitation(self) -> None:
-        ana, dee = self.ana, self.dee
+        ana = self.ana
+        dee = self.dee
         dee.fill("What is your name?", "Dee")
         dee.follow("Continue", "Not now")
         befriend(ana.peer, dee.peer)
@@ -216,7 +222,8 @@ class Street:
         expect(ana.main.locator("th.best b")).to_have_text(str(self.date(25).day))
 
     def ben_lends_a_drill(self) -> None:
-        ben, cy = self.ben, self.cy
+        ben = self.ben
+        cy = self.cy
         with ben.task("offer a thing to lend") as effort:
             ben.act("Lend or give")
             ben.fill("What?", DRILL)
@@ -239,7 +246,9 @@ class Street:
         expect(cy.main.get_by_role("button", name="Ask", exact=True)).to_be_visible()
 
     def they_vote_on_a_ladder(self) -> None:
-        ana, ben, dee = self.ana, self.ben, self.dee
+        ana = self.ana
+        ben = self.ben
+        dee = self.dee
         ana.follow(STREET)
         ana.act("Ask a question", "Proposal")
         ana.fill("Title", LADDER)
@@ -300,7 +309,8 @@ class Street:
             assert result(peer, PARTY) == (state, [2, 4, 1, 0])
 
     def the_best_date_becomes_the_party(self) -> None:
-        ana, dee = self.ana, self.dee
+        ana = self.ana
+        dee = self.dee
         ana.home()
         ana.follow(PARTY, "New gathering")
         assert ana.main.get_by_label("Starts").input_value().startswith(str(self.date(25)))
@@ -352,7 +362,9 @@ class Street:
         assert NEW_NOTICE not in str(self.mal.call("circles.get", STREET))
 
     def nothing_of_it_is_public(self) -> None:
-        ana, dee, eli = self.ana.peer, self.dee.peer, self.eli
+        ana = self.ana.peer
+        dee = self.dee.peer
+        eli = self.eli
         friends = {ana: {dee.feed, eli.feed}, dee: {ana.feed}, eli: {ana.feed}}
         for peer in *self.online, self.mal:
             contents = [orjson.loads(text)["content"] for _key, text in peer.messages(peer.feed)]

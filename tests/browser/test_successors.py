@@ -17,7 +17,8 @@ def test_a_friend_link_leads_to_the_claim(
     make_web_peer: MakeWebPeer, open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
-    mover, friend = make_web_peer(), make_web_peer()
+    mover = make_web_peer()
+    friend = make_web_peer()
     mover.publish({"type": "about", "about": mover.feed, "name": "Anna"})
     friend.call("social.follow", OLD.id)
     friend.call("social.setPrivateName", {"id": OLD.id, "name": "Beekeeper"})

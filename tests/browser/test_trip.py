@@ -108,7 +108,8 @@ class Trip:
     def __init__(
         self, browser: Browser, start: MakeWebPeer, folder: Path, stack: ExitStack
     ) -> None:
-        self._browser, self._stack = browser, stack
+        self._browser = browser
+        self._stack = stack
         self.script_errors: list[str] = []
         old_code = f"{WITHOUT_EXPENSES.unpack_code(folder)}:{os.environ.get('PYTHONPATH', '')}"
         self.ana, self.ben = start(), start()
@@ -333,7 +334,8 @@ def test_ten_friends_enter_their_trip_and_end_at_zero(
 ) -> None:
     rows, totals = read_export()
     assert (len(rows), len(totals)) == (33, 10)
-    fuel, bakeries = rows[2], [row for row in rows if row.note == "Bakery"]
+    fuel = rows[2]
+    bakeries = [row for row in rows if row.note == "Bakery"]
     others = [row for row in rows if row not in (fuel, *bakeries)]
     with ExitStack() as stack:
         trip = Trip(browser, make_web_peer, tmp_path, stack)

@@ -62,7 +62,8 @@ def test_two_people_meet_talk_and_part(
 ) -> None:
     ada = open_window(make_web_peer(), java_script_enabled=has_scripts)
     bo = open_window(make_web_peer(), java_script_enabled=has_scripts)
-    ada_id, bo_id = segment_of(ada.peer.feed), segment_of(bo.peer.feed)
+    ada_id = segment_of(ada.peer.feed)
+    bo_id = segment_of(bo.peer.feed)
 
     for window, name in ((ada, "Ada"), (bo, "Bo")):
         expect(window.page).to_have_url(f"{window.peer.origin}/welcome")
@@ -82,7 +83,8 @@ def test_two_people_meet_talk_and_part(
     until_there(bo, "number 11")
     reading = bo.page.get_by_role("article").nth(5)
     reading.scroll_into_view_if_needed()
-    place, scrolled = reading.bounding_box(), bo.page.evaluate("scrollY")
+    place = reading.bounding_box()
+    scrolled = bo.page.evaluate("scrollY")
     assert scrolled > 0
     say(ada.page, "The swifts are back.")
 

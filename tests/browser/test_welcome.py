@@ -37,7 +37,8 @@ def test_starting_with_the_computer_and_notifications(
         monkeypatch.setenv(name, str(tmp_path))
     peer = make_web_peer(serving=("--host", "127.0.0.1", "--no-lan", "--blob-limit", "9"))
     window = open_window(peer)
-    page, unit = window.page, unit_for(peer.home)
+    page = window.page
+    unit = unit_for(peer.home)
     page.add_init_script(ASKING)
     window.go("/welcome/start")
     audit_page(page)

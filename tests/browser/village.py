@@ -89,7 +89,8 @@ def bring(peer: WebPeer, file: Path, *people: Person) -> None:
 def settle_village(start: Callable[..., WebPeer], folder: Path) -> Village:
     """Start the peer of Maren Holm and the one of Ilse Quandt, with everybody they know."""
     village = Village(start(), start(), folder, _people(), {})
-    peer, ilse = village.peer, village.neighbour
+    peer = village.peer
+    ilse = village.neighbour
     ilse.publish({"type": "about", "about": ilse.feed, "name": "Ilse Quandt"})
     peer.publish({"type": "about", "about": peer.feed, "name": "Maren Holm"})
     peer.publish(
@@ -117,8 +118,11 @@ def settle_village(start: Callable[..., WebPeer], folder: Path) -> Village:
 
 def add_chat(village: Village) -> None:
     """Fill the conversation with Joaquín and Aoi: a year of messages, then today's."""
-    peer, joaquin, aoi = village.peer, village.people["joaquin"], village.people["aoi"]
-    recps, file = [peer.feed, joaquin.id, aoi.id], village.folder / "chat.jsonl"
+    peer = village.peer
+    joaquin = village.people["joaquin"]
+    aoi = village.people["aoi"]
+    recps = [peer.feed, joaquin.id, aoi.id]
+    file = village.folder / "chat.jsonl"
     chores = ("Hens fed, gate shut.", "Watered the beans.", "Turned the bricks.")
     for days in range(365, 0, -1):
         (joaquin, aoi)[days % 2].post(days * DAY_MS, chores[days % 3], recps=recps)
@@ -154,7 +158,9 @@ def _people() -> dict[str, Person]:
 
 def _form_circle(village: Village) -> None:
     """Sign a circle whose steward is Maren, with a question of each kind and a request to join."""
-    people, said, peer = village.people, village.messages, village.peer
+    people = village.people
+    said = village.messages
+    peer = village.peer
     founder, *others = members = [people[name] for name in ("joaquin", "wanjiru", "aoi", "salma")]
     circle = said["circle"] = founder.say(type="circle", name="The oven on the common")
     joining = {"type": "circle-member", "circle": circle, "joined": True}
@@ -179,7 +185,8 @@ def _form_circle(village: Village) -> None:
 
 def _questions() -> dict[str, tuple[str, dict[str, Any], list[dict[str, Any]]]]:
     """Return the title, the details and some answers of a question of each kind."""
-    first, second = {"choice": 0}, {"choice": 1}
+    first = {"choice": 0}
+    second = {"choice": 1}
     dates = {"choices": [_in_days(8), _in_days(9)]}
     slots = {"choices": ["Light the fire", "Sweep up"], "needed": [1, 3]}
     several = [{"choices": [0, 1]}, {"choices": [1]}]
@@ -198,10 +205,17 @@ def _in_days(days: int) -> str:
 
 
 def _talk(village: Village) -> None:
-    people, said, peer = village.people, village.messages, village.peer
-    joaquin, wanjiru, aoi = people["joaquin"], people["wanjiru"], people["aoi"]
-    lidia, ruth, salma = people["lidia"], people["ruth"], people["salma"]
-    petter, siobhan = people["petter"], people["siobhan"]
+    people = village.people
+    said = village.messages
+    peer = village.peer
+    joaquin = people["joaquin"]
+    wanjiru = people["wanjiru"]
+    aoi = people["aoi"]
+    lidia = people["lidia"]
+    ruth = people["ruth"]
+    salma = people["salma"]
+    petter = people["petter"]
+    siobhan = people["siobhan"]
     for person in (joaquin, wanjiru, lidia, petter):
         person.follow(peer.feed, *(other for other in (joaquin, wanjiru, aoi) if other != person))
     wanjiru.follow(ruth, siobhan)
@@ -245,9 +259,15 @@ def _talk(village: Village) -> None:
 
 
 def _answer(village: Village) -> None:
-    people, said, peer = village.people, village.messages, village.peer
-    joaquin, wanjiru, petter = people["joaquin"], people["wanjiru"], people["petter"]
-    ruth, seller, siobhan = people["ruth"], people["seller"], people["siobhan"]
+    people = village.people
+    said = village.messages
+    peer = village.peer
+    joaquin = people["joaquin"]
+    wanjiru = people["wanjiru"]
+    petter = people["petter"]
+    ruth = people["ruth"]
+    seller = people["seller"]
+    siobhan = people["siobhan"]
     root = said["oven"]
 
     def reply(who: Person, ago_ms: float, text: str, branch: MsgId, **more: Any) -> MsgId:

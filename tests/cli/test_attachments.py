@@ -74,7 +74,8 @@ def test_errors_are_reported_before_anything_is_published(
 def test_a_scan_of_several_pages_is_attached_whole(
     lichen: Lichen, home: tuple[str, str], tmp_path: Path
 ) -> None:
-    page, scan = Image.new("1", (20, 30)), tmp_path / "lease.tiff"
+    page = Image.new("1", (20, 30))
+    scan = tmp_path / "lease.tiff"
     page.save(scan, save_all=True, append_images=[page])
     ended = lichen(*home, "post", "--json", "--attach", str(scan))
     (mention,) = content_of(ended)["mentions"]
@@ -85,7 +86,8 @@ def test_a_scan_of_several_pages_is_attached_whole(
 def test_the_location_of_a_film_is_reported_and_a_terminal_is_asked(
     lichen: Lichen, home: tuple[str, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    film, terminal = tmp_path / "garden.mp4", tmp_path / "terminal"
+    film = tmp_path / "garden.mp4"
+    terminal = tmp_path / "terminal"
     post = (*home, "post", "--attach", str(film))
     film.write_bytes(mp4(b"vide"))
     assert "says where" not in lichen(*post, "--dry-run").err

@@ -101,7 +101,8 @@ def start(tmp_path: Path) -> Iterator[Callable[[str], Any]]:
 def test_a_picture_is_wanted_from_a_peer(
     lichen: Lichen, start: Callable[[str], Any], picture: Path, tmp_path: Path
 ) -> None:
-    anna, bert = ("--home", str(tmp_path / "anna")), ("--home", str(tmp_path / "bert"))
+    anna = ("--home", str(tmp_path / "anna"))
+    bert = ("--home", str(tmp_path / "bert"))
     start("anna")
     address = start("bert")["addresses"][0]
     later = lichen(*anna, "blob", "want", BLOB, "--wait", "0", "--json")

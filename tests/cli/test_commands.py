@@ -15,8 +15,10 @@ from lichen.node.errors import ApiError
 from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.sdk import Published, to_json
 
-ANNA, BERT = feed_id_from_bytes(b"\1" * 32), feed_id_from_bytes(b"\2" * 32)
-FIRST, SECOND = msg_id_from_bytes(b"\3" * 32), msg_id_from_bytes(b"\4" * 32)
+ANNA = feed_id_from_bytes(b"\1" * 32)
+BERT = feed_id_from_bytes(b"\2" * 32)
+FIRST = msg_id_from_bytes(b"\3" * 32)
+SECOND = msg_id_from_bytes(b"\4" * 32)
 Lichen = Callable[..., Any]
 
 
@@ -438,7 +440,8 @@ def test_export_leaves_out_what_only_this_machine_knows(
 
 def test_export_to_a_file_and_packed(lichen: Lichen, client: Any, tmp_path: Path) -> None:
     client.answers["createLogStream"] = [item(FIRST), item(SECOND)]
-    plain, packed = tmp_path / "log.jsonl", tmp_path / "log.jsonl.gz"
+    plain = tmp_path / "log.jsonl"
+    packed = tmp_path / "log.jsonl.gz"
     assert lichen("export", str(plain), "--json").lines == [{"file": str(plain), "written": 2}]
     assert lichen("export", str(packed)).code == Exit.DONE
     lines = plain.read_bytes().splitlines()

@@ -73,7 +73,8 @@ def test_a_peers_unit_can_write_to_the_places_of_the_guides_examples(name: str) 
 def test_the_unit_of_a_host_allows_what_the_guide_does() -> None:
     unit = dict(re.findall(r"(?m)^(\w+)=(.*)", (DEPLOY / "lichen-host.service").read_text()))
     guide = "".join(blocks_of("guides/street.md"))
-    program, home = unit["ExecStart"].split()[0], f"/var/lib/{unit['StateDirectory'].split()[0]}"
+    program = unit["ExecStart"].split()[0]
+    home = f"/var/lib/{unit['StateDirectory'].split()[0]}"
     assert unit["Environment"] == f"LICHEN_HOME={home}"
     script = dict(re.findall(r"(?m)^([A-Z]+)=(.*)", (DEPLOY / "install-host.sh").read_text()))
     assert (f"{script['PROGRAM']}/bin/lichen", script["DATA"]) == (program, home)

@@ -33,11 +33,9 @@ class Desktop:
     """A user with a home folder of their own, whose data is not in the usual place."""
 
     def __init__(self, folder: Path) -> None:
-        self.user, self.data, self.browser = (
-            folder / ODD,
-            folder / f"data {ODD}",
-            folder / "browser",
-        )
+        self.user = folder / ODD
+        self.data = folder / f"data {ODD}"
+        self.browser = folder / "browser"
         self.home = ("--home", str(self.data))
 
     def command(self, *link: str) -> list[str]:

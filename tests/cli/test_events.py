@@ -19,7 +19,8 @@ from lichen.program.commands.peer.events import EventPrinter
 from lichen.store.errors import DISK_FULL, StoreWriteFailed
 from lichen.words import N_, words_for
 
-ANNA, BERT = feed_id_from_bytes(b"\1" * 32), feed_id_from_bytes(b"\2" * 32)
+ANNA = feed_id_from_bytes(b"\1" * 32)
+BERT = feed_id_from_bytes(b"\2" * 32)
 KEY = msg_id_from_bytes(b"\3" * 32)
 
 
@@ -148,7 +149,8 @@ def test_events_are_reported_in_german(
     for module in (hearing_module, rendering):
         monkeypatch.setattr(module, "WORDS", german)
         monkeypatch.setattr(module, "_", german.gettext)
-    hub, notices = Hub(), []
+    hub = Hub()
+    notices = []
     hub.listen(notices.append)
     hub.notify("disconnected", peer=ANNA, detail="closed-by-peer")
     hub.notify("store-failed", detail=StoreWriteFailed(DISK_FULL).message)

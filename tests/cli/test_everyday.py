@@ -141,7 +141,8 @@ def test_a_reply_to_an_account_goes_to_its_people(run: Any) -> None:
 
 def test_a_block_is_mentioned(run: Any, lichen: Any, tmp_path: Path) -> None:
     other = partial(lichen, "--home", str(tmp_path / "other"))
-    key, author = other("post", "Mine").out.strip(), other("whoami").out.strip()
+    key = other("post", "Mine").out.strip()
+    author = other("whoami").out.strip()
     other("export", str(tmp_path / "all"))
     run(f"follow {author}")
     run(shlex.join(["import", str(tmp_path / "all")]))
@@ -187,7 +188,8 @@ def test_show_uses_the_command_of_each_kind(run: Any) -> None:
         messages = run(f"log --type {kind} --json").lines
         for each in messages:
             assert "Lane" in run(f"show {each['key']}").out
-        key, group = messages[0]["key"], kind.partition("/")[0]
+        key = messages[0]["key"]
+        group = kind.partition("/")[0]
         assert run(f"show {key} --json").out == run(f"{group} show {key} --json").out
 
 

@@ -144,7 +144,8 @@ def test_a_group_alone_shows_its_list_or_its_help(lichen: Lichen) -> None:
     for path, group in GROUPS.items():
         words = path.split()
         assert group.default in {"", "list", "show", "status"}
-        alone, named = lichen(*words), lichen(*words, group.default or "--help")
+        alone = lichen(*words)
+        named = lichen(*words, group.default or "--help")
         assert (alone.code, alone.out) == (named.code, named.out), path
         assert alone.code != Exit.USAGE, path
     assert lichen("git", "pr", "--json").lines[0]["topic"] == "git pr"

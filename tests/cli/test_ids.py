@@ -14,7 +14,8 @@ from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.feed.uris import to_uri
 from lichen.sdk import Published, to_json
 
-ANNA, BERT = feed_id_from_bytes(b"\1" * 32), feed_id_from_bytes(b"\2" * 32)
+ANNA = feed_id_from_bytes(b"\1" * 32)
+BERT = feed_id_from_bytes(b"\2" * 32)
 MESSAGE = msg_id_from_bytes(b"\3" * 32)
 Lichen = Callable[..., Any]
 

@@ -8,7 +8,8 @@ from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes
 from lichen.node.values import to_json
 from lichen.sdk import Published
 
-ANNA, BLOB = feed_id_from_bytes(bytes(32)), blob_id_from_bytes(bytes(32))
+ANNA = feed_id_from_bytes(bytes(32))
+BLOB = blob_id_from_bytes(bytes(32))
 
 
 def test_a_private_name_is_given_and_taken_back(lichen: Any, client: Any) -> None:

@@ -13,7 +13,8 @@ def test_a_bundle_there_and_one_back(
     lichen: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    one, other = partial(lichen, "--home", "one"), partial(lichen, "--home", "other")
+    one = partial(lichen, "--home", "one")
+    other = partial(lichen, "--home", "other")
     one("post", "News from the island")
     assert other("bundle", "clock", "clock").code == Exit.DONE
     clock = Path("clock")

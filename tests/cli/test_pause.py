@@ -68,7 +68,8 @@ def test_a_backup_that_is_used_without_restoring_is_a_copy(lichen: Lichen, home:
 def test_an_unfinished_restore_gets_no_new_identity(
     lichen: Lichen, home: str, tmp_path: Path
 ) -> None:
-    backup, again = tmp_path / "backup", tmp_path / "again"
+    backup = tmp_path / "backup"
+    again = tmp_path / "again"
     lichen("backup", str(backup), "--with-secret", "--home", home)
     work = Restore(backup, again).run()
     next(work)

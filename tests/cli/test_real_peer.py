@@ -102,7 +102,8 @@ def test_a_first_day_without_a_network(lichen: Lichen, tmp_path: Path) -> None:
 
 
 def test_what_is_exported_can_be_imported_elsewhere(lichen: Lichen, tmp_path: Path) -> None:
-    old, new = ("--home", str(tmp_path / "old")), ("--home", str(tmp_path / "new"))
+    old = ("--home", str(tmp_path / "old"))
+    new = ("--home", str(tmp_path / "new"))
     lines = b"".join(b'{"type":"post","text":"%d","f":0.1,"2":1e-9,"1":[]}\n' % n for n in range(9))
     lichen(*old, "publish", stdin=lines)
     file = tmp_path / "log.jsonl.gz"
@@ -156,7 +157,8 @@ def test_a_log_can_come_before_the_identity_that_wrote_it(
     anna = writer(5)
     for number in range(3):
         anna.write(type="post", text=f"old {number}")
-    log, secret = tmp_path / "log", tmp_path / "secret"
+    log = tmp_path / "log"
+    secret = tmp_path / "secret"
     log.write_bytes(b"\n".join(message.data for message in anna.messages))
     secret.write_text(encode_secret_file(anna.identity))
     secret.chmod(0o600)
@@ -249,8 +251,10 @@ def test_spoilt_directory_is_one_sentence_with_a_next_step(
 def test_two_peers_follow_each_other_and_hear_what_is_written(
     start: Callable[[str], Running], lichen: Lichen, tmp_path: Path
 ) -> None:
-    anna, bert = start("anna"), start("bert")
-    a, b = ("--home", str(anna.home)), ("--home", str(bert.home))
+    anna = start("anna")
+    bert = start("bert")
+    a = ("--home", str(anna.home))
+    b = ("--home", str(bert.home))
     (address,) = anna.started["addresses"]
     connected = lichen(*b, "connect", address)
     assert connected.out.strip() == anna.started["id"]

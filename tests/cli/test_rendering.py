@@ -8,7 +8,8 @@ import pytest
 
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 
-ANNA, BERT = feed_id_from_bytes(b"\1" * 32), feed_id_from_bytes(b"\2" * 32)
+ANNA = feed_id_from_bytes(b"\1" * 32)
+BERT = feed_id_from_bytes(b"\2" * 32)
 KEY = msg_id_from_bytes(b"\3" * 32)
 DAY_MS = 86_400_000.0
 NOON_2020_MS = 1_577_880_000_000.0

@@ -144,7 +144,8 @@ def test_every_piped_text_is_given_back(
 ) -> None:
     client.answers[method] = FULL
     line = PIPING[method]
-    home, text = ["--home", str(tmp_path / "my peer")], "grüße\n\n    it's $HOME\n"
+    home = ["--home", str(tmp_path / "my peer")]
+    text = "grüße\n\n    it's $HOME\n"
     ended = lichen(*home, *line, stdin=text.encode())
     assert ended.code == Exit.LIMIT
     again = ended.err.partition("to publish it:\n\n")[2]
@@ -154,7 +155,8 @@ def test_every_piped_text_is_given_back(
 @pytest.mark.unix("expects the syntax of bash")
 def test_only_what_is_needed_again_is_given_back(lichen: Lichen, client: Any) -> None:
     client.answers["social.edit"] = FULL
-    line, text = ["edit", "--json", ROOT, "-"], "grüße".encode("cp850")
+    line = ["edit", "--json", ROOT, "-"]
+    text = "grüße".encode("cp850")
     fault = lichen(*line, "--encoding", "cp850", "--home=/a", stdin=text).fault
     assert fault["again"] == f"lichen --home /a edit {shlex.quote(ROOT)} - <<'TEXT'\ngrüße\nTEXT"
     assert "again" not in lichen(*line, "--dry-run", stdin=b"hello").fault

@@ -130,7 +130,8 @@ def own_messages_are_acknowledged_unwritten(patch: Patch) -> None:
 
 
 def views_are_noted_before_they_are_folded(patch: Patch) -> None:
-    write, fold_view = FoldEngine._write, FoldEngine._fold_view
+    write = FoldEngine._write
+    fold_view = FoldEngine._fold_view
     waiting: list[tuple[Any, Any]] = []
 
     def write_first(self: FoldEngine, **_options: bool) -> None:

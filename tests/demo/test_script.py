@@ -44,7 +44,8 @@ PAGES = {
 
 
 def has(reader: Service, author: Service, text: str) -> bool:
-    peer, feed = reader.peer_for(""), author.keyring.id
+    peer = reader.peer_for("")
+    feed = author.keyring.id
     messages = (peer.log.at(feed, at + 1) for at in range(peer.log.received(feed)))
     return any(
         text in str(opened.content if (opened := peer.private.get(each.key)) else each.data)

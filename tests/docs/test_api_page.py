@@ -73,7 +73,8 @@ def test_a_typed_method_has_its_members_and_result(api_page: Any) -> None:
     async def reserve(_peer: Peer, _request: Reserve) -> list[Seat]:
         return []
 
-    types, method = api_page.Types(), method_table(reserve)["seats.reserve"]
+    types = api_page.Types()
+    method = method_table(reserve)["seats.reserve"]
     section = "\n".join(api_page.method_blocks("seats.reserve", method, types))
     assert "Reserve `count` seats." in section
     assert "| `row` (positional 1) | integer | required | Counted from 1. |" in section

@@ -27,7 +27,8 @@ class Reader:
     """A reader's project folder and terminal, after the set-up."""
 
     def __init__(self, folder: Path) -> None:
-        self.project, self.installed = folder / "lichen-seeds", folder / "installed"
+        self.project = folder / "lichen-seeds"
+        self.installed = folder / "installed"
         self.environment = {
             "HOME": str(folder),
             "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
@@ -98,7 +99,8 @@ def test_every_block_of_the_page_is_a_step() -> None:
 
 
 def test_the_steps_do_what_the_page_says(tmp_path: Path) -> None:
-    reader, page = Reader(tmp_path), ""
+    reader = Reader(tmp_path)
+    page = ""
     for step in STEPS:
         commands = step["commands"]
         if step["file"]:

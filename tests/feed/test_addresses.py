@@ -56,7 +56,8 @@ def test_addresses_are_recognized_as_by_multiserver_address(vectors: Vectors) ->
 def test_internet_addresses_are_read_as_by_ssb_ref(vectors: Vectors) -> None:
     compared = 0
     for case in vectors("ids/addresses.json"):
-        text, expected = case["input"], case["legacy"] or case["parseAddress"]
+        text = case["input"]
+        expected = case["legacy"] or case["parseAddress"]
         if text in READ_BY_US_ONLY or text in READ_BY_SSB_REF_ONLY:
             assert (net_address(text) is not None) is (text in READ_BY_US_ONLY)
             continue

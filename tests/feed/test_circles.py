@@ -21,7 +21,8 @@ from statement_log import (
 from lichen.feed.circles import MEMBERS_MAX, encode_request, read_circle, subjects_of
 from lichen.feed.message import FeedId, MsgId
 
-STREET, OTHER_STREET = message_id("street"), message_id("other street")
+STREET = message_id("street")
+OTHER_STREET = message_id("other street")
 
 
 @pytest.fixture

@@ -471,7 +471,8 @@ foreign_timestamps = st.builds(
 def test_the_fast_path_and_the_exact_path_agree(
     content: bytes, timestamp: bytes, is_legacy: bool
 ) -> None:
-    author, sequence = b'"author":"%b"' % ME.id.encode(), b'"sequence":2'
+    author = b'"author":"%b"' % ME.id.encode()
+    sequence = b'"sequence":2'
     second, third = (author, sequence) if is_legacy else (sequence, author)
     data = (
         b'{"previous":"%b",%b,%b,"timestamp":%b,"hash":"sha256","content":%b,"signature":"%b"}'

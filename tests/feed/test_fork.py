@@ -16,7 +16,8 @@ def post(text: bytes, after: Message | None = None, author: object = ME) -> Mess
     return FORMAT.create(b'{"type":"post","text":"%b"}' % text, identity, state, 1.0)
 
 
-FIRST, RIVAL = post(b"first"), post(b"rival")
+FIRST = post(b"first")
+RIVAL = post(b"rival")
 
 
 def test_two_messages_of_one_place_are_a_fork() -> None:

@@ -25,7 +25,8 @@ from lichen.feed.rooms import (
 )
 from lichen.feed.short_links import ShortLink, SiteLink, box_link, parse_site_name
 
-MEMBER, HOST = generate_identity(b"m" * 32), generate_identity(b"r" * 32).id
+MEMBER = generate_identity(b"m" * 32)
+HOST = generate_identity(b"r" * 32).id
 SEED = bytes(range(200, 232))
 SEED_TEXT = b64encode(SEED).decode()
 SERVER = PeerAddress(f"net:room.example.net:8008~shs:{HOST[1:45]}", HOST)
@@ -158,7 +159,8 @@ def test_a_code_is_not_sent_to_a_website_named_before_it() -> None:
 
 
 def test_the_work_for_a_paste_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    parse, texts = invites.parse_uri, []
+    parse = invites.parse_uri
+    texts = []
     monkeypatch.setattr(invites, "parse_uri", lambda text: texts.append(text) or parse(text))
     parse_invite("ssb:experimental?action=x& " * 32 + "a" * 15_000 + " a" * 8)
     assert 0 < sum(map(len, texts)) < 300_000

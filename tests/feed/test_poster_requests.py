@@ -51,7 +51,8 @@ def test_a_helper_can_change_nothing(value: Any) -> None:
 
 
 def test_requests_are_limited_by_helper_number_and_time() -> None:
-    circle, flood = circle_with(BEN, poster=None), [forwarded(BEN)] * posters.REQUESTS_MAX
+    circle = circle_with(BEN, poster=None)
+    flood = [forwarded(BEN)] * posters.REQUESTS_MAX
     assert not posters.open_requests(circle, [forwarded(CY)], 0)
     assert [*posters.open_requests(circle, [*flood, forwarded(BEN, 6)], 0)] == NEW[:1]
     assert [*posters.open_requests(circle, [*flood, forwarded(ANA, 6)], 0)] == NEW

@@ -46,7 +46,8 @@ def is_odd_feed(text: object) -> bool:
 
 def test_ids_are_recognized_as_by_ssb_ref(vectors: Vectors) -> None:
     for case in vectors("ids/refs.json"):
-        text, verdict = case["input"], case["is"]
+        text = case["input"]
+        verdict = case["is"]
         assert is_feed_id(text) is (verdict["isFeed"] and not is_odd_feed(text)), text
         assert is_msg_id(text) is verdict["isMsg"], text
         assert is_blob_id(text) is verdict["isBlob"], text

@@ -52,7 +52,8 @@ def test_sigils_are_read_from_uris_as_by_ssb_uri2(vectors: Vectors) -> None:
 def test_uris_are_taken_apart_as_by_ssb_uri2(vectors: Vectors) -> None:
     compared = 0
     for case in vectors("ids/uris.json"):
-        uri, parts = read(case["input"]), case["decompose"]
+        uri = read(case["input"])
+        parts = case["decompose"]
         if not isinstance(uri, KeyUri) or "error" in parts:
             continue
         assert (uri.type, uri.format) == (parts["type"], parts["format"])

@@ -97,7 +97,8 @@ def speak(data: bytes) -> None:
 
 
 def _connect() -> tuple[Node, list[OpenCall]]:
-    own, peer = lab_feed_id(0), lab_feed_id(1)
+    own = lab_feed_id(0)
+    peer = lab_feed_id(1)
     blobs = MemoryBlobs()
     blobs.add(PICTURE)
     node = Node(own, MemoryLog(own), random.Random(1), parse_message, blobs)

@@ -14,7 +14,8 @@ from lichen.feed.message import FeedId
 from lichen.wire.beeps import BEEP_BYTES, Beeper, pair_keys
 
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "150")))
-ANA, BEN = FeedId("@ana"), FeedId("@ben")
+ANA = FeedId("@ana")
+BEN = FeedId("@ben")
 ANAS_KEYS = {BEN: pair_keys(bytes(32), bytes(32), ANA, BEN)}
 BENS_KEYS = {ANA: pair_keys(bytes(32), bytes(32), BEN, ANA)}
 BENS_PORT = 8009

@@ -28,7 +28,8 @@ headers = st.lists(addresses, max_size=3).map(
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(streams)
 def test_only_frames_that_were_sent_are_read(pieces: list[bytes]) -> None:
-    reader, data = kiss.KissReader(), b"".join(pieces)
+    reader = kiss.KissReader()
+    data = b"".join(pieces)
     frames = [frame for piece in pieces for frame in reader.receive_data(piece)]
     assert frames == kiss.KissReader().receive_data(data)
     assert all(len(frame) <= kiss.FRAME_BYTES_MAX for frame in frames)

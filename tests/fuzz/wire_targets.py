@@ -29,7 +29,8 @@ from lichen.wire.packets import Frame, FrameReader, parse_end, parse_request
 NETWORK_KEY = bytes(range(32))
 CLIENT = generate_identity(b"c" * 32)
 SERVER = generate_identity(b"s" * 32)
-KEY, NONCE = b"k" * 32, b"n" * 24
+KEY = b"k" * 32
+NONCE = b"n" * 24
 
 
 def open_boxes(data: bytes) -> None:
@@ -93,7 +94,8 @@ def be_dialled(data: bytes) -> None:
 def dial(data: bytes) -> None:
     """Bytes instead of a server's answers, at each step of the handshake."""
     for step in range(2):
-        client, server = _client(), _server()
+        client = _client()
+        server = _server()
         if step:
             server.receive_data(client.data_to_send())
             client.receive_data(server.data_to_send())
@@ -105,7 +107,8 @@ def dial(data: bytes) -> None:
 
 def be_called(data: bytes) -> None:
     """Bytes in genuine boxes after a genuine handshake."""
-    client, server = _client(), _server()
+    client = _client()
+    server = _server()
     server.receive_data(client.data_to_send())
     client.receive_data(server.data_to_send())
     server.receive_data(client.data_to_send())

@@ -25,7 +25,8 @@ def at(place: str, owner: int = FRIEND) -> str:
     return f"{place}~shs:{IDS[owner][1:45]}"
 
 
-HOME, MOVED = at("net:11.0.0.1:8008"), at("net:11.0.0.2:8008")
+HOME = at("net:11.0.0.1:8008")
+MOVED = at("net:11.0.0.2:8008")
 OURS = (at("net:11.0.0.9:8008", OWN),)
 
 
@@ -96,7 +97,8 @@ def test_a_peer_that_lacks_the_call_is_shown_without_an_error(probe: Any) -> Non
 
 
 def test_a_list_replaces_the_last_one_and_is_dialled(probe: Any) -> None:
-    typed, linked = at("net:11.0.0.3:8008"), at("net:11.0.0.4:8008")
+    typed = at("net:11.0.0.3:8008")
+    linked = at("net:11.0.0.4:8008")
     connection = probe.connect(FRIEND)
     probe.dispatch(events.AddressAdded(events.Address(typed, IDS[FRIEND])))
     probe.dispatch(events.AddressAdded(events.Address(linked, IDS[FRIEND], source="invite")))

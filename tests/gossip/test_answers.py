@@ -161,7 +161,8 @@ def test_a_second_ping_replaces_the_first(make_probe: Any) -> None:
 
 def test_two_cores_keep_a_quiet_connection_alive(make_probe: Any) -> None:
     world = World(seed=2)
-    first, second = world.add_peer(), world.add_peer()
+    first = world.add_peer()
+    second = world.add_peer()
     world.connect(first, second)
     world.run(20_000.0)
     assert first.node.snapshot().close_reasons == {}

@@ -38,7 +38,8 @@ def asked(probe: Any, found: list[Any] | None = None) -> dict[Any, dict[int, int
 
 def test_a_friends_messages_may_wait_for_their_audit_and_a_strangers_not(make_probe: Any) -> None:
     probe = make_probe(follows=1)
-    friend, stranger = probe.connect_ebt(1, {1: 4}), probe.connect_ebt(9, {1: 8})
+    friend = probe.connect_ebt(1, {1: 4})
+    stranger = probe.connect_ebt(9, {1: 8})
     probe.give(stranger, probe.message(1, 1))
     (unknown,) = probe.of(effects.Ingest)
     assert (unknown.source, unknown.verifies_all) == (probe.ids[9], True)
@@ -172,7 +173,8 @@ def test_a_failed_audit_is_blamed_on_the_sender_and_another_is_asked(make_probe:
 
 def test_what_a_forked_feed_has_lost_is_asked_for_again(make_probe: Any) -> None:
     probe = make_probe(follows=2)
-    behaviour, honest = probe.connect_ebt(2, {1: 10}), probe.connect_ebt(3, {1: 10})
+    behaviour = probe.connect_ebt(2, {1: 10})
+    honest = probe.connect_ebt(3, {1: 10})
     probe.give(behaviour, *(probe.message(1, n, valid=n != 3) for n in range(1, 6)))
     under_way = probe.of(effects.Ingest)
     probe.give(honest, probe.message(1, 5, branch=1))

@@ -32,7 +32,8 @@ MANY = [blob_of(b"%d" % number) for number in range(7000)]
 
 
 def test_each_peer_is_asked_for_one_blob_at_first(peer: Any) -> None:
-    one, two = peer.connect(1), peer.connect(2)
+    one = peer.connect(1)
+    two = peer.connect(2)
     sizes = {blob_of(b"%d" % number): 1 for number in range(4)}
     for blob in sizes:
         peer.want(BlobId(blob))
@@ -59,7 +60,8 @@ def test_a_peer_cannot_have_us_fetch_without_end(
     peer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("lichen.gossip.exchange.blobs.FORWARDED_BYTES_MAX", 10)
-    one, two = peer.connect(1), peer.connect(2)
+    one = peer.connect(1)
+    two = peer.connect(2)
     for number in range(20):
         data = b"%d blobs" % number
         peer.say(one, {blob_of(data): -1})
@@ -72,7 +74,8 @@ def test_a_peer_cannot_have_us_fetch_without_end(
 
 
 def test_of_two_sources_the_lying_one_is_left(peer: Any) -> None:
-    liar, honest = peer.connect(1), peer.connect(2)
+    liar = peer.connect(1)
+    honest = peer.connect(2)
     peer.want(BLOB)
     found = peer.say(liar, {BLOB: len(DATA)}) + peer.say(honest, {BLOB: len(DATA)})
     ((connection, call, _),) = peer.gets(found)
@@ -100,7 +103,8 @@ def test_of_two_sources_the_lying_one_is_left(peer: Any) -> None:
 def test_too_much_or_too_little_never_reaches_the_hash(
     peer: Any, items: list[bytes], expected_error: str | None
 ) -> None:
-    one, two = peer.connect(1), peer.connect(2)
+    one = peer.connect(1)
+    two = peer.connect(2)
     peer.want(BLOB)
     found = peer.say(one, {BLOB: len(DATA)}) + peer.say(two, {BLOB: len(DATA)})
     ((connection, call, _),) = peer.gets(found)
@@ -154,7 +158,8 @@ def test_after_three_lies_nothing_is_asked_of_a_peer(peer: Any, claims_first: bo
 
 
 def test_a_stalled_download_is_tried_elsewhere(peer: Any) -> None:
-    one, two = peer.connect(1), peer.connect(2)
+    one = peer.connect(1)
+    two = peer.connect(2)
     peer.want(BLOB)
     found = peer.say(one, {BLOB: len(DATA)}) + peer.say(two, {BLOB: len(DATA)})
     ((connection, call, _),) = peer.gets(found)
@@ -195,7 +200,8 @@ def test_a_download_that_trickles_is_abandoned(peer: Any) -> None:
 
 
 def test_disconnect_in_mid_download_moves_on(peer: Any) -> None:
-    one, two = peer.connect(1), peer.connect(2)
+    one = peer.connect(1)
+    two = peer.connect(2)
     peer.want(BLOB)
     found = peer.say(one, {BLOB: len(DATA)}) + peer.say(two, {BLOB: len(DATA)})
     ((connection, call, _),) = peer.gets(found)
@@ -241,7 +247,8 @@ def test_an_error_of_the_peer_is_tried_again_later(peer: Any) -> None:
 
 
 def test_a_full_disk_holds_everything_and_is_tried_later(peer: Any) -> None:
-    one, two = peer.connect(1), peer.connect(2)
+    one = peer.connect(1)
+    two = peer.connect(2)
     peer.want(BLOB)
     found = peer.say(one, {BLOB: len(DATA)}) + peer.say(two, {BLOB: len(DATA)})
     ((connection, call, _),) = peer.gets(found)

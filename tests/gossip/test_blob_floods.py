@@ -32,7 +32,8 @@ MANY = [blob_of(b"%d" % number) for number in range(7000)]
 
 
 def test_many_wants_are_bounded(peer: Any) -> None:
-    friend, stranger = peer.connect(1), peer.connect(STRANGER)
+    friend = peer.connect(1)
+    stranger = peer.connect(STRANGER)
     wants = dict.fromkeys(MANY, -1)
     peer.say(friend, wants)
     peer.say(stranger, wants)

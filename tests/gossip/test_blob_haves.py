@@ -14,14 +14,17 @@ from lichen.gossip.limits import (
     WANT_RENEWALS_MAX,
 )
 
-FRIEND, OTHER_FRIEND, STRANGER = 1, 2, 9
+FRIEND = 1
+OTHER_FRIEND = 2
+STRANGER = 9
 
 
 def blob_id(number: int) -> BlobId:
     return blob_id_from_bytes(number.to_bytes(32, "big"))
 
 
-BLOB, OLDER_BLOB = blob_id(1), blob_id(2)
+BLOB = blob_id(1)
+OLDER_BLOB = blob_id(2)
 
 
 def requested(peer: Any, found: list[Any]) -> list[tuple[int, str]]:
@@ -108,7 +111,8 @@ def test_new_calls_are_limited(peer: Any, ends_call: bool, expected_count: int) 
 
 
 def test_a_million_announced_blobs_take_little_memory_and_hide_none(peer: Any) -> None:
-    friend, stranger = peer.connect(FRIEND), peer.connect(STRANGER)
+    friend = peer.connect(FRIEND)
+    stranger = peer.connect(STRANGER)
     for start in range(0, 1_000_000, 10_000):
         haves = dict.fromkeys(map(blob_id, range(start, start + 10_000)), 5)
         peer.say(friend, haves)

@@ -184,7 +184,8 @@ def test_has_of_nonsense_is_refused(peer: Any, argument: Any) -> None:
 
 
 def test_changes_are_sent_to_friends_only(peer: Any) -> None:
-    one, stranger = peer.connect(1), peer.connect(STRANGER)
+    one = peer.connect(1)
+    stranger = peer.connect(STRANGER)
     for connection in (one, stranger):
         peer.probe.call(connection, "blobs", "changes", kind=CallKind.SOURCE, number=-7)
     assert peer.probe.errors() == ["method:blobs,changes is not in list of allowed methods"]
@@ -219,7 +220,8 @@ def test_a_peer_without_wants_is_asked_by_has_and_changes(peer: Any) -> None:
 
 
 def test_an_end_without_an_error_or_after_data_starts_no_fallback(peer: Any) -> None:
-    one, two = peer.connect(1), peer.connect(2)
+    one = peer.connect(1)
+    two = peer.connect(2)
     peer.probe.end(one, peer.wants_calls[one])
     assert peer.probe.opened() == []
     peer.say(two, {})

@@ -64,7 +64,8 @@ def test_a_want_of_a_stored_blob_is_answered_and_not_forwarded(peer: Any) -> Non
 def test_wants_of_friends_go_on_as_far_as_sympathy(
     peer: Any, hops: int, forwarded: int | None
 ) -> None:
-    one, two = peer.connect(1), peer.connect(2)
+    one = peer.connect(1)
+    two = peer.connect(2)
     peer.say(one, {BLOB: hops})
     expected = [] if forwarded is None else [(one, {BLOB: forwarded}), (two, {BLOB: forwarded})]
     assert sorted(peer.notices()) == expected
@@ -73,7 +74,9 @@ def test_wants_of_friends_go_on_as_far_as_sympathy(
 
 
 def test_a_stranger_makes_us_fetch_nothing(peer: Any) -> None:
-    stranger, other, friend = peer.connect(STRANGER), peer.connect(8), peer.connect(1)
+    stranger = peer.connect(STRANGER)
+    other = peer.connect(8)
+    friend = peer.connect(1)
     peer.say(stranger, {BLOB: -1})
     peer.say(other, {BLOB: len(DATA)})
     assert peer.notices() == []
@@ -90,7 +93,8 @@ def test_a_stranger_that_is_followed_is_helped_and_helped_no_more_when_it_is_not
     peer: Any,
 ) -> None:
     probe = peer.probe
-    friend, stranger = peer.connect(1), peer.connect(STRANGER)
+    friend = peer.connect(1)
+    stranger = peer.connect(STRANGER)
     peer.say(stranger, {BLOB: -1})
     follow = Contact(probe.own, probe.ids[STRANGER], 1, 50)
     found = probe.dispatch(events.Ingested(None, 0, (), contacts=(follow,))) + probe.wait(1)
@@ -104,7 +108,9 @@ def test_a_stranger_that_is_followed_is_helped_and_helped_no_more_when_it_is_not
 
 
 def test_the_nearest_want_counts_and_an_echo_does_not(peer: Any) -> None:
-    one, two, three = peer.connect(1), peer.connect(2), peer.connect(3)
+    one = peer.connect(1)
+    two = peer.connect(2)
+    three = peer.connect(3)
     peer.say(one, {BLOB: -2})
     assert (three, {BLOB: -3}) in peer.notices()
     peer.say(two, {BLOB: -1})
@@ -117,7 +123,8 @@ def test_the_nearest_want_counts_and_an_echo_does_not(peer: Any) -> None:
 
 
 def test_an_echo_does_not_keep_a_want_alive(peer: Any) -> None:
-    one, two = peer.connect(1), peer.connect(2)
+    one = peer.connect(1)
+    two = peer.connect(2)
     peer.say(one, {BLOB: -1})
     assert (two, {BLOB: -2}) in peer.notices()
     peer.say(two, {BLOB: -3})
@@ -131,7 +138,9 @@ def test_an_echo_does_not_keep_a_want_alive(peer: Any) -> None:
 
 
 def test_a_new_blob_is_announced_to_the_peers_that_wanted_it(peer: Any) -> None:
-    one, two, three = peer.connect(1), peer.connect(2), peer.connect(STRANGER)
+    one = peer.connect(1)
+    two = peer.connect(2)
+    three = peer.connect(STRANGER)
     peer.probe.dispatch(events.BlobsOffered("test", (BLOB,)))
     peer.say(one, {BLOB: -1})
     peer.say(three, {BLOB: -1})

@@ -7,8 +7,10 @@ import pytest
 from lichen.gossip import events
 from lichen.wire.events import SendItems
 
-OUR_PING, THEIR_PING = 2, -1
-TOLD, TOLD_S = b"1795355631500", 1_795_355_631.5
+OUR_PING = 2
+THEIR_PING = -1
+TOLD = b"1795355631500"
+TOLD_S = 1_795_355_631.5
 
 
 def readings(probe: Any) -> list[float]:

@@ -7,7 +7,9 @@ import pytest
 from lichen.gossip import events
 from lichen.gossip.limits import EBT_ANSWER_S_MAX
 
-RELAY, FEED, STRANGER = 1, 2, 9
+RELAY = 1
+FEED = 2
+STRANGER = 9
 DAY_S = 86_400.0
 
 
@@ -84,7 +86,8 @@ def test_an_unchanged_feed_is_noted_and_counts_only_by_the_answer(
 
 
 def test_a_connection_from_before_sleep_counts_only_once_it_answers(core: Any) -> None:
-    connection, deadline_s = core.connect_ebt(RELAY, has(3)), core.now + DAY_S
+    connection = core.connect_ebt(RELAY, has(3))
+    deadline_s = core.now + DAY_S
     assert not is_heard(core, deadline_s, slept_s=2 * DAY_S)
     core.dispatch(events.ClockSet(2 * DAY_S * 1000))
     core.dispatch(events.Resumed())

@@ -15,7 +15,10 @@ from lichen.wire.events import Answer, CallKind
 DATA = b"a picture"
 HELD = blob_id_from_bytes(hashlib.sha256(DATA).digest())
 WANTED = blob_id_from_bytes(b"\1" * 32)
-FRIEND, FAR, MEMBER, OTHER = 1, 7, 8, 9
+FRIEND = 1
+FAR = 7
+MEMBER = 8
+OTHER = 9
 """``FAR`` is a friend of the friend; nobody follows ``MEMBER``."""
 
 
@@ -40,7 +43,8 @@ def address(probe: Any, source: str = events.FROM_ADDRESS) -> events.Address:
 
 
 def ask(probe: Any, connection: int, *name: str, argument: Any, kind: CallKind) -> list[Any]:
-    number, args = -100 - len(probe.everything), orjson.dumps([argument])
+    number = -100 - len(probe.everything)
+    args = orjson.dumps([argument])
     return list(probe.call(connection, *name, args=args, kind=kind, number=number))
 
 
@@ -51,7 +55,8 @@ def answer(probe: Any, connection: int, *name: str, argument: Any = None) -> Any
 
 def learnt(peer: Any, number: int) -> set[str]:
     """Connect a peer that tries every call; return the calls that revealed something."""
-    probe, member = peer.probe, peer.probe.ids[MEMBER]
+    probe = peer.probe
+    member = peer.probe.ids[MEMBER]
     connection = peer.connect(number)
     told = {"wants": WANTED in peer.notices()[0][1]}
     told["asked"] = bool(peer.gets(peer.say(connection, {WANTED: 5})))
@@ -153,7 +158,8 @@ def test_what_a_mirror_keeps_is_no_secret(peer: Any) -> None:
 def test_a_link_does_not_disclose_that_a_friend_wants_the_file(peer: Any) -> None:
     linked = blob_id_from_bytes(b"\2" * 32)
     peer.probe.dispatch(events.BlobsNamed((linked,), {}))
-    friend, stranger = peer.connect(FRIEND), peer.connect(OTHER)
+    friend = peer.connect(FRIEND)
+    stranger = peer.connect(OTHER)
     assert peer.notices(peer.say(friend, {linked: -1})) == [(friend, {linked: -2})]
     assert not peer.gets(peer.say(stranger, {linked: 5}))
     wanted = peer.want(linked)
@@ -162,8 +168,10 @@ def test_a_link_does_not_disclose_that_a_friend_wants_the_file(peer: Any) -> Non
 
 
 def test_a_stranger_does_not_see_the_owner_open_a_file_that_the_mirror_lacks(peer: Any) -> None:
-    large, member = blob_id_from_bytes(b"\2" * 32), peer.probe.ids[MEMBER]
-    friend, stranger = peer.connect(FRIEND), peer.connect(OTHER)
+    large = blob_id_from_bytes(b"\2" * 32)
+    member = peer.probe.ids[MEMBER]
+    friend = peer.connect(FRIEND)
+    stranger = peer.connect(OTHER)
     peer.probe.dispatch(BlobsSought("mirror", {large: member}, {member: 100}, 100))
     assert not peer.gets(peer.say(stranger, {large: 1000}))
     found = peer.probe.dispatch(events.BlobWanted(large))
@@ -177,7 +185,8 @@ def test_a_stranger_does_not_see_the_owner_open_a_file_that_the_mirror_lacks(pee
 def test_notes_of_unchanged_feeds_show_a_stranger_only_public_circles(
     peer: Any, why: str, number: int, is_early: bool
 ) -> None:
-    probe, far = peer.probe, peer.probe.ids[FAR]
+    probe = peer.probe
+    far = peer.probe.ids[FAR]
     probe.hold(FAR, 3)
     probe.dispatch(events.MembersChanged((far,)))
     wish: events.Event = events.FellowsChanged({far: why == "public circle"})
@@ -216,7 +225,8 @@ def test_a_change_applies_to_an_open_connection(peer: Any, way: str) -> None:
     probe.call(connection, "ebt", "replicate", args=b'[{"version":3}]', number=-2)
     probe.say(connection, {probe.ids[MEMBER]: 0, probe.ids[500]: 0}, call=-2)
     assert (probe.notes(call=-2), probe.runs()) == ({MEMBER: -1, 500: -1}, [])
-    is_follow, given = way == "follow", address(probe)
+    is_follow = way == "follow"
+    given = address(probe)
     found = follow(probe, 0, OTHER) if is_follow else probe.dispatch(events.AddressAdded(given))
     assert peer.notices(found) == [(connection, {WANTED: -1})]
     assert probe.runs(found) == [(MEMBER, 1, 3)]

@@ -8,7 +8,8 @@ import pytest
 from lichen.gossip import events
 from lichen.wire.events import CallKind
 
-OWN, DECLINED = 0, 2
+OWN = 0
+DECLINED = 2
 
 
 def ask_back(core: Any, *feeds: int) -> Any:

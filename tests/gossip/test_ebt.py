@@ -382,7 +382,8 @@ def test_blocking_a_peer_closes_the_connection(make_probe: Any) -> None:
 
 def test_a_clock_is_saved_soon_for_a_new_feed_and_hourly_for_new_messages(make_probe: Any) -> None:
     probe = make_probe(follows=2)
-    connection, saved_at = probe.connect_ebt(2, {1: 2, 2: 0}), []
+    connection = probe.connect_ebt(2, {1: 2, 2: 0})
+    saved_at = []
     for minute in range(1, 70):
         notes = {probe.ids[1]: 2 * minute + 1, probe.ids[2]: 3 if minute >= 5 else 1}
         probe.give(connection, orjson.dumps(notes))

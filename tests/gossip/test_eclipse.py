@@ -10,7 +10,8 @@ from lichen.gossip.exchange.notes import encode_note
 from lichen.gossip.limits import CONNECTIONS_MAX, STALL_S
 from lichen.lab.world.peers import lab_feed_id
 
-ATTACKER, FRIEND = 1, 2
+ATTACKER = 1
+FRIEND = 2
 ACCOUNTS = range(100, 100 + CONNECTIONS_MAX)
 
 

@@ -11,7 +11,9 @@ from lichen.gossip import effects, events
 from lichen.wire.events import SendItems
 from lichen.wire.muxrpc import Session
 
-AUTHOR, OTHER, GO = 1, 2, 3
+AUTHOR = 1
+OTHER = 2
+GO = 3
 SETTLED_S = 15.0
 
 

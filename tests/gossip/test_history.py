@@ -271,7 +271,8 @@ class OldPeer(LabPeer):
 
     def start(self) -> None:
         super().start()
-        core, handle = self.node, self.node.handle
+        core = self.node
+        handle = self.node.handle
 
         class NoEbt:
             def handle(self, event: Any, now: float) -> Any:

@@ -108,7 +108,8 @@ def test_a_million_feeds_are_not_remembered(make_probe: Any) -> None:
     ids = [f"@{number}" for number in range(50_000)]
     probe.say(connection, dict.fromkeys(ids, 2))
     assert probe.out == []
-    probe.out, probe.everything = [], []
+    probe.out = []
+    probe.everything = []
     used, _ = tracemalloc.get_traced_memory()
     tracemalloc.stop()
     assert declined == 5_000

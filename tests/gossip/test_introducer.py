@@ -13,7 +13,9 @@ from lichen.gossip.calls.introducer import BUSY, INTRODUCE, UNKNOWN, USED_UP
 from lichen.gossip.connections.attendance import Presence
 from lichen.wire.events import CallKind, SendItems
 
-FOLLOW, BLOCK, NEITHER = 1, -1, -2
+FOLLOW = 1
+BLOCK = -1
+NEITHER = -2
 OFFER = -7
 """The number of an introducer's call to the core."""
 
@@ -22,7 +24,8 @@ class Scene:
     """A core that follows nobody yet. It has the number 0."""
 
     def __init__(self, probe: Any) -> None:
-        self.probe, self.ids = probe, probe.ids
+        self.probe = probe
+        self.ids = probe.ids
         self.connections: dict[int, Any] = {}
         self._count = 100
 
@@ -63,7 +66,8 @@ class Scene:
         """Ask for a tunnel; return the refusal."""
         self._count += 1
         args = orjson.dumps([{"target": self.ids[target], **more}])
-        probe, connection = self.probe, self.connections[origin]
+        probe = self.probe
+        connection = self.connections[origin]
         probe.call(connection, "tunnel", "connect", args=args, number=-self._count)
         assert bool(probe.of(effects.JoinCalls)) != bool(probe.errors())
         return next(iter(probe.errors()), None)
@@ -222,7 +226,8 @@ def friend(scene: Scene) -> Scene:
 
 
 def test_friends_are_dialled_through_an_introducer_that_is_no_room(friend: Scene) -> None:
-    node, ids = friend.probe.node, friend.ids
+    node = friend.probe.node
+    ids = friend.ids
     assert friend.be_told(1, 2, 9) == [tunnel_address(ids[1], ids[2])]
     assert node.introduced_addresses() == (tunnel_address(ids[1], ids[0]),)
     assert (node.may_tunnel(ids[1], ids[2]), node.may_tunnel(ids[1], ids[9])) == (True, False)
@@ -259,7 +264,9 @@ def test_nonsense_of_an_introducer_is_ignored(friend: Scene) -> None:
 
 
 def test_a_direct_connection_replaces_the_tunnel(friend: Scene) -> None:
-    probe, peer, tunnel = friend.probe, friend.ids[2], tunnel_address(*friend.ids[1:3])
+    probe = friend.probe
+    peer = friend.ids[2]
+    tunnel = tunnel_address(*friend.ids[1:3])
     probe.dispatch(events.AddressAdded(events.Address("lab:2", peer)))
     probe.dispatch(events.DialFailed("lab:2", "no-answer"))
     friend.connect(2, tunnel)
@@ -273,7 +280,8 @@ def test_a_direct_connection_replaces_the_tunnel(friend: Scene) -> None:
 
 @pytest.mark.parametrize("introduces", [True, False])
 def test_the_link_to_an_introducer_is_kept(scene: Scene, introduces: bool) -> None:
-    probe, last = scene.probe, limits.LINKS_MAX
+    probe = scene.probe
+    last = limits.LINKS_MAX
     for number in range(1, last + 1):
         scene.edge(0, number)
         offered = events.Address(f"lab:{number}", scene.ids[number], False, events.FROM_PUB)

@@ -35,7 +35,8 @@ def test_addresses_are_dialled_at_the_start_a_few_at_a_time(make_probe: Any) -> 
 def test_back_off_doubles_up_to_a_limit_with_jitter() -> None:
     schedule = Schedule(random.Random(1))
     schedule.add(address(1), 0.0)
-    now, waits = 0.0, []
+    now = 0.0
+    waits = []
     for _ in range(20):
         (entry,) = schedule.take_due(now, lambda _: True)
         failed = schedule.failed(entry.address, "no", now)
@@ -156,7 +157,8 @@ def test_a_newer_connection_takes_over_what_is_known_of_the_peer(make_probe: Any
 def test_simultaneous_dials_of_two_cores_leave_one_connection() -> None:
     for seed in range(50):
         world = World(seed)
-        first, second = world.add_peer(), world.add_peer()
+        first = world.add_peer()
+        second = world.add_peer()
         first.follow(second)
         second.follow(first)
         world.connect(first, second)

@@ -20,7 +20,8 @@ from lichen.lab.world.peers import lab_feed_id
 from lichen.node.neighbours.reasons import STRANGER, describe_feeds
 from lichen.wire.events import BodyType, CallEnded, ItemsReceived, OpenCall
 
-HOUR_S, DAY_S = 3600.0, 86400.0
+HOUR_S = 3600.0
+DAY_S = 86400.0
 ABSENT = 99
 """A friend without an address, who follows ``FEEDS``."""
 FEEDS = range(100, 140)
@@ -46,7 +47,8 @@ class Scene:
     ) -> None:
         self.up = dict(up)
         self.silent: set[int] = set()
-        self.now, self.wake_at = 0.0, inf
+        self.now = 0.0
+        self.wake_at = inf
         self.links: dict[int, ConnectionId] = {}
         self.dials: list[int] = []
         self.opened = 0
@@ -104,7 +106,8 @@ class Scene:
 
     def run(self, seconds: float) -> list[int]:
         """Wake the core only when it asks for it; return whom it dialled."""
-        end, before = self.now + seconds, len(self.dials)
+        end = self.now + seconds
+        before = len(self.dials)
         while self.wake_at <= end:
             self.now, self.wake_at = max(self.now, self.wake_at), inf
             self.dispatch(events.Woke())
@@ -294,7 +297,8 @@ def test_a_friend_who_returns_is_heard_although_others_carry_its_feed() -> None:
     scene.up[1] = ()
     scene.offer([1, 2])
     scene.run(HOUR_S)
-    scene.up[2], opened = (), scene.opened
+    scene.up[2] = ()
+    opened = scene.opened
     assert 2 in scene.run(limits.FRIEND_WAIT_S_MAX)
     assert scene.opened > opened
 
@@ -386,7 +390,8 @@ def test_after_all_are_gone_nobody_waits_and_friends_come_first() -> None:
     scene = Scene(dict.fromkeys(STRANGERS[:8], FEEDS), friends=[1], saved=[50])
     scene.offer([1, *scene.up])
     scene.run(DAY_S / 2)
-    scene.up, scene.dials = {1: (), 50: ()}, []
+    scene.up = {1: (), 50: ()}
+    scene.dials = []
     scene.lose(*scene.links)
     assert scene.dials[0] == 1
     assert set(scene.links) == {1, 50}
@@ -470,7 +475,8 @@ def test_a_link_that_is_reset_after_sleep_is_redialled_at_once() -> None:
 
 
 def test_friends_take_turns_although_the_other_slots_were_asked_for() -> None:
-    friends, asked = range(1, 7), STRANGERS[:4]
+    friends = range(1, 7)
+    asked = STRANGERS[:4]
     scene = Scene(dict.fromkeys((*friends, *asked), (*friends, *FEEDS)), friends=friends)
     scene.dispatch(*[events.AddressAdded(address(each)) for each in asked])
     scene.offer(friends)

@@ -45,7 +45,8 @@ def test_old_blocks_of_an_import_share_one_update(
 ) -> None:
     probe = make_probe()
     probe.connect_ebt(1)
-    updates, update = [], Replication.update
+    updates = []
+    update = Replication.update
 
     def counted(replication: Replication) -> Changes:
         updates.append(probe.now)

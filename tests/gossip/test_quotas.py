@@ -68,7 +68,8 @@ def test_a_holder_withdraws_only_its_own_wants(peer: Any) -> None:
 
 @pytest.mark.parametrize(("quota", "total"), [(9, inf), (inf, 9)])
 def test_a_blob_is_fetched_only_if_it_fits(peer: Any, quota: float, total: float) -> None:
-    first, second = peer.connect(1), peer.connect(2)
+    first = peer.connect(1)
+    second = peer.connect(2)
     peer.probe.dispatch(BlobsSought("a", {ONE: FAR, TWO: FAR}, {FAR: quota}, total))
     assert len(peer.gets(peer.say(first, {ONE: 5}))) == 1
     assert peer.gets(peer.say(second, {TWO: 5})) == []

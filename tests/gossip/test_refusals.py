@@ -8,7 +8,9 @@ from lichen.feed.message import FeedId
 from lichen.gossip import effects, events
 from lichen.gossip.limits import REMINDED_SESSIONS_MAX, REMINDERS_PER_SESSION_MAX
 
-OWN, PEER, AUTHOR = 0, 1, 2
+OWN = 0
+PEER = 1
+AUTHOR = 2
 
 
 def disconnect(probe: Any, connection: int) -> dict[FeedId, int]:

@@ -30,7 +30,8 @@ contacts = st.lists(
 def test_any_order_and_repetition_gives_the_same_graph(
     edges: list[Contact], rng: random.Random
 ) -> None:
-    first, second = FollowGraph(), FollowGraph()
+    first = FollowGraph()
+    second = FollowGraph()
     for each in edges:
         first.add(each)
     shuffled = edges + rng.choices(edges, k=5) if edges else []

@@ -16,13 +16,15 @@ from lichen.gossip.limits import (
 from lichen.lab.world.peers import lab_feed_id
 from lichen.wire.events import AnswerReceived, BodyType, CallKind
 
-ROOM, STRANGER = 900, 901
+ROOM = 900
+STRANGER = 901
 LIKE_GO = b'{"name":"go","membership":true,"features":["tunnel","httpAuth","httpInvite"]}'
 
 
 class Visit:
     def __init__(self, probe: Any) -> None:
-        self.probe, self.room = probe, probe.ids[ROOM]
+        self.probe = probe
+        self.room = probe.ids[ROOM]
         probe.dispatch(events.RoomsChanged((self.room,)))
         self.connection = probe.connect(ROOM)
         ping, metadata = probe.opened()
@@ -49,7 +51,8 @@ def test_of_a_crowd_only_friends_are_dialled(visit: Visit) -> None:
 
 
 def test_a_friend_is_dialled_for_as_long_as_they_are_there(visit: Visit) -> None:
-    probe, joined = visit.probe, {"type": "joined", "id": visit.probe.ids[1]}
+    probe = visit.probe
+    joined = {"type": "joined", "id": visit.probe.ids[1]}
     (address,) = visit.say(joined)
     for _ in range(40):
         probe.dispatch(events.DialFailed(address, "no-answer"))
@@ -62,7 +65,8 @@ def test_a_friend_is_dialled_for_as_long_as_they_are_there(visit: Visit) -> None
 
 
 def test_following_an_attendant_admits_and_dials_them(visit: Visit) -> None:
-    probe, peer = visit.probe, visit.probe.ids[STRANGER]
+    probe = visit.probe
+    peer = visit.probe.ids[STRANGER]
     assert visit.say({"type": "joined", "id": peer}) == []
     assert not probe.node.may_tunnel(visit.room, peer)
     probe.dispatch(events.Ingested(None, 0, (), contacts=(Contact(probe.own, peer, 1, 9),)))
@@ -103,7 +107,8 @@ def test_a_room_does_not_give_way(visit: Visit) -> None:
 
 @pytest.mark.parametrize("is_blocked", [True, False])
 def test_a_fellow_is_welcome_until_blocked_or_gone(visit: Visit, is_blocked: bool) -> None:
-    probe, peer = visit.probe, visit.probe.ids[STRANGER]
+    probe = visit.probe
+    peer = visit.probe.ids[STRANGER]
     visit.say({"type": "joined", "id": peer})
     (dial,) = probe.of(effects.Dial, probe.dispatch(events.FellowsChanged({peer: False})))
     assert dial.peer == peer
@@ -162,7 +167,8 @@ def test_a_room_that_replicates_keeps_its_session_until_blocked(
 
 
 def is_let_in(visit: Visit, number: int, origin: str = "", connection: int = 0) -> bool:
-    probe, portal = visit.probe, connection or visit.connection
+    probe = visit.probe
+    portal = connection or visit.connection
     args = f'[{{"target":"{probe.own}"{origin}}}]'.encode()
     probe.call(portal, "tunnel", "connect", args=args, number=-number)
     return bool(probe.of(effects.Relay))
@@ -181,7 +187,8 @@ def test_handshakes_without_an_origin_are_limited(visit: Visit) -> None:
     assert all(is_let_in(visit, 1 + each) for each in range(UNNAMED_HANDSHAKES_MAX))
     assert not is_let_in(visit, 100)
     visit.probe.dispatch(events.CallDropped(visit.connection, -1))
-    friend, connection = visit.probe.ids[1], events.ConnectionId(9)
+    friend = visit.probe.ids[1]
+    connection = events.ConnectionId(9)
     address = tunnel_address(visit.room, friend)
     visit.probe.dispatch(events.Connected(connection, friend, False, address, {}))
     assert [is_let_in(visit, each) for each in (101, 102, 103)] == [True, True, False]
@@ -193,7 +200,8 @@ def test_handshakes_without_an_origin_are_limited(visit: Visit) -> None:
 def test_a_room_that_hangs_up_is_not_asked_for_absent_peers_again(
     visit: Visit, target: int, after_s: int, is_learned: bool
 ) -> None:
-    probe, args = visit.probe, f'[{{"target":"{visit.probe.ids[target]}"}}]'.encode()
+    probe = visit.probe
+    args = f'[{{"target":"{visit.probe.ids[target]}"}}]'.encode()
     visit.say([probe.ids[1]])
     probe.dispatch(events.CallRequested(visit.room, ("tunnel", "connect"), args, CallKind.DUPLEX))
     probe.dispatch(events.Disconnected(visit.connection, "connection-reset"), after_s=after_s)

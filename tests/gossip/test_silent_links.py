@@ -32,7 +32,8 @@ def test_quiet_links_are_probed_one_at_a_time_and_in_turn(make_probe: Any) -> No
 
 def test_one_unanswered_probe_has_all_links_probed(make_probe: Any) -> None:
     probe = make_probe(probes_links=True)
-    dead, alive = probe.connect(1), probe.connect(2)
+    dead = probe.connect(1)
+    alive = probe.connect(2)
     caller = probe.connect(3, is_client=False)
     assert probed(probe, probe.wait(limits.PROBE_S + limits.PATIENCE_S)) == [dead]
     assert probed(probe, probe.wait(limits.SILENT_S + 1)) == [alive, caller]

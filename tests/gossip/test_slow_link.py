@@ -25,7 +25,8 @@ class End:
     """One core with its connection, and the bytes that wait for the line."""
 
     def __init__(self, probe: Any, *, is_client: bool) -> None:
-        self.probe, self.is_client = probe, is_client
+        self.probe = probe
+        self.is_client = is_client
         self.waiting = bytearray()
         self.byte_count = self._seen = 0
         self.wire = Connection(

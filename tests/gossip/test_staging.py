@@ -13,7 +13,8 @@ from lichen.gossip.events import Address
 from lichen.gossip.limits import STAGED_ADDRESSES_MAX, STAGED_PEERS_MAX, STAGED_S_MAX
 from lichen.lab.world.peers import lab_feed_id
 
-STRANGER, FRIEND = 9, 1
+STRANGER = 9
+FRIEND = 1
 
 
 def address(number: int, host: str = "192.168.1.7", port: int = 8008) -> str:

@@ -159,7 +159,8 @@ def test_a_stuck_source_is_handed_over_within_ten_seconds(seed: int) -> None:
 
 def test_a_slow_source_is_handed_over_or_keeps_sending() -> None:
     world = World(seed=3)
-    author, reader = world.add_peer(), world.add_peer()
+    author = world.add_peer()
+    reader = world.add_peer()
     befriend([author, reader])
     settle(world, [author, reader], [(author, reader)])
     end = next(iter(author.ends.values()))

@@ -7,7 +7,8 @@ from scenes import SYNC_S_MAX, MakePeer, befriend
 
 
 def test_articles_tags_and_edits_go_both_ways(make_peer: MakePeer) -> None:
-    lichen, other = make_peer("lichen"), make_peer("modern")
+    lichen = make_peer("lichen")
+    other = make_peer("modern")
     befriend(lichen, other)
     lichen.connect(other.address)
 
@@ -16,7 +17,8 @@ def test_articles_tags_and_edits_go_both_ways(make_peer: MakePeer) -> None:
         return other.messages(other.feed)[-1][0]
 
     article = publish(type="blog", title="Walk", summary="", blog=other.add_blob(b"# Hills"))
-    post, tag = publish(type="post", text="eight"), publish(type="tag", version=1)
+    post = publish(type="post", text="eight")
+    tag = publish(type="tag", version=1)
     publish(type="edit", original=post, text="nine")
     publish(type="about", about=tag, name="walks")
     use = {"type": "tag", "version": 1, "tagged": True, "message": article, "root": tag}

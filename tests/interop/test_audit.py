@@ -48,7 +48,8 @@ def author(make_peer: MakePeer) -> Peer:
 def test_a_javascript_peer_gets_everything_from_a_lichen_in_mid_audit(
     make_peer: MakePeer, author: Peer, kind: str
 ) -> None:
-    held, reader = hold_in_mid_audit(make_peer, author), make_peer(kind)
+    held = hold_in_mid_audit(make_peer, author)
+    reader = make_peer(kind)
     for feed in (author.feed, held.feed):
         reader.follow(feed)
     reader.connect(held.address)
@@ -66,7 +67,8 @@ def test_a_lichen_that_has_it_chain_first_from_another_serves_it_on(
     make_peer: MakePeer, author: Peer
 ) -> None:
     held = hold_in_mid_audit(make_peer, author)
-    second, reader = make_peer("lichen"), make_peer("legacy")
+    second = make_peer("lichen")
+    reader = make_peer("legacy")
     for feed in (author.feed, held.feed):
         second.follow(feed)
         reader.follow(feed)

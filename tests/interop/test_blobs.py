@@ -28,7 +28,8 @@ def fetch(reader: Peer, blob: str, data: bytes) -> None:
 
 @pytest.mark.parametrize(("kind", "dialler"), crossed(KINDS, ["lichen is dialled", "lichen dials"]))
 def test_pictures_are_fetched_both_ways(make_peer: MakePeer, kind: str, dialler: str) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     befriend(lichen, other)
     first, second = (lichen, other) if dialler == "lichen dials" else (other, lichen)
     theirs = other.add_blob(PICTURE)
@@ -49,7 +50,8 @@ def test_pictures_are_fetched_both_ways(make_peer: MakePeer, kind: str, dialler:
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_want_from_before_the_connection_is_met(make_peer: MakePeer, kind: str) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     lichen.want_blob(blob_of(SMALL))
     other.want_blob(blob_of(PICTURE))
     assert other.add_blob(SMALL) == blob_of(SMALL)
@@ -63,7 +65,9 @@ def test_a_want_from_before_the_connection_is_met(make_peer: MakePeer, kind: str
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_lichen_in_the_middle_passes_a_picture_on(make_peer: MakePeer, kind: str) -> None:
-    lichen, source, reader = make_peer("lichen"), make_peer(kind), make_peer(kind)
+    lichen = make_peer("lichen")
+    source = make_peer(kind)
+    reader = make_peer(kind)
     befriend(lichen, source)
     befriend(lichen, reader)
     blob = source.add_blob(PICTURE)
@@ -78,7 +82,8 @@ def test_a_javascript_peer_in_the_middle_passes_a_picture_on(
     make_peer: MakePeer, kind: str
 ) -> None:
     middle = make_peer(kind, sympathy=3)
-    source, reader = make_peer("lichen"), make_peer("lichen")
+    source = make_peer("lichen")
+    reader = make_peer("lichen")
     befriend(source, middle)
     befriend(reader, middle)
     blob = source.add_blob(PICTURE)
@@ -90,7 +95,8 @@ def test_a_javascript_peer_in_the_middle_passes_a_picture_on(
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_pushed_pictures_are_fetched_unasked(make_peer: MakePeer, kind: str) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind, sympathy=3)
+    lichen = make_peer("lichen")
+    other = make_peer(kind, sympathy=3)
     befriend(lichen, other)
     lichen.connect(other.address)
     wait_for_connection(lichen, other)
@@ -105,7 +111,8 @@ def test_pushed_pictures_are_fetched_unasked(make_peer: MakePeer, kind: str) -> 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_peer_without_blobs_is_left_alone_and_synced(make_peer: MakePeer, kind: str) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind, blobs=False)
+    lichen = make_peer("lichen")
+    other = make_peer(kind, blobs=False)
     befriend(lichen, other)
     lichen.want_blob(blob_of(SMALL))
     lichen.connect(other.address)
@@ -139,7 +146,9 @@ ASKED: tuple[tuple[str, Any], ...] = (
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_answer_is_that_of_a_javascript_peer(make_peer: MakePeer, kind: str) -> None:
-    asker, lichen, other = make_peer(kind), make_peer("lichen"), make_peer(kind)
+    asker = make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     for peer in (lichen, other):
         peer.add_blob(SMALL)
         asker.connect(peer.address)

@@ -70,7 +70,8 @@ def ask(run_node: RunNode, modern_modules: Path) -> Ask:
 
 def test_first_kind_both_ways(ask: Ask) -> None:
     rng = random.Random(1)
-    tasks, counts = [], [*range(1, 8)] * 3
+    tasks = []
+    counts = [*range(1, 8)] * 3
     for count in counts:
         recps = [each.id for each in PEOPLE[:count]]
         data = box1(

@@ -20,7 +20,8 @@ def test_both_validators_accept_every_message_of_a_corpus(
     lines = gzip.decompress((tmp_path / "corpus.jsonl.gz").read_bytes()).decode().split("\n")[:-1]
     assert len(lines) == MESSAGES
     states: dict[str, dict[str, object]] = {}
-    asked, keys = [], []
+    asked = []
+    keys = []
     for line in lines:
         key, text = split_line(line)
         value = json.loads(text)

@@ -10,7 +10,8 @@ from scenes import MakePeer, befriend
 
 @pytest.mark.parametrize("kind", ["modern", "legacy"])
 def test_a_javascript_recipient_confirms_it(make_peer: MakePeer, kind: str) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     befriend(lichen, other)
     lichen.call("private.write", {"people": [other.feed], "text": "The ferry is late."})
 

@@ -30,7 +30,8 @@ def assert_lichen_is_well(lichen: LichenPeer) -> None:
 def test_lichen_says_why_a_peer_of_another_network_cannot_be_reached(
     make_peer: MakePeer, kind: str
 ) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind, network_key=OTHER_NETWORK)
+    lichen = make_peer("lichen")
+    other = make_peer(kind, network_key=OTHER_NETWORK)
     with pytest.raises(PeerError, match="another network key"):
         lichen.connect(other.address)
     wait_until(lambda: "client sent invalid challenge (phase 1)" in other.printed)
@@ -42,7 +43,8 @@ def test_lichen_says_why_a_peer_of_another_network_cannot_be_reached(
 def test_a_peer_of_another_network_is_turned_away_without_an_answer(
     make_peer: MakePeer, kind: str
 ) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind, network_key=OTHER_NETWORK)
+    lichen = make_peer("lichen")
+    other = make_peer(kind, network_key=OTHER_NETWORK)
     with pytest.raises(PeerError, match=r"expecting server to accept challenge \(phase 1\)"):
         other.connect(lichen.address)
     friend = make_peer(kind)
@@ -58,7 +60,9 @@ def test_a_peer_of_another_network_is_turned_away_without_an_answer(
 def test_nobody_talks_to_a_peer_with_another_identity_than_its_address_says(
     make_peer: MakePeer, kind: str
 ) -> None:
-    lichen, other, stranger = make_peer("lichen"), make_peer(kind), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
+    stranger = make_peer(kind)
     wrong = stranger.address.split("~shs:")[1]
     with pytest.raises(PeerError, match="another identity than the address says"):
         lichen.connect(other.address.split("~")[0] + "~shs:" + wrong)
@@ -76,7 +80,8 @@ def test_nothing_is_lost_or_doubled_when_a_peer_dies_in_mid_sync(
     make_peer: MakePeer, kind: str, victim: str
 ) -> None:
     """Both send; one is killed as by a power cut, restarted, and the survivor dials again."""
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     befriend(lichen, other)
     for peer in (lichen, other):
         peer.publish_many(make_contents(MESSAGES - 1))

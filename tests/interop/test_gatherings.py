@@ -10,7 +10,8 @@ START = {"epoch": 1_936_765_800_000, "tz": "Pacific/Auckland"}
 
 
 def test_gatherings_go_both_ways(make_peer: MakePeer) -> None:
-    lichen, other = make_peer("lichen"), make_peer("modern")
+    lichen = make_peer("lichen")
+    other = make_peer("modern")
     befriend(lichen, other)
     lichen.connect(other.address)
     details = {"title": "Seed swap", "start": "2031-05-17 18:30", "zone": START["tz"]}

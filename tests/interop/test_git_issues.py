@@ -28,11 +28,13 @@ require(modules + "/git-ssb/lib/util").getSbot(require(modules + "/ssb-config"),
 
 
 def test_both_discuss_and_merge(make_peer: MakePeer, tmp_path: Path) -> None:
-    lichen, server = make_peer("lichen"), make_peer("legacy", **gitssb.server_settings())
+    lichen = make_peer("lichen")
+    server = make_peer("legacy", **gitssb.server_settings())
     befriend(lichen, server)
     lichen.connect(server.address)
     new = Work(tmp_path / "work", lichen_environment(lichen.home)).init("master")
-    old, call = Work(new.path, gitssb.gitssb_environment(server)), lichen.call
+    old = Work(new.path, gitssb.gitssb_environment(server))
+    call = lichen.call
     url = call("git.create", {"name": "ours"})["url"]
 
     def settle() -> None:
@@ -53,7 +55,8 @@ def test_both_discuss_and_merge(make_peer: MakePeer, tmp_path: Path) -> None:
         "node", "-e", WRITE, str(install.modules("gitssb")), url.removeprefix("ssb://"), ours
     )
     assert done.returncode == 0, done.stderr.decode()
-    theirs, answered = done.stdout.decode().strip(), show(ours)
+    theirs = done.stdout.decode().strip()
+    answered = show(ours)
     assert (answered["state"], answered["events"][0]["text"]) == ("closed", "Done")
     call("git.issues.edit", {"id": ours, "title": "Again", "labels": {"bug": True}})
     call("git.issues.comment", {"id": theirs, "text": "Seen"})

@@ -47,7 +47,8 @@ def test_lichen_fetches_within_its_hops_and_no_further(
     make_peer: MakePeer, tmp_path: Path, kind: str
 ) -> None:
     """The other peer holds feeds at 2, 3, 4 and 5 hops from Lichen, whose limit is 2."""
-    lichen, other = make_peer("lichen"), make_peer(kind, hops=5)
+    lichen = make_peer("lichen")
+    other = make_peer(kind, hops=5)
     at_two, at_three, *far = make_chain()
     load(other, [at_two, at_three, *far], tmp_path / "chain.jsonl")
     other.follow(at_two.id)
@@ -71,7 +72,8 @@ def test_lichen_fetches_within_its_hops_and_no_further(
 @pytest.mark.parametrize("kind", KINDS)
 def test_lichen_serves_follows_of_follows(make_peer: MakePeer, tmp_path: Path, kind: str) -> None:
     """Lichen replicates 1 to 3 hops; the other peer's limit is 2 hops, one of them Lichen."""
-    lichen, other = make_peer("lichen", hops=3), make_peer(kind)
+    lichen = make_peer("lichen", hops=3)
+    other = make_peer(kind)
     at_two, at_three, *far = make_chain()
     load(lichen, [at_two, at_three, *far], tmp_path / "chain.jsonl")
     lichen.follow(at_two.id)
@@ -90,7 +92,9 @@ def test_lichen_serves_follows_of_follows(make_peer: MakePeer, tmp_path: Path, k
 def test_a_feed_passes_through_lichen_from_one_kind_of_peer_to_the_other(
     make_peer: MakePeer,
 ) -> None:
-    modern, lichen, legacy = make_peer("modern"), make_peer("lichen"), make_peer("legacy")
+    modern = make_peer("modern")
+    lichen = make_peer("lichen")
+    legacy = make_peer("legacy")
     befriend(modern, lichen)
     befriend(lichen, legacy)
     modern.publish_many(make_contents(200))
@@ -110,7 +114,8 @@ def test_a_feed_passes_through_lichen_from_one_kind_of_peer_to_the_other(
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_unfollowing_ends_fetching(make_peer: MakePeer, kind: str) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     witness = make_peer("lichen")
     befriend(lichen, other)
     befriend(lichen, witness)
@@ -134,7 +139,8 @@ def test_unfollowing_ends_fetching(make_peer: MakePeer, kind: str) -> None:
 def test_a_peer_that_lichen_blocks_is_cut_off_and_turned_away_in_the_handshake(
     make_peer: MakePeer, kind: str
 ) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     befriend(lichen, other)
     other.connect(lichen.address)
     other.wait_for({lichen.feed: 1}, SYNC_S_MAX)
@@ -155,7 +161,8 @@ def test_a_peer_that_lichen_blocks_is_cut_off_and_turned_away_in_the_handshake(
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_peer_that_blocks_lichen_turns_it_away(make_peer: MakePeer, kind: str) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     lichen.follow(other.feed)
     other.publish({"type": "post", "text": "not for everybody"})
     other.block(lichen.feed)
@@ -170,9 +177,11 @@ def test_a_feed_is_not_served_to_a_peer_that_its_author_blocks(
     make_peer: MakePeer, tmp_path: Path, kind: str
 ) -> None:
     """Both peers follow two authors, one of whom blocks the peer that has nothing of them yet."""
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     for giver, taker, number in ((lichen, other, 10), (other, lichen, 20)):
-        blocking, neutral = MadeFeed(number), MadeFeed(number + 1)
+        blocking = MadeFeed(number)
+        neutral = MadeFeed(number + 1)
         blocking.write(*make_contents(4), block(taker.feed), *make_contents(4))
         neutral.write(*make_contents(9))
         load(giver, [blocking, neutral], tmp_path / f"{number}.jsonl")

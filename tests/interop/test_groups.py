@@ -156,7 +156,8 @@ async def test_a_javascript_peer_finds_our_group_in_our_feed_alone(
         said = await peer.groups.publish(post("still here"), group.id)
         feed = service.store.log.run(peer.id, 1, said.sequence, 1 << 20)
         lines = [json.dumps({"key": each.key, "value": json.loads(each.data)}) for each in feed]
-    file, home = tmp_path / "feed.jsonl", tmp_path / "0-tribes"
+    file = tmp_path / "feed.jsonl"
+    home = tmp_path / "0-tribes"
     file.write_text("".join(f"{line}\n" for line in lines))
     make_private_directory(home)
     write_secret(Home(home), ME)

@@ -91,7 +91,9 @@ def test_a_corpus_travels_through_every_kind_of_peer_unchanged(
 ) -> None:
     feeds = by_author(read_corpus(corpus_file))
     clock = {author: len(messages) for author, messages in feeds.items()}
-    modern, lichen, legacy = make_peer("modern"), make_peer("lichen"), make_peer("legacy")
+    modern = make_peer("modern")
+    lichen = make_peer("lichen")
+    legacy = make_peer("legacy")
     for peer, friend in ((modern, lichen), (lichen, modern), (legacy, lichen)):
         peer.publish_many(
             [

@@ -17,7 +17,8 @@ def saved_types(peer: Any) -> dict[str, str | None]:
 
 @pytest.mark.parametrize("kind", ["modern", "legacy"])
 def test_a_javascript_friend_is_not_disturbed(make_peer: Any, kind: str, tmp_path: Path) -> None:
-    ida, script = make_peer("lichen"), make_peer(kind, invites=kind == "modern")
+    ida = make_peer("lichen")
+    script = make_peer(kind, invites=kind == "modern")
     ida.call("lichen.setReach", {"way": "introducer", "on": True})
     ida.follow(script.feed)
     script.follow(ida.feed)

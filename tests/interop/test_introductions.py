@@ -7,7 +7,8 @@ from scenes import SYNC_S_MAX, MakePeer
 
 @pytest.mark.parametrize("kind", ["modern", "legacy"])
 def test_a_stranger_has_a_name_and_a_picture(make_peer: MakePeer, kind: str) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     image = other.add_blob(b"a picture")
     other.publish({"type": "about", "about": other.feed, "name": "Anna", "image": {"link": image}})
     lichen.connect(other.address)

@@ -36,7 +36,9 @@ def reasons(peer: Any) -> dict[str, str]:
 
 
 def test_friends_and_a_javascript_peer_meet_in_ssb_room(make_peer: Any) -> None:
-    room, host, guest = make_peer("room"), make_peer("lichen"), make_peer("lichen")
+    room = make_peer("room")
+    host = make_peer("lichen")
+    guest = make_peer("lichen")
     assert host.call("lichen.join", f"{room.address}:{ROOM_SEED}")["kind"] == "room"
     guest.command("join", "-", input_text=f'Come: "{host.call("invite.friend")["link"]}"')
     host.wait_for({guest.feed: 1})
@@ -61,7 +63,8 @@ def test_friends_and_a_javascript_peer_meet_in_ssb_room(make_peer: Any) -> None:
 
 
 def test_a_legacy_pub(make_peer: Any) -> None:
-    pub, peer = make_peer("legacy", invites=True, host="127.0.0.1"), make_peer("lichen")
+    pub = make_peer("legacy", invites=True, host="127.0.0.1")
+    peer = make_peer("lichen")
     code = pub.call("invoke", "invite", "create", 1)
     assert peer.call("lichen.join", f'"{code}"')["kind"] == "pub"
     pub.wait_for({peer.feed: 2})
@@ -74,7 +77,8 @@ def test_a_legacy_pub(make_peer: Any) -> None:
 
 
 def test_a_friend_link_makes_a_member_and_carries_much(own_room: Any, make_peer: Any) -> None:
-    host, guest = make_peer("lichen"), make_peer("lichen")
+    host = make_peer("lichen")
+    guest = make_peer("lichen")
     host.call("lichen.join", own_room.invite())
     link = host.call("invite.friend")["link"]
     last = [host.publish_many([POST] * 1000) for _ in range(sized(2, 6))][-1]
@@ -100,7 +104,8 @@ def test_a_friend_link_makes_a_member_and_carries_much(own_room: Any, make_peer:
 
 
 def test_aliases_and_signing_in(own_room: Any, make_peer: Any) -> None:
-    member, visitor = make_peer("lichen"), make_peer("lichen")
+    member = make_peer("lichen")
+    visitor = make_peer("lichen")
     member.call("lichen.join", own_room.invite())
     link = member.call("rooms.registerAlias", "", "Anna", True)["link"]
     script = make_peer("modern", invites=True)

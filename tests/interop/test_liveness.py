@@ -16,7 +16,8 @@ def since(lichen: Peer) -> list[float]:
 def test_a_living_peer_is_not_taken_for_dead(
     make_peer: MakePeer, kind: str, who_dials: str
 ) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     if who_dials == "lichen":
         lichen.connect(other.address)
     else:

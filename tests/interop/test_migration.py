@@ -45,7 +45,8 @@ def exported(home: Path) -> list[tuple[str, str]]:
 
 def read_damaged(log: Path) -> None:
     """Whatever byte is changed, the other records are read or the loss is named."""
-    data, rng = log.read_bytes(), random.Random(1)
+    data = log.read_bytes()
+    rng = random.Random(1)
     for place in range(0, 1500, 3):
         file = io.BytesIO(data[:place] + rng.randbytes(1) + data[place + 1 :])
         file.name = log.name
@@ -62,7 +63,8 @@ def read_damaged(log: Path) -> None:
 def test_a_folder_is_imported_exactly_and_stays_as_it_is(
     make_peer: MakePeer, tmp_path: Path, kind: str, log: str
 ) -> None:
-    old, home = make_peer(kind), tmp_path / "home"
+    old = make_peer(kind)
+    home = tmp_path / "home"
     old.publish_many([*CONTENTS, {"type": "post", "text": "half \ud83c"}, {"type": "last"}])
     blob = old.add_blob(b"a picture")
     wait_until(lambda: len(old.messages(old.feed)) == len(CONTENTS) + 2)
@@ -101,8 +103,11 @@ def test_a_folder_is_imported_exactly_and_stays_as_it_is(
 def test_both_logs_are_read_and_an_own_message_without_its_feed_is_waited_for(
     tmp_path: Path,
 ) -> None:
-    me, old, home = generate_identity(bytes(32)), tmp_path / "old", tmp_path / "home"
-    records, state = [], None
+    me = generate_identity(bytes(32))
+    old = tmp_path / "old"
+    home = tmp_path / "home"
+    records = []
+    state = None
     for number in range(5):
         content = b'{"type":"post","text":"half \\ud83c"}' if number == 1 else b'{"type":"old"}'
         made = ClassicFormat().sign(content, me, state, 1e12)
@@ -115,7 +120,8 @@ def test_both_logs_are_read_and_an_own_message_without_its_feed_is_waited_for(
         for key in ("ssb:message/bendybutt-v1/" + "A" * 43 + "=", "%" + "A" * 43 + "=.bbmsg-v1")
     ]
     newer = [*records[:3], *others, records[4] | {"ooo": True}]
-    script, lines = Path(__file__).parents[2] / "bench" / "moving.js", tmp_path / "lines"
+    script = Path(__file__).parents[2] / "bench" / "moving.js"
+    lines = tmp_path / "lines"
     environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}
     for name, held in zip(LOGS, (records[:2], newer), strict=True):
         (old / name).parent.mkdir(parents=True)

@@ -7,7 +7,9 @@ from scenes import SYNC_S_MAX, MakePeer
 
 @pytest.mark.parametrize("kind", ["modern", pytest.param("legacy", marks=pytest.mark.campaign)])
 def test_a_mirror_passes_on_a_feed_that_was_paused(make_peer: MakePeer, kind: str) -> None:
-    mirror, author, reader = make_peer("lichen"), make_peer(kind), make_peer(kind)
+    mirror = make_peer("lichen")
+    author = make_peer(kind)
+    reader = make_peer(kind)
     blob = author.add_blob(b"map")
     for _ in range(5):
         author.publish({"type": "post", "text": f"[map]({blob})"})

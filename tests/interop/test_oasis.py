@@ -14,7 +14,8 @@ def test_private_messages_and_tombstones(make_peer: MakePeer) -> None:
     lichen = make_peer("lichen")
     other = make_peer("legacy", within=("env", preload, f"PRIVATE_PLUGIN={plugin}"))
     befriend(lichen, other)
-    both, chat = [other.feed, lichen.feed], {"people": [other.feed]}
+    both = [other.feed, lichen.feed]
+    chat = {"people": [other.feed]}
     letter = {"type": "post", "to": both, "subject": "Ladder", "text": "Hi", "private": True}
     gone, _kept = (other.call("publishFor", letter, both)["key"] for _ in range(2))
     other.call("publishFor", {"type": "tombstone", "target": gone, "private": True}, both)

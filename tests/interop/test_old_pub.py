@@ -14,7 +14,9 @@ from lichen.api.pause import SENTENCES
 from lichen.feed.identity import generate_identity
 
 IDS = [generate_identity(bytes([number]) * 32).id for number in range(25)]
-MEMBERS, BLOCKED, (LEFT, SECRET, NEW) = IDS[:20], IDS[20:22], IDS[22:]
+MEMBERS = IDS[:20]
+BLOCKED = IDS[20:22]
+(LEFT, SECRET, NEW) = IDS[22:]
 DESCRIPTION = "Since 2016.\n\n" + "Be kind. " * 100
 
 

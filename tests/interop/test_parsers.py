@@ -34,7 +34,8 @@ def ask(run_node: RunNode, modules: Path, kind: str, values: list[Any]) -> list[
 def write_part(rng: random.Random) -> str:
     """Write a multiserver address; web sockets always with slashes and a port, as ssb-ref does."""
     transport = rng.choice(["net", "net", "ws", "wss", "onion", "unix", "tunnel"])
-    host, port = rng.choice(HOSTS), rng.choice(PORTS[:1] * 9 + PORTS)
+    host = rng.choice(HOSTS)
+    port = rng.choice(PORTS[:1] * 9 + PORTS)
     if transport.startswith("ws"):
         host, port = f"//{host}", port or "80"
     text = f"{transport}:{host}:{port}"

@@ -81,14 +81,17 @@ def test_polls_go_both_ways(make_peer: MakePeer, modules: Path) -> None:
 
 def make_poll(rng: Random) -> tuple[StatementLog, Poll]:
     """Return a choice or a date poll with changed, late and malformed answers."""
-    log, kind, people = StatementLog(), rng.choice(["choice", "date"]), crowd(5)
+    log = StatementLog()
+    kind = rng.choice(["choice", "date"])
+    people = crowd(5)
     draft = StatementLog().ask(
         kind, None, (TREES if kind == "choice" else DATES)[rng.randrange(2) :]
     )
     question = content.parse_poll(log.write(ANA, content.encode_poll(draft)))
     last = {}
     for _ in range(rng.randrange(12)):
-        author, indexes = rng.choice(people), rng.sample(range(3), 3)
+        author = rng.choice(people)
+        indexes = rng.sample(range(3), 3)
         count = 1 if kind == "choice" else rng.randrange(4)
         vote = Vote((*indexes[:count],), (*(each for each in indexes[count:] if each == 0),))
         is_withdrawn = kind == "date" and rng.random() < 0.1
@@ -101,7 +104,8 @@ def make_poll(rng: Random) -> tuple[StatementLog, Poll]:
 
 
 def test_1000_polls_are_counted_alike(run_node: Callable[..., list[bytes]], modules: Path) -> None:
-    lines, expected = [], []
+    lines = []
+    expected = []
     for log, question in map(make_poll, map(Random, range(1000))):
         messages: list[dict[str, Any]] = [
             {

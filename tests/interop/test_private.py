@@ -59,9 +59,11 @@ def test_direct_messages_are_opened_by_the_other_peer(make_peer: MakePeer, kind:
 
 
 TEXT_OF = ["value", "content", "text"]
-AUTHOR_OF, TYPE_OF = ["value", "author"], ["value", "content", "type"]
+AUTHOR_OF = ["value", "author"]
+TYPE_OF = ["value", "content", "type"]
 NUMBER_OF = ["value", "content", "n"]
-COUNT, ANY = {"$reduce": {"$count": True}}, {"$filter": {"timestamp": {"$gt": 0}}}
+COUNT = {"$reduce": {"$count": True}}
+ANY = {"$filter": {"timestamp": {"$gt": 0}}}
 QUERIES = [
     [{"$filter": {"value": {"author": "OURS", "content": {"type": "post"}}}}, {"$map": TEXT_OF}],
     [{"$filter": {"value": {"author": "OURS"}}}, {"$map": {"text": TEXT_OF, "no": "nothing"}}],

@@ -4,7 +4,8 @@ from typing import Any
 
 
 def test_out_of_order_and_invites(make_peer: Any) -> None:
-    script, peer = make_peer("legacy", invites=True, host="127.0.0.1"), make_peer("lichen")
+    script = make_peer("legacy", invites=True, host="127.0.0.1")
+    peer = make_peer("lichen")
     key = script.call("publish", {"type": "post", "text": "grün 🌿"})
     peer.call("gossip.connect", script.address)
     found = peer.call("ooo.get", {"id": key, "timeout": 0})

@@ -63,7 +63,8 @@ def sign_in_both_ways(room: LichenRoom, member: JsPeer) -> None:
 
 def test_pub_carries_messages_between_peers_that_never_meet(make_peer: Any, tmp_path: Path) -> None:
     with LichenRoom(tmp_path / "pub", "pub") as pub:
-        writer, reader = make_peer("legacy", invites=True), make_peer("modern", invites=True)
+        writer = make_peer("legacy", invites=True)
+        reader = make_peer("modern", invites=True)
         used = pub.invite()
         writer.call("invoke", "invite", "accept", used)
         with pytest.raises(PeerError, match="not accepted by the pub"):

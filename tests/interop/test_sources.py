@@ -8,7 +8,8 @@ from scenes import SYNC_S_MAX, MadeFeed, MakePeer, assert_same_feed, befriend, w
 def test_a_feed_comes_from_whoever_has_news_also_after_a_loss(
     make_peer: MakePeer, tmp_path: Path
 ) -> None:
-    lichen, feed = make_peer("lichen"), MadeFeed(1)
+    lichen = make_peer("lichen")
+    feed = MadeFeed(1)
     others = [make_peer(kind) for kind in ("modern", "legacy", "modern")]
     lichen.follow(feed.id)
     for other in others:

@@ -39,7 +39,8 @@ def hear(peer: Peer, feed: str) -> int:
 def test_logs_are_exchanged_byte_by_byte_and_go_on_live(
     make_peer: MakePeer, kind: str, dialler: str
 ) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     befriend(lichen, other)
     for peer in (lichen, other):
         assert peer.publish_many(make_contents(MESSAGES - 1)) == MESSAGES
@@ -65,7 +66,8 @@ def test_logs_are_exchanged_byte_by_byte_and_go_on_live(
 def test_a_peer_without_ebt_is_served_through_history_streams(
     make_peer: MakePeer, dialler: str
 ) -> None:
-    lichen, other = make_peer("lichen"), make_peer("legacy-without-ebt")
+    lichen = make_peer("lichen")
+    other = make_peer("legacy-without-ebt")
     befriend(lichen, other)
     lichen.publish_many(make_contents(399))
     other.publish_many(make_contents(299))
@@ -87,7 +89,8 @@ def test_a_peer_without_ebt_is_served_through_history_streams(
 def test_strangers_connect_and_exchange_nothing_until_they_follow(
     make_peer: MakePeer, kind: str
 ) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     lichen.publish({"type": "post", "text": "nobody hears this"})
     other.publish({"type": "post", "text": "nor this"})
     lichen.connect(other.address)
@@ -107,7 +110,8 @@ def test_strangers_connect_and_exchange_nothing_until_they_follow(
 
 @pytest.mark.parametrize("kind", ALL_KINDS)
 def test_everything_survives_a_restart_of_both(make_peer: MakePeer, kind: str) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     befriend(lichen, other)
     lichen.publish_many(make_contents(19))
     other.publish_many(make_contents(19))
@@ -135,7 +139,8 @@ def test_everything_survives_a_restart_of_both(make_peer: MakePeer, kind: str) -
 
 def test_a_network_with_an_hmac_key_is_one(make_peer: MakePeer) -> None:
     key = "dGhlIGtleSBvZiBhIG5ldHdvcmsgb2Ygb3VyIG93biE="
-    lichen, other = make_peer("lichen", hmac_key=key), make_peer("legacy", hmac_key=key)
+    lichen = make_peer("lichen", hmac_key=key)
+    other = make_peer("legacy", hmac_key=key)
     befriend(lichen, other)
     lichen.connect(other.address)
     lichen.wait_for({other.feed: 1}, SYNC_S_MAX)
@@ -152,7 +157,8 @@ def test_a_network_with_an_hmac_key_is_one(make_peer: MakePeer) -> None:
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_what_lichen_sends_looks_like_its_own_api_says(make_peer: MakePeer, kind: str) -> None:
-    lichen, other = make_peer("lichen"), make_peer(kind)
+    lichen = make_peer("lichen")
+    other = make_peer(kind)
     lichen.follow(other.feed)
     other.publish_many(make_contents(9))
     lichen.connect(other.address)

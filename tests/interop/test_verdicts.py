@@ -104,7 +104,8 @@ class Case:
         self.value = {key: self.value.get(key, moved) for key in order}
 
     def change_before_signing(self) -> None:
-        rng, value = self.rng, self.value
+        rng = self.rng
+        value = self.value
         kind = rng.randrange(12)
         name = rng.choice(MEMBERS[:-1])
         if kind == 0:
@@ -159,7 +160,8 @@ class Case:
         self.value["content"]["text"] = text
 
     def change_after_signing(self) -> None:
-        rng, value = self.rng, self.value
+        rng = self.rng
+        value = self.value
         signature = value["signature"]
         kind = rng.randrange(10)
         if kind == 0:

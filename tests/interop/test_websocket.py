@@ -19,7 +19,8 @@ def ports() -> Iterator[tuple[int, int]]:
 def test_exchange_with_ssb_ws(dialler: str, ports: tuple[int, int], make_peer: MakePeer) -> None:
     our_port, their_port = ports
     serving = ("--host", "127.0.0.1", "--no-lan", "--no-web", "--ws-port", str(our_port))
-    ours, theirs = make_peer("lichen", serving=serving), make_peer("legacy", ws_port=their_port)
+    ours = make_peer("lichen", serving=serving)
+    theirs = make_peer("legacy", ws_port=their_port)
     pairs = (ours, theirs), (theirs, ours)
     for one, other in pairs:
         one.follow(other.feed)

@@ -75,7 +75,8 @@ class Caller:
 
     def open(self, name: str, kind: str, *args: object) -> int:
         self._last_call += 1
-        path, text = tuple(name.split(".")), json.dumps(args).encode()
+        path = tuple(name.split("."))
+        text = json.dumps(args).encode()
         self.perform(OpenCall(self._last_call, path, text, CallKind(kind)))
         return self._last_call
 

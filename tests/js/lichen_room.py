@@ -112,7 +112,8 @@ class LichenRoom:
             self.kill()
             raise PeerError(self.printed)
         started = json.loads(line)
-        self.feed, self.address = started["id"], started["address"]
+        self.feed = started["id"]
+        self.address = started["address"]
         self.listening = started["listening"]
         return self
 

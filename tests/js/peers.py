@@ -196,7 +196,8 @@ class JsPeer:
         )
         threading.Thread(target=self._read, args=(self._process,), daemon=True).start()
         ready = self._ready.result(START_S_MAX)
-        self.feed, self.address = ready["feed"], ready["address"]
+        self.feed = ready["feed"]
+        self.address = ready["address"]
         return self
 
     def stop(self) -> None:

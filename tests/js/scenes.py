@@ -81,7 +81,8 @@ def wait_for_connection(first: Peer, second: Peer) -> None:
 
 def assert_same_feed(feed: str, first: Peer, second: Peer, length: int) -> None:
     """Compare a feed on two peers: keys and the exact text of every message."""
-    held, other = first.messages(feed), second.messages(feed)
+    held = first.messages(feed)
+    other = second.messages(feed)
     assert len(held) == length
     assert [json.loads(text)["sequence"] for _key, text in held] == list(range(1, length + 1))
     assert held == other

@@ -80,7 +80,8 @@ class Work:
 
         A commit has about five objects.
         """
-        rng, who = random.Random(commits), b"Test <test@example.org> %d +0000\n"
+        rng = random.Random(commits)
+        who = b"Test <test@example.org> %d +0000\n"
         stream = []
 
         def sized(data: bytes) -> bytes:

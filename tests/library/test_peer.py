@@ -78,7 +78,8 @@ async def test_folder_is_held_for_the_block_only(tmp_path: Path) -> None:
 async def test_process_stays_as_it_was(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], caplog: pytest.LogCaptureFixture
 ) -> None:
-    handler, umask = signal.getsignal(signal.SIGTERM), os.umask(0o022)
+    handler = signal.getsignal(signal.SIGTERM)
+    umask = os.umask(0o022)
     mask = os.umask(0o022)  # Windows retains only some of its bits
     async with Peer(tmp_path / "peer") as peer:
         await peer.add_blob(b"bytes")

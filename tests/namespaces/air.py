@@ -149,7 +149,9 @@ def _mix(
     in_range: Mapping[str, Sequence[str]],
     is_over: threading.Event,
 ) -> None:
-    rng, count, due = np.random.default_rng(1), round(SAMPLES_PER_S * STEP_S), time.monotonic()
+    rng = np.random.default_rng(1)
+    count = round(SAMPLES_PER_S * STEP_S)
+    due = time.monotonic()
     while not is_over.wait(max(0.0, due - time.monotonic())):
         due += STEP_S
         played = {name: modem.play(count) for name, modem in modems.items()}

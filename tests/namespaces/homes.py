@@ -219,7 +219,8 @@ def homes(*kinds: Name | Kind) -> Iterator[list[Home]]:
 
 def _home(stack: ExitStack, internet: str, number: int, kind: Kind) -> Home:
     name = stack.enter_context(namespace())
-    outer, outer_v6 = f"{INTERNET}.{number}", f"{INTERNET_V6}::{number}"
+    outer = f"{INTERNET}.{number}"
+    outer_v6 = f"{INTERNET_V6}::{number}"
     if kind.name == "public":
         join(internet, f"port{number}", name, INTERFACE)
         _address(name, INTERFACE, outer)
@@ -237,7 +238,8 @@ def _home(stack: ExitStack, internet: str, number: int, kind: Kind) -> Home:
         join(internet, f"port{number}", box, "wan")
     wire(box, "lan", name, INTERFACE)
     router = _router(stack, box, kind, outer, f"192.168.{number}.254")
-    host, host_v6 = f"192.168.{number}.2", ""
+    host = f"192.168.{number}.2"
+    host_v6 = ""
     _address(name, INTERFACE, host)
     if kind.has_ipv6:
         prefix = f"{INTERNET_V6}:{number}"

@@ -49,7 +49,8 @@ def network(count: int) -> Iterator[list[Machine]]:
         bridge = stack.enter_context(bridged())
         machines = []
         for number in range(1, count + 1):
-            name, host = stack.enter_context(namespace()), f"10.77.0.{number}"
+            name = stack.enter_context(namespace())
+            host = f"10.77.0.{number}"
             join(bridge, f"port{number}", name, INTERFACE)
             ip("-n", name, "address", "add", f"{host}/24", "dev", INTERFACE)
             machines.append(Machine(within(name), host))

@@ -26,7 +26,8 @@ runpy.run_module("lichen", run_name="__main__")
 def test_strict_homes_meet_through_a_friend(
     make_lichen: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    record, usual = tmp_path / "passed-on", LichenPeer._start_command
+    record = tmp_path / "passed-on"
+    usual = LichenPeer._start_command
 
     def recording(peer: LichenPeer) -> list[str]:
         command = usual(peer)

@@ -78,7 +78,8 @@ def test_behind_a_carrier_nat_a_friend_comes_in_by_the_stable_ipv6_address(start
         outwards = f"ip route get {INTERNET_V6}::fe"  # now from a temporary address
         wait_until(lambda: f"{home.host_v6} " not in run(home.machine, outwards), WAIT_S_MAX)
 
-        ana, ben = start("ana", home), start("ben", strict)
+        ana = start("ana", home)
+        ben = start("ben", strict)
         port = parse_net_address(ana.address).port
         assert (home.host_v6, port) in places(ana.call("status")["addresses"])
         way = switch(ana)

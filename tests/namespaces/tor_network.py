@@ -94,7 +94,8 @@ class Tor:
         return f"DirAuthority {name} orport={relay_port} v3ident={identity} {place} {fingerprint}\n"
 
     def _command(self) -> tuple[str, ...]:
-        own, defaults = self.folder / "torrc", self.folder / "defaults"
+        own = self.folder / "torrc"
+        defaults = self.folder / "defaults"
         own.write_text(self.settings)
         defaults.touch()
         files = ("-f", str(own), "--defaults-torrc", str(defaults))
@@ -108,7 +109,9 @@ def tor_network(servers: Machine, *machines: Machine) -> Iterator[list[Tor]]:
     The clients have Tor's usual ports.
     """
     with tempfile.TemporaryDirectory() as name:
-        folder, relays, known = Path(name), [], ""
+        folder = Path(name)
+        relays = []
+        known = ""
         for number in range(AUTHORITIES + RELAYS):
             settings = RELAY.format(name=f"relay{number}", host=servers.host, port=5000 + number)
             relays.append(relay := Tor(servers, folder / f"relay{number}", settings))

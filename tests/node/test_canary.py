@@ -123,7 +123,8 @@ async def write_some(service: Service) -> tuple[str, str]:
 
 async def write_records(service: Service) -> list[str]:
     """Write a letter, and private messages that no index may list; return the keys of those."""
-    own, peer = service.keyring.id, service.peer_for("social")
+    own = service.keyring.id
+    peer = service.peer_for("social")
     about: Any = {"type": "post", "about": own, "name": CANARY}
     await peer.private.publish(about | {"name": LETTER}, [FRIEND.id])
     await peer.private.facts.set("bookmark", own, CANARY)
@@ -186,7 +187,8 @@ def calls_of_all(service: Service, key: str, text: str) -> list[tuple[str, CallK
 
 async def ask_everything(service: Service, key: str) -> dict[str, str]:
     """Call every method like a program that does not ask for private messages."""
-    client, answers = OfflineClient(service), {}
+    client = OfflineClient(service)
+    answers = {}
     own: Any = service.keyring.id
     arguments: list[Any] = [None, own, key, {"id": own}, {"id": key}, {"type": "post"}]
     arguments += [{"author": own}, {"query": CANARY[:4]}, {"words": CANARY[:4]}, {"dest": own}]
@@ -334,7 +336,8 @@ def test_the_public_database_holds_nothing_private(visit: Any, tmp_path: Path) -
 
 def test_a_private_circle_is_revealed_to_nobody_else(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        service, call = site.service, site.call
+        service = site.service
+        call = site.call
         circle = (await call("circles.create", {"name": CANARY, "private": True}))["id"]
         asked = {"kind": "choice", "title": CANARY, "body": CANARY, "options": [CANARY, "No"]}
         key = (await call("polls.ask", asked | {"circle": circle}))["id"]
@@ -426,7 +429,8 @@ def test_readers_while_the_folder_is_locked_copy_nothing_private(
     monkeypatch.setattr(tempfile, "tempdir", str(scratch))
 
     async def run() -> None:
-        home, settings = Home(tmp_path / "peer"), Settings(port=0, host="127.0.0.1")
+        home = Home(tmp_path / "peer")
+        settings = Settings(port=0, host="127.0.0.1")
         holder = Service(home, settings, APPS, LOCAL_API)
         await holder.open()
         try:

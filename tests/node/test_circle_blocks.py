@@ -85,7 +85,8 @@ def test_a_removed_founder_s_block_locks_nobody_out(
                 assert (await call(cy, "circles.get", circle=circle))["steward"] == ben.keyring.id
                 assert (held(cy, ana), held(ben, ana)) == (3, 5)
             async with neighbour(3, "by bundle", listens=False) as cy:
-                clock, bundle = str(tmp_path / "clock"), str(tmp_path / "bundle")
+                clock = str(tmp_path / "clock")
+                bundle = str(tmp_path / "bundle")
                 for _trip in range(3):
                     await call(cy, "lichen.makeClock", path=clock, force=True)
                     made: Any = {"path": bundle, "clock": clock, "force": True}

@@ -78,7 +78,8 @@ def test_members_are_fetched_until_removed_or_left(street: Any, link_up: Any, un
         async with street(1, 2, 3, 4) as (ana, ben, cy, dee):
             circle, last = await found(ana, ben, cy)
             last = await enter(ana, circle, last, add=ids(dee))  # who has not asked
-            since_s, peer = time.time(), ben.peer_for("")
+            since_s = time.time()
+            peer = ben.peer_for("")
             assert peer.replication.unheard(ids(ana, ben, cy), since_s) == ids(ana, cy)
             for each in (ben, cy, dee):
                 await link_up(each, ana)

@@ -32,7 +32,8 @@ def test_a_sync_has_readings_for_its_duties_and_a_jump_renews_them(
                 pass
             assert seen == {ben.keyring.id: pytest.approx(time.time(), abs=120)}
 
-            real, later_s = time.time, time.time() + MONTH_S - 1
+            real = time.time
+            later_s = time.time() + MONTH_S - 1
             monkeypatch.setattr(time, "time", lambda: real() + MONTH_S)
             await until(lambda: min(latest_s(ana), latest_s(ben)) > later_s)
 

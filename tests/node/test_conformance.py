@@ -239,7 +239,8 @@ def test_history_from_a_peer_without_ebt(
 def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
     recorded: list[Recorder], open_peer: OpenPeer, author: MakeAuthor, until: Until
 ) -> None:
-    alice, bob = author(1), author(2)
+    alice = author(1)
+    bob = author(2)
     alice.write(10)
     bob.write(10)
     damaged = [message.data for message in alice.messages]
@@ -287,7 +288,9 @@ def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
 def test_letters_changed_on_the_way_are_found_by_the_audit(
     recorded: list[Recorder], open_peer: OpenPeer, author: MakeAuthor, until: Until
 ) -> None:
-    alice, faulty, friend = author(1), author(2), author(3)
+    alice = author(1)
+    faulty = author(2)
+    friend = author(3)
     alice.write(40)
     alice.write(1, {"type": "post", "text": "Łx"})
     alice.write(9)

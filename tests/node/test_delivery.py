@@ -37,7 +37,8 @@ async def follow(who: Service, *others: Service, **state: bool) -> None:
 
 async def carry(author: Service, *others: Service) -> None:
     """Copy a feed without a connection, so that there is no receipt."""
-    feed, log = author.keyring.id, author.store.log
+    feed = author.keyring.id
+    log = author.store.log
     for other in others:
         run = log.run(feed, other.store.log.received(feed) + 1, log.received(feed), 2**30)
         await other.context.ingest([RawMessage(feed, each.sequence, each.data) for each in run])
@@ -285,7 +286,8 @@ def test_the_traffic_is_the_same_whoever_the_recipient_is(
     """The recipient is connected, a friend who is not, or a stranger."""
     identities = [generate_identity(bytes([seed]) * 32) for seed in range(5)]
     seen: set[object] = set()
-    perform, deliver = Shell._perform, Shell.deliver
+    perform = Shell._perform
+    deliver = Shell.deliver
 
     def performing(shell: Shell, effect: effects.Effect) -> None:
         if shell.keyring.id == identities[0].id:
@@ -314,7 +316,8 @@ def test_the_traffic_is_the_same_whoever_the_recipient_is(
             await until(lambda: anna.shell.copies.count(3) == 2 and anna.store.log.count() == 5)
             await until(lambda: bert.store.log.count() == cleo.store.log.count() == 5)
             seen.clear()
-            peer, reader = anna.peer_for(""), identities[recipient].id
+            peer = anna.peer_for("")
+            reader = identities[recipient].id
             peer.unreachable([reader])
             sent = await peer.private.publish(POST, [reader])
             await until(lambda: peer.delivery(sent.key) and peer.copies(sent.sequence) == 2)

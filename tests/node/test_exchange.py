@@ -55,7 +55,8 @@ def test_own_message_is_on_disk_before_it_is_sent(
     open_peer: OpenPeer, link_up: LinkUp, until: Until, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     steps: list[str] = []
-    append, read_run = LogWriter.append, sender.read_run
+    append = LogWriter.append
+    read_run = sender.read_run
 
     def is_on_disk(peer: Any) -> bool:
         db = apsw.Connection(str(peer.home.directory / "log.db"), apsw.SQLITE_OPEN_READONLY)
@@ -125,7 +126,8 @@ def test_message_whose_program_has_gone_is_still_sent(
     open_peer: OpenPeer, until: Until, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     append = LogWriter.append
-    begun, may_go_on = threading.Event(), threading.Event()
+    begun = threading.Event()
+    may_go_on = threading.Event()
 
     def append_slowly(*args: Any, **more: Any) -> None:
         begun.set()
@@ -261,7 +263,8 @@ def test_batch_that_is_decided_while_the_peer_stops(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     append = LogWriter.append
-    begun, may_go_on = threading.Event(), threading.Event()
+    begun = threading.Event()
+    may_go_on = threading.Event()
     heard: list[str] = []
 
     async def run() -> None:

@@ -244,7 +244,8 @@ def test_members_restore_the_hosts_feed_but_lift_no_guard(play: Any, until: Any)
                 await until(partial(has, member, host))
         restored = await street.outsider("restored", identity=host.keyring.identity)
         restored.shell.lift_guard()
-        links, core = HostLinks(restored), restored.shell.core
+        links = HostLinks(restored)
+        core = restored.shell.core
         async with links.connect(members[0]), links.connect(members[1]):
             await until(lambda: has(restored, host, *members) and core.is_guarded)
             assert not core.own_feed.holders

@@ -17,7 +17,8 @@ from lichen.node.runtime.home import Hosted
 
 pytestmark = pytest.mark.anyio
 
-PUBLIC, OWN = "93.184.216.34", "93.184.216.35"
+PUBLIC = "93.184.216.34"
+OWN = "93.184.216.35"
 
 
 @pytest.fixture
@@ -48,7 +49,8 @@ async def test_a_private_address_is_refused_under_any_name(
 
 @pytest.mark.usefixtures("answers")
 async def test_nothing_goes_past_the_hosts_proxy() -> None:
-    way, proxy = HostedRoute(allows_loopback=False), parse_proxy("socks5://proxy.invalid:1080")
+    way = HostedRoute(allows_loopback=False)
+    proxy = parse_proxy("socks5://proxy.invalid:1080")
     with pytest.raises(OSError, match="no-way"):
         await way.find(PUBLIC, 8008)
     way.change(proxy)
@@ -62,7 +64,8 @@ async def test_no_path_leads_to_a_local_server(
     open_peer: Any, author: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
-    terms, key = Hosted(author(1).id, "Ana", "Bea", 10**8, tmp_path / "shared"), author(2).id[1:45]
+    terms = Hosted(author(1).id, "Ana", "Bea", 10**8, tmp_path / "shared")
+    key = author(2).id[1:45]
     callers: list[object] = []
     async with await asyncio.start_server(lambda *ends: callers.append(ends), "127.0.0.1") as mock:
         place = f"127.0.0.1:{mock.sockets[0].getsockname()[1]}"

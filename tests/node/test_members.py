@@ -52,7 +52,8 @@ def member(open_peer: Any, author: Any, tmp_path: Path) -> Any:
 
 
 def browser_of(server: web.WebServer) -> httpx.AsyncClient:
-    transport, origin = httpx.ASGITransport(server.application.asgi), server.origin
+    transport = httpx.ASGITransport(server.application.asgi)
+    origin = server.origin
     return httpx.AsyncClient(
         transport=transport, base_url=origin, headers={"origin": origin}, follow_redirects=True
     )
@@ -199,7 +200,8 @@ async def test_the_budget_of_a_member(
         worker = bea.store.chainer
         worker.start()
         await until(lambda: worker.is_ready)
-        threads, descriptors = store_threads(), process.num_fds()
+        threads = store_threads()
+        descriptors = process.num_fds()
         async with member("cy") as cy:
             await cy.context.ingest(author(2).write(200))
             await asyncio.wrap_future(cy.store.wait_audited())
@@ -222,7 +224,9 @@ async def test_a_failure_leaves_nothing_behind(
         await original(self, **named)
         raise StoreReadFailed("damaged")
 
-    original, threads, tasks = getattr(CircleFeeds, step), store_threads(), asyncio.all_tasks()
+    original = getattr(CircleFeeds, step)
+    threads = store_threads()
+    tasks = asyncio.all_tasks()
     with monkeypatch.context() as patch:
         patch.setattr(CircleFeeds, step, fail)
         with pytest.raises((ApiError, StoreReadFailed), match="damaged"):
@@ -246,7 +250,8 @@ def test_slow_queries_leave_threads_for_the_others() -> None:
 
 
 async def test_pictures_are_scaled_one_at_a_time_in_turns(monkeypatch: pytest.MonkeyPatch) -> None:
-    steps, tasks = bytearray(), []
+    steps = bytearray()
+    tasks = []
 
     async def scale(_command: object, data: bytes, **_limits: int) -> ProcessResult:
         steps.extend(data)

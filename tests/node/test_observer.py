@@ -24,7 +24,8 @@ class Line:
     """The observer's connection to one process."""
 
     def __init__(self, observer: Observer, number: int, peer: Any, sock: socket.socket) -> None:
-        self._observer, self._socket = observer, sock
+        self._observer = observer
+        self._socket = sock
         self._number = events.ConnectionId(number)
         self._wire = Connection(
             identity=IDENTITY,
@@ -51,7 +52,8 @@ class Line:
     def ask(self) -> None:
         """Claim every file, ask about each, and record everything up to the last answer."""
         self._handle(Order(self._number, self._observer.files))
-        last, ended = self._handle(Order(self._number))[-1].call, set()
+        last = self._handle(Order(self._number))[-1].call
+        ended = set()
         while last not in ended:
             for event in self._receive():
                 self._handle(events.FromPeer(self._number, event))
@@ -73,7 +75,8 @@ def test_an_observer_learns_what_somebody_reads_only_once_followed(
             await reads.call("publish", {**follow, "contact": author.id})
 
             feeds = {author.id, reader.id}
-            observer, lines = Observer([file], dict.fromkeys(feeds, feeds)), []
+            observer = Observer([file], dict.fromkeys(feeds, feeds))
+            lines = []
             for number, peer in enumerate((author, reader), 1):
                 port = int(peer.address.partition("~")[0].rpartition(":")[2])
                 sock = socket.create_connection(("127.0.0.1", port), WAIT_S_MAX)

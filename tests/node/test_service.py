@@ -33,7 +33,8 @@ from lichen.store.store import Store
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]
 Start = Callable[..., Any]
-NETWORK_KEY, HMAC_KEY = b"n" * 32, b"h" * 32
+NETWORK_KEY = b"n" * 32
+HMAC_KEY = b"h" * 32
 POST = {"type": "post", "text": "hello"}
 
 RACERS = """
@@ -410,7 +411,8 @@ def test_a_crash_in_the_very_first_start_does_not_close_publishing(
 def test_a_sender_is_distrusted_if_the_audit_fails_before_the_core_starts(
     open_peer: OpenPeer, author: Callable[[int], Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    alice, faulty = author(1), author(2)
+    alice = author(1)
+    faulty = author(2)
     texts = [alice.write(1, {"type": "post", "text": text})[0] for text in ("Łx", "y")]
     batch = [RawMessage(alice.id, 1, texts[0].data.replace("Ł".encode(), b"A")), texts[1]]
     contacts = Store.contacts

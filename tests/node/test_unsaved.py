@@ -33,7 +33,8 @@ def full_disk() -> Iterator[None]:
 
 def test_a_change_that_waits_for_disk_space_says_so(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, facts = writer(1).id, site.service.store.local
+        anna = writer(1).id
+        facts = site.service.store.local
         await site.call("lichen.createToken", {"name": "old"})
         calls = [
             *[("mirror.add", {"ids": [anna]})] * 2,
@@ -66,8 +67,10 @@ def test_a_change_that_waits_for_disk_space_says_so(visit: Any, writer: Any) -> 
 def test_a_dismissed_request_is_saved_later_and_restored(
     visit: Any, writer: Any, tmp_path: Path
 ) -> None:
-    eve, mal = writer(2), writer(3)
-    home, backup = Home(tmp_path / "site"), tmp_path / "backup"
+    eve = writer(2)
+    mal = writer(3)
+    home = Home(tmp_path / "site")
+    backup = tmp_path / "backup"
 
     async def authors(site: Any, **options: bool) -> list[str]:
         return [row["author"] for row in (await site.call("activity.requests", options))["rows"]]

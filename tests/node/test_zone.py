@@ -19,7 +19,8 @@ def seen() -> tuple[str, int, float]:
 
 
 async def test_a_choice_reaches_the_peers_tasks_and_threads_only(open_peer: Any) -> None:
-    machine, chosen = seen(), asyncio.Event()
+    machine = seen()
+    chosen = asyncio.Event()
 
     async def later() -> object:
         await chosen.wait()

@@ -111,7 +111,8 @@ def test_writing(release: Release, machine: Machine, group: str) -> None:
 
 @pytest.mark.parametrize(("release", "name"), PLAYED, ids=str)
 def test_a_story(release: Release, machine: Machine, name: str) -> None:
-    transcript, saved = Transcript(machine, release.ids), release.load("stories")[name]
+    transcript = Transcript(machine, release.ids)
+    saved = release.load("stories")[name]
     STORIES[name](transcript)
     compare(release, (([each], saved[each], transcript.answers.get(each)) for each in saved))
 

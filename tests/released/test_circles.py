@@ -225,7 +225,8 @@ def test_the_key_changes_only_after_the_last_member_has_updated(
     dee = street.add("dee", RELEASE)
     circle = found_circle(ana, ben, dee, mal)
     group = details(ana, circle).group
-    date, proposal = ask(dee, circle, "date", SATURDAY, SUNDAY), ask(ben, circle, "proposal")
+    date = ask(dee, circle, "date", SATURDAY, SUNDAY)
+    proposal = ask(ben, circle, "proposal")
     shown = {circle, date, proposal, post(mal, group, "Before the removal")}
 
     with street.apart(dee, mal):
@@ -271,7 +272,8 @@ def test_a_deputy_continues_and_the_release_joins_by_hand(
     ana, ben, cy, mal = people
     old = found_circle(*people)
     ana.call(api.NameDeputy(old, ben.id))
-    decided, waiting = ask(ana, old, "proposal"), ask(ana, old, "proposal", title="Plant a tree")
+    decided = ask(ana, old, "proposal")
+    waiting = ask(ana, old, "proposal", title="Plant a tree")
     sync(*people)
     answer(mal, decided, "disagree")
     answer(mal, waiting, "agree")

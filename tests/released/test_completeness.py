@@ -72,7 +72,8 @@ def test_methods(release: Release) -> None:
 
 def test_commands(release: Release) -> None:
     """A command and its synonyms count as one. ``test_names.py`` checks that they still are."""
-    commands, lines = release.load("interface")["commands"], answered(release)
+    commands = release.load("interface")["commands"]
+    lines = answered(release)
     groups = {each.rpartition(" ")[0] for each in commands}
     begun = {" ".join(line.split()[:count]) for line in lines for count in range(5)}
     synonyms = release.load("interface").get("synonyms", {})

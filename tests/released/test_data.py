@@ -11,7 +11,8 @@ CHECK = ["fsck", "--full", "--blobs"]
 
 
 def assert_continues_the_feed(release: Release, published: Any) -> None:
-    value, anna = published["message"]["value"], release.ids["anna"]
+    value = published["message"]["value"]
+    anna = release.ids["anna"]
     assert (value["author"], value["sequence"]) == (anna, release.ids["clock"][anna] + 1)
 
 

@@ -13,8 +13,10 @@ from street import Street
 def test_the_release_sees_one_edit_and_its_update_sees_all(tmp_path: Path) -> None:
     with Machine(tmp_path) as machine:
         street = Street(machine)
-        ana, mal = street.add("ana"), street.add("mal", Release("d883760c"))
-        post, recps = {"type": "post", "text": "at 7"}, {"recps": [ana.id, mal.id]}
+        ana = street.add("ana")
+        mal = street.add("mal", Release("d883760c"))
+        post = {"type": "post", "text": "at 7"}
+        recps = {"recps": [ana.id, mal.id]}
         ours, theirs, letter = map(ana.publish, (post, post, post | recps))
         edit = ana.call(Edit(ours, "at 9")).message
         assert ana.content(edit["value"]["previous"])["type"] == "post-edit"

@@ -21,7 +21,8 @@ def test_names_have_their_members_and_parameters(release: Release, shared_machin
 
 
 def test_commands_have_their_flags_and_arguments(release: Release, shared_machine: Machine) -> None:
-    saved, found = release.load("interface")["commands"], run_surface(shared_machine, "commands")
+    saved = release.load("interface")["commands"]
+    found = run_surface(shared_machine, "commands")
     assert unexplained(release, differences(saved, found)) == []
 
 

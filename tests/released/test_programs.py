@@ -9,7 +9,8 @@ from releases import Release
 from replay import Machine, Peer, attempts, register_app
 
 APP_FILES = re.compile(r"(?ms)^(?:### |\*\*)`([^`]+)`\**\n\n```\w+\n(.*?)^```$")
-GUIDE, TUTORIAL = "docs/apps.md", "docs/tutorials/first-app.md"
+GUIDE = "docs/apps.md"
+TUTORIAL = "docs/tutorials/first-app.md"
 """The example app is in the guide of 385b0c59, and in the tutorial of later releases."""
 
 

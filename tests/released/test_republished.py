@@ -28,7 +28,9 @@ def test_the_release_takes_the_objects_and_moves_no_ref(tmp_path: Path) -> None:
     with Machine(tmp_path) as machine:
         machine.environment["LICHEN_GIT_WAIT"] = "120"
         team = Street(machine)
-        ana, ben, mal = team.add("ana"), team.add("ben"), team.add("mal", RELEASE)
+        ana = team.add("ana")
+        ben = team.add("ben")
+        mal = team.add("mal", RELEASE)
         url = ana.client.call("git.create", {"name": "notes"})["url"]
         ana.client.call("git.who", {"repo": url, "add": [ben.id, mal.id]})
 

@@ -80,11 +80,9 @@ def test_a_team_changes_and_no_work_is_undone(release: Release, tmp_path: Path) 
         machine.environment["LICHEN_GIT_WAIT"] = "120"
         team = Team(machine)
         street = team.street
-        ana, ben, mal = (
-            street.add("ana", has_web=True),
-            street.add("ben"),
-            street.add("mal", release),
-        )
+        ana = street.add("ana", has_web=True)
+        ben = street.add("ben")
+        mal = street.add("mal", release)
         mirror = street.add("mirror")
         team.circle = ana.call(circles.Create("Mill", private=True)).id
         for each in ben, mal:

@@ -30,7 +30,8 @@ def lichen(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Ended]:
     monkeypatch.setenv("NO_COLOR", "1")
 
     def call(*arguments: str) -> Ended:
-        out, err = io.BytesIO(), io.StringIO()
+        out = io.BytesIO()
+        err = io.StringIO()
         with monkeypatch.context() as patch:
             patch.setattr(sys, "stdout", io.TextIOWrapper(out, encoding="utf-8"))
             patch.setattr(sys, "stderr", err)

@@ -57,7 +57,8 @@ def test_what_is_sent_is_served_lost_or_still_waits(rule: Rule) -> None:
 
 
 def test_a_colony_keeps_the_queue_short_where_a_window_fills_it() -> None:
-    colony, window = narrow(Rule.COLONY), narrow(Rule.WINDOW)
+    colony = narrow(Rule.COLONY)
+    window = narrow(Rule.WINDOW)
     assert colony.lost == 0 < window.lost
     assert colony.waiting[1000:].mean() < window.waiting[1000:].mean() / 3
     # Five ants of four hundred may be at home: pool * BDP - BDP + add stand in the queue.

@@ -145,7 +145,8 @@ def test_leaders_are_apart_and_everybody_has_one(graph: Graph, schedule: Schedul
 
 def test_faults_of_elections_are_seen() -> None:
     graph = ring(6)
-    nobody, everybody = np.zeros(6, dtype=bool), np.ones(6, dtype=bool)
+    nobody = np.zeros(6, dtype=bool)
+    everybody = np.ones(6, dtype=bool)
     assert (conflicts(graph, nobody), uncovered(graph, nobody)) == (0, 6)
     assert (conflicts(graph, everybody), uncovered(graph, everybody)) == (6, 0)
 
@@ -168,7 +169,8 @@ def test_stop_signals_break_a_tie() -> None:
 
 
 def test_choice_at_a_fork() -> None:
-    even, odd = np.array([5.0]), np.array([65.0])
+    even = np.array([5.0])
+    odd = np.array([65.0])
     assert choice(even, even, 2, 20)[0] == 0.5
     assert choice(odd, even, 2, 20)[0] == pytest.approx(85**2 / (85**2 + 25**2))
     _share, late = equal_branches(1, 20, 200, ArrayRng(1, "linear"), ants=400, last=200)

@@ -133,7 +133,8 @@ def test_free_cost_makes_the_star_fast_and_noise_breaks_the_tree() -> None:
 @pytest.mark.parametrize("seed", sized([1], [1, 2, 3]))
 def test_small_worlds_win_where_links_cost_their_length_and_only_there(seed: int) -> None:
     dear = by(perform(TOPOLOGY, seed, {}).results, "net")
-    small, regular = dear["small-world"], dear["regular"]
+    small = dear["small-world"]
+    regular = dear["regular"]
     assert small["is_best_of_both"] is True
     assert number(small, "rounds_p90") < number(regular, "rounds_p90")
     assert number(small, "robustness") > number(regular, "robustness") + 0.05

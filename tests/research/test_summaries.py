@@ -11,7 +11,8 @@ from lichen.research.report.page import report
 from lichen.research.report.summaries import summary
 from lichen.words import words_for
 
-ENGLISH, GERMAN = words_for("en"), words_for("de")
+ENGLISH = words_for("en")
+GERMAN = words_for("de")
 
 
 def topology(**nets: tuple[float | None, float, float]) -> Run:

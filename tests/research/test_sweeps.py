@@ -217,7 +217,8 @@ def test_a_cluster_gives_the_same_bytes_and_its_loss_is_reported(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     address, scheduler = cluster
-    near, far = Results(tmp_path / "near"), tmp_path / "far"
+    near = Results(tmp_path / "near")
+    far = tmp_path / "far"
     for task in plan(FLOOD, [1, 2, 3, 4], {"peers": PEERS}):
         run = perform_task(task)
         assert isinstance(run, Run)

@@ -32,7 +32,8 @@ class Place:
         self._stack = AsyncExitStack()
 
     async def play(self, test: Any, arguments: dict[str, Any]) -> None:
-        loop, unhandled = asyncio.get_running_loop(), []
+        loop = asyncio.get_running_loop()
+        unhandled = []
         loop.set_exception_handler(lambda _loop, context: unhandled.append(context))
         async with self._stack as stack:
             own, self.db = (

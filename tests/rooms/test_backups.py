@@ -129,7 +129,8 @@ def test_an_encrypted_backup_of_a_pub_has_its_database(tmp_path: Path) -> None:
 
 
 def test_a_restored_pub_signs_nothing_until_publishing_is_allowed(tmp_path: Path) -> None:
-    banned, member = Caller().id, Caller().id
+    banned = Caller().id
+    member = Caller().id
     with LichenRoom(tmp_path, "pub") as pub:
         wait_until(lambda: pub.metric("messages") == 1)
     run(pub.home, "pub", "ban", banned)

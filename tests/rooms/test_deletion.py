@@ -213,7 +213,8 @@ def test_a_pub_does_not_pass_on_the_want_for_a_deleted_file(tmp_path: Path) -> N
     other = id_of(b"other")
 
     async def wants_passed_on() -> set[str]:
-        wanter, holder = Caller(), Caller()
+        wanter = Caller()
+        holder = Caller()
         for member in (wanter, holder):
             await asyncio.to_thread(ask, pub, "pub", "add", member.id)
         wait_until(lambda: pub.metric("messages") == 3)

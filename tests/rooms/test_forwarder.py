@@ -35,7 +35,8 @@ class Lender:
     """The HTTPS port of a room, with two members who answer tickets when a test says so."""
 
     def __init__(self, at: Any, stack: AsyncExitStack) -> None:
-        self._at, self._stack = at, stack
+        self._at = at
+        self._stack = stack
         self._port, self.proxy = (stack.enter_context(listen("127.0.0.1", 0, "")) for _ in range(2))
         others = ReverseProxy(self.proxy.getsockname()[1])
         stack.push_async_callback(HttpsPort(self._port, at.room, others.serve).aclose)
@@ -91,7 +92,8 @@ def no_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
 
 async def read(sock: socket.socket, count: int = 1 << 30) -> bytes:
     """Read so many bytes, or up to the end."""
-    loop, data = asyncio.get_running_loop(), bytearray()
+    loop = asyncio.get_running_loop()
+    data = bytearray()
     with suppress(ConnectionResetError):
         while len(data) < count and (piece := await loop.sock_recv(sock, 1 << 16)):
             data += piece
@@ -106,7 +108,9 @@ async def works(pair: Pair) -> bool:
 
 async def fill(sock: socket.socket) -> bytes:
     """Send until the room has stopped reading, and return what was sent."""
-    sent, refusals, piece = bytearray(), 0, os.urandom(100_001)
+    sent = bytearray()
+    refusals = 0
+    piece = os.urandom(100_001)
     while refusals < 500:
         try:
             sent += piece[: sock.send(piece)]
@@ -141,7 +145,9 @@ async def test_bad_greetings_reach_nobody(at: Any, monkeypatch: pytest.MonkeyPat
         for data in (b"GET / HTTP/1.1\r\n", b"\x16\x03\x01\xff\xff"):
             assert await read(room.visit(data)) == b""
         monkeypatch.setattr(greetings, "GREETING_S_MAX", 0.05)
-        silent, slow, cut = room.visit(b""), room.visit(ANA[:-1]), room.visit(ANA[:-1])
+        silent = room.visit(b"")
+        slow = room.visit(ANA[:-1])
+        cut = room.visit(ANA[:-1])
         cut.shutdown(socket.SHUT_WR)
         assert [await read(each) for each in (silent, slow, cut)] == [b""] * 3
         caller, call = room.hosts[ANA]

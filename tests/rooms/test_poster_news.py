@@ -19,7 +19,8 @@ LOCAL = {"allows_loopback": True, "has_lan": False, "has_pubs": False}
 async def test_a_request_is_news_until_it_is_answered(at: Any, open_peer: Any) -> None:
     async with open_peer("ana", **LOCAL) as ana, open_peer("bea", **LOCAL) as bea:
         client: Any = OfflineClient(ana)
-        peer, now_ms = ana.peer_for("circles"), time.time() * 1000
+        peer = ana.peer_for("circles")
+        now_ms = time.time() * 1000
         at.db.members.add(peer.id, Role("moderator"))
         await client.call("lichen.join", at.site.address)
         key = (await api.Create("Mill", private=True).call(client)).id

@@ -35,7 +35,9 @@ HOSTILE = "<b>Bea {name} %(x)s"
 
 class Person:
     def __init__(self, service: Service, browser: httpx.AsyncClient) -> None:
-        self.service, self.id, self.browser = service, service.keyring.id, browser
+        self.service = service
+        self.id = service.keyring.id
+        self.browser = browser
         self.call: Any = OfflineClient(service).call
 
     async def get(self, path: str) -> str:
@@ -152,7 +154,8 @@ async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, unti
 async def test_friend_links_lead_to_the_next_and_back(at: Any, person: Any) -> None:
     async with person("ana") as ana, person("bea") as bea, person("eve") as eve:
         path, _link = await hang_poster(at, ana)
-        circles, query = ana.service.peer_for("").circles, path.replace("/circles/", "?circle=")
+        circles = ana.service.peer_for("").circles
+        query = path.replace("/circles/", "?circle=")
         assert f'href="/network/invite{query}"' in await ana.get(f"/network/rooms{query}")
         for each in (bea, eve):
             made = await ana.post(f"/network/invite{query}", **{"share-history": "on"})

@@ -40,7 +40,8 @@ async def call(service: Service, method: str, *args: Any) -> Any:
 
 class Street:
     def __init__(self, at: Any, until: Any) -> None:
-        self.at, self.until = at, until
+        self.at = at
+        self.until = until
 
     async def found(self, ana: Service, *, is_private: bool = True) -> None:
         self.at.db.members.add(ana.keyring.id, Role("moderator"))
@@ -152,7 +153,8 @@ async def test_an_heir_admits_after_a_change_of_key(
     async with peer("ben") as ben, peer("bea") as bea:
         async with peer("ana") as ana:
             await street.found(ana)
-            group, mal = street.readers["recps"][0], stranger(ana, 1).id
+            group = street.readers["recps"][0]
+            mal = stranger(ana, 1).id
             await knock(ana, street, 1)
             await street.admit(ana, mal)
             await street.record(ana, remove=[mal], until={mal: 0})
@@ -215,7 +217,8 @@ async def test_a_removed_member_keeps_the_chat_and_its_names(
     async with peer("ana") as ana, peer("bea") as bea:
         await street.found(ana)
         await street.let_in(ana, bea, "Bea")
-        cy, feed = stranger(ana, 1).id, bea.keyring.id
+        cy = stranger(ana, 1).id
+        feed = bea.keyring.id
         await street.record(ana, add=[cy], names={cy: "Cy"}, remove=[feed])
         await until(lambda: not bea.peer_for("").circles.joined())
     async with peer("ana") as ana, peer("bea") as bea:
@@ -315,7 +318,8 @@ async def test_a_deputy_makes_a_poster_after_a_change_of_key(
         await call(ben, "circles.continue", street.id)
         made = await call(ben, "poster.make", "Lane")
         assert made["circle"] != street.id
-        street.id, street.link = made["circle"], made["link"]
+        street.id = made["circle"]
+        street.link = made["link"]
         await street.let_in(ben, bea, "Bea")
         await until(lambda: bea.peer_for("").private.get(history))
         answer = await street.say(bea)
@@ -326,7 +330,8 @@ async def test_a_room_cannot_add_a_helper(at: Any, street: Street, peer: Any) ->
     async with peer("ana") as ana:
         await street.found(ana)
         await street.is_listed(ana)
-        own, other = ana.keyring.id, stranger(ana, 1).id
+        own = ana.keyring.id
+        other = stranger(ana, 1).id
         tag = helper_proofs.tag_of(street.seen_by(ana).poster.token)
         proof = at.room.helpers(tag)[own]
         at.room.doors = lambda _tag: {other: proof, at.site.id: [], "x": proof, own: proof}

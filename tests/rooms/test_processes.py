@@ -29,7 +29,8 @@ def run(capsys: pytest.CaptureFixture[str]) -> Iterator[Any]:
         build_group().main(line, standalone_mode=False)
         return [json.loads(each) for each in capsys.readouterr().out.splitlines()]
 
-    umask, logging = os.umask(0o077), structlog.get_config()
+    umask = os.umask(0o077)
+    logging = structlog.get_config()
     yield run
     os.umask(umask)
     structlog.configure(**logging)
@@ -47,11 +48,14 @@ def test_a_room_at_a_private_address_warns(tmp_path: Path, host: str, warns: boo
 
 
 def test_room_keeps_a_claim_and_its_key_over_a_kill(tmp_path: Path, run: Any) -> None:
-    room, feed, here = LichenRoom(tmp_path), Caller().id, ("--host", "127.0.0.1", "--port", "0")
+    room = LichenRoom(tmp_path)
+    feed = Caller().id
+    here = ("--host", "127.0.0.1", "--port", "0")
     with pytest.raises(ApiError, match="No server"):
         run(room, "invite")
     with room, room.browser() as browser:
-        address, code = room.address, run(room, "invite", "--note", "choir")[0]["url"][-64:]
+        address = room.address
+        code = run(room, "invite", "--note", "choir")[0]["url"][-64:]
         browser.post("/invite/consume", json={"id": feed, "invite": code}).raise_for_status()
         (tmp_path / "news.md").write_text("Grüße\r\n", "utf-16")
         run(room, "notice", "news", "de", str(tmp_path / "news.md"))

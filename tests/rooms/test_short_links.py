@@ -116,7 +116,8 @@ async def test_requests_are_bounded_and_end_with_the_link(at: Any, peer: Any) ->
         key = links.given[made["id"]].short.id
 
         async def ask(number: int) -> None:
-            feed, nonce = lab_feed_id(number), str(number)
+            feed = lab_feed_id(number)
+            nonce = str(number)
             await links.use(key, feed, {"commitment": short_links.commitment_to(nonce)})
             await links.use(key, feed, {"nonce": nonce, "name": "\x1b\ud800" + "x" * 999})
 

@@ -23,7 +23,8 @@ async def claim(browser: Any, code: str, feed: str = "") -> Any:
 
 
 async def test_one_of_many_claims_wins_and_may_ask_again(at: Any) -> None:
-    browser, code = at.browser(), at.db.invites.create(at.site.id)
+    browser = at.browser()
+    code = at.db.invites.create(at.site.id)
     answers = await asyncio.gather(*(claim(browser, code) for _ in range(30)))
     assert [each["status"] for each in answers].count("successful") == 1
     (winner,) = at.db.members.all()
@@ -56,7 +57,8 @@ async def test_damaged_links_lead_to_their_pages(at: Any) -> None:
 
 async def test_bad_invites_say_why_and_a_refusal_uses_none(at: Any) -> None:
     browser, invites, banned = at.browser(), at.db.invites, await at.caller()
-    good, revoked = invites.create(at.site.id), invites.create(banned.id)
+    good = invites.create(at.site.id)
+    revoked = invites.create(banned.id)
     at.db.members.ban(banned.id)
     for code, words in (
         (invites.create(at.site.id, days=-1), "expired"),
@@ -79,7 +81,8 @@ async def test_public_invites_are_bounded_and_end_with_the_mode(at: Any, monkeyp
     for name, value in (("PUBLIC_INVITES_MAX", 2), ("PAGES_BURST", 3), ("PAGES_PER_S", 1e-9)):
         monkeypatch.setattr(limits, name, value)
     at.db.settings.change({"mode": "open"})
-    browser, as_json = at.browser(), {"accept": "application/json"}
+    browser = at.browser()
+    as_json = {"accept": "application/json"}
     answers = [await browser.post("/create-invite", headers=as_json) for _ in range(4)]
     assert [each.status_code for each in answers] == [200, 200, 200, 429]
     assert answers[0].json()["url"].startswith(f"{at.site.url}/join?invite=")

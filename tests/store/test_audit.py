@@ -186,7 +186,8 @@ def test_each_source_answers_for_its_own(store: Store, author: MakeAuthor) -> No
 
 @pytest.mark.usefixtures("paused")
 def test_what_cannot_wait_does_not(store: Store, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     weighty = [
         "contact",
         "group/add-member",
@@ -207,7 +208,8 @@ def test_what_cannot_wait_does_not(store: Store, author: MakeAuthor) -> None:
 
 @pytest.mark.usefixtures("paused")
 def test_whole_checks_leave_nothing(open_store: OpenStore, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     store = open_store()
     store.ingest(ada.posts(5)).result(10)
     store.bind_own(bob.id)
@@ -247,7 +249,8 @@ def test_an_earlier_file_is_migrated(
 def test_the_audit_goes_on_after_a_restart(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     store = open_store()
     chain_first(store, ada.posts(600))
     chain_first(store, bob.posts(3))
@@ -343,7 +346,8 @@ def test_a_false_signature_ends_the_feed_before_it(
     news: list[Any] = []
     notices: list[str] = []
     store = open_store(on_audit=news.append, on_notice=notices.append)
-    ada, bad = author(1), liars_feed(author, place, 600)
+    ada = author(1)
+    bad = liars_feed(author, place, 600)
     follow = {"type": "contact", "contact": bad[0].author, "following": True}
     chain_first(store, ada.write(follow, {"type": "post", "root": "%" + "r" * 43 + "=.sha256"}))
     chain_first(store, bad, FORGER)

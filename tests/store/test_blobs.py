@@ -190,7 +190,8 @@ def test_file_that_changed_is_not_served_and_can_be_added_again(
 def test_a_read_that_fails_keeps_the_blob_that_arrives_meanwhile(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, before: str
 ) -> None:
-    blobs, path = Blobs.open(tmp_path), path_of(tmp_path, DATA)
+    blobs = Blobs.open(tmp_path)
+    path = path_of(tmp_path, DATA)
     if before != "never here":
         blobs.add(DATA, MAX)
         path.unlink()
@@ -239,7 +240,8 @@ def test_names_that_are_no_blobs_are_left_alone(tmp_path: Path) -> None:
 
 def test_pushes_last_over_runs(open_store: Callable[..., Store]) -> None:
     store = open_store()
-    blob, other = store.blobs.add(DATA, MAX), store.blobs.add(b"x", MAX)
+    blob = store.blobs.add(DATA, MAX)
+    other = store.blobs.add(b"x", MAX)
     store.local.save_push(blob, ["@one"]).result(10)  # type: ignore[list-item]
     store.local.save_push(other, []).result(10)
     store.local.forget_push(other).result(10)

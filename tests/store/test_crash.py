@@ -61,9 +61,12 @@ def check(directory: Path) -> tuple[Store, dict[str, int]]:
 
 
 def test_kill_in_the_middle_of_writing(tmp_path: Path, author: Callable[[int], Any]) -> None:
-    me, ada, bob = author(1), author(2), author(3)
+    me = author(1)
+    ada = author(2)
+    bob = author(3)
     mixed = [m for pair in zip(ada.posts(500), bob.posts(500), strict=True) for m in pair]
-    material, directory = tmp_path / "material", tmp_path / "peer"
+    material = tmp_path / "material"
+    directory = tmp_path / "peer"
     material.write_bytes(pickle.dumps((me.identity, mixed)))
     own = others = 0
     for round_no in range(ROUNDS):

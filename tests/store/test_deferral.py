@@ -25,7 +25,8 @@ class Numbers:
     version = 1
 
     def __init__(self, name: str, **options: object) -> None:
-        self.name, self.schema = name, f"CREATE TABLE {name}(received_no INTEGER PRIMARY KEY)"
+        self.name = name
+        self.schema = f"CREATE TABLE {name}(received_no INTEGER PRIMARY KEY)"
         self.given: list[int] = []
         self.has_begun = threading.Event()
         vars(self).update(options)
@@ -83,7 +84,8 @@ def test_a_reader_cannot_tell_that_messages_were_deferred(
 def test_deferred_messages_are_folded_together_and_before_closing(
     open_store: OpenStore, author: MakeAuthor, lazy: Numbers
 ) -> None:
-    store, anna = open_store(views=[lazy, Numbers("votes", types={"vote"})]), author(1)
+    store = open_store(views=[lazy, Numbers("votes", types={"vote"})])
+    anna = author(1)
     before = written(store)
     for _ in range(deferral.DEFERRED_MAX - 1):
         receive(store, anna.posts(1))
@@ -99,7 +101,8 @@ def test_a_view_that_was_just_read_defers_nothing(
     open_store: OpenStore, author: MakeAuthor, lazy: Numbers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(deferral, "READING_S", 1e6)
-    store, anna = open_store(views=[lazy]), author(1)
+    store = open_store(views=[lazy])
+    anna = author(1)
     receive(store, anna.posts(1))
     store.views.folded("lazy")
     receive(store, anna.posts(1))
@@ -110,7 +113,8 @@ def test_a_reader_whom_the_writer_keeps_waiting_learns_that_the_view_is_behind(
     open_store: OpenStore, author: MakeAuthor, lazy: Numbers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(coordinator, "CATCH_UP_S_MAX", 0.01)
-    store, turns = open_store(views=[lazy]), threading.Barrier(2, timeout=10)
+    store = open_store(views=[lazy])
+    turns = threading.Barrier(2, timeout=10)
     receive(store, author(1).posts(3))
     store._submit(lambda: [turns.wait(), turns.wait()])
     turns.wait()
@@ -152,8 +156,10 @@ def test_the_backlog_of_the_last_view_is_never_given_as_that_of_the_others(
 def test_a_crash_loses_neither_deferred_messages_nor_rows(
     open_store: OpenStore, author: MakeAuthor, lazy: Numbers, tmp_path: Path
 ) -> None:
-    votes, notices = Numbers("votes", types={"vote"}), []
-    store, anna = open_store(views=[lazy, votes]), author(1)
+    votes = Numbers("votes", types={"vote"})
+    notices = []
+    store = open_store(views=[lazy, votes])
+    anna = author(1)
     for messages in (anna.posts(1), anna.write({"type": "vote"}), anna.posts(1)):
         receive(store, messages)
     ignored = shutil.ignore_patterns("*-shm", "lock")
@@ -167,7 +173,9 @@ def test_progress_without_rows_is_written_now_and_then_and_at_the_end(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(engine, "UNRECORDED_MAX", 5)
-    views, anna, recorded = [Numbers("votes", types={"vote"})], author(1), []
+    views = [Numbers("votes", types={"vote"})]
+    anna = author(1)
+    recorded = []
     store = open_store(views=views)
     for _ in range(3):
         receive(store, anna.posts(3))
@@ -204,7 +212,9 @@ def test_in_a_sync_the_waits_of_a_page_share_one_slice_but_miss_no_own_message(
 ) -> None:
     for name, value in {"NEWEST_ROWS": 1, "STRETCH_ROWS": 2, "RECENT_S": 1e6}.items():
         monkeypatch.setattr(f"lichen.store.store.{name}", value)
-    one, other, anna = Numbers("one"), Numbers("other"), author(1)
+    one = Numbers("one")
+    other = Numbers("other")
+    anna = author(1)
     store = open_store(views=[one, other])
     store.is_receiving = lambda: True
     store.hold_folding()
@@ -222,7 +232,8 @@ def test_the_last_view_waits_for_the_audit_unless_it_is_awaited(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch, until: Any
 ) -> None:
     monkeypatch.setattr(deferral, "STRETCH_ROWS", 10)
-    first, last = Numbers("first"), Numbers("last", is_last=True)
+    first = Numbers("first")
+    last = Numbers("last", is_last=True)
     store = open_store(views=[last, first])
     receive(store, author(1).posts(30), verifies_all=False)
     store.wait_newest().result(10)
@@ -237,7 +248,8 @@ def test_the_last_view_begins_when_the_others_are_complete(
 ) -> None:
     monkeypatch.setattr(deferral, "STRETCH_ROWS", 10)
     monkeypatch.setattr("lichen.store.views.order.SLICE_ROWS", 5)
-    first, last = Numbers("first"), Numbers("last", is_last=True)
+    first = Numbers("first")
+    last = Numbers("last", is_last=True)
     last.given = first.given
     open_store(views=[last, first]).ingest(author(1).posts(30))
     assert last.has_begun.wait(10)

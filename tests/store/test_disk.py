@@ -101,7 +101,8 @@ def test_new_folders_have_their_names_flushed_from_above(
 def test_without_hard_links_there_is_a_copy(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    old, new = tmp_path / "old", tmp_path / "new"
+    old = tmp_path / "old"
+    new = tmp_path / "new"
     old.write_bytes(b"x" * 100)
     link_or_copy(old, new)
     assert new.samefile(old)

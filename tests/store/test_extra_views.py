@@ -108,7 +108,8 @@ def extra_files(source: Any, *views: View) -> dict[str, object]:
 
 def talk(author: MakeAuthor) -> list[Any]:
     """Public and private messages of two people, by turns."""
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     sent: list[Any] = []
     for number in range(30):
         sent += ada.write({"type": "post", "text": f"{number}", "root": ada.id})
@@ -254,7 +255,8 @@ def test_rows_come_late_and_keys_later(open_store: OpenStore, author: MakeAuthor
     store = open_store(**extra_files(boxes))
     store.ingest(talk(author)).result(10)
     store.wait_folded("index").result(10)
-    opened_views, every = store.extra_views[FILE], store.wait_folded(*OPENED)
+    opened_views = store.extra_views[FILE]
+    every = store.wait_folded(*OPENED)
     assert not every.done()
     store.wait_folded().result(10)
     store.wait_newest().result(10)
@@ -279,7 +281,8 @@ def test_rows_come_late_and_keys_later(open_store: OpenStore, author: MakeAuthor
 def test_reading_again_first_flushes_the_log_and_tells_readers(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    boxes, steps = Boxes(0), []
+    boxes = Boxes(0)
+    steps = []
     store = open_store(**extra_files(boxes))
     store.ingest(talk(author)).result(10)
     boxes.answer_until(store.wait_folded(*OPENED))
@@ -380,7 +383,9 @@ def test_nearest_people_come_first_in_extra_files(
     monkeypatch.setattr(order_module, "STRETCH_ROWS", 10)
     monkeypatch.setattr(order_module, "SLICE_ROWS", 10)
     monkeypatch.setattr("lichen.store.views.deferral.DEFERRED_MAX", 5)
-    me, friend, stranger = author(1), author(2), author(3)
+    me = author(1)
+    friend = author(2)
+    stranger = author(3)
     asked: list[Interval] = []
 
     def note(

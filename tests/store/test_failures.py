@@ -51,7 +51,9 @@ def test_failed_batch_leaves_nothing_and_later_ones_work(
     break_disk: Callable[[Store], Callable[[], None]],
     words: str,
 ) -> None:
-    store, ada, bob = open_store(), author(1), author(2)
+    store = open_store()
+    ada = author(1)
+    bob = author(2)
     store.ingest(ada.posts(3)).result(10)
     repair = break_disk(store)
     messages = ada.posts(200) + bob.posts(2)
@@ -166,7 +168,8 @@ def test_drafts_wait_in_order_for_disk_space(open_store: Callable[..., Store]) -
 def test_a_message_that_is_corrupt_is_damage_and_stops_nothing_else(
     open_store: OpenStore, author: MakeAuthor, text: bytes
 ) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     store = open_store()
     store.ingest(ada.posts(3)).result(10)
     store.wait_folded().result(10)
@@ -208,7 +211,8 @@ def test_a_page_that_cannot_be_read_is_remembered(
 def test_messages_after_a_damaged_one_wait_and_stop_nothing_else(
     open_store: OpenStore, author: MakeAuthor, damage: str
 ) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     store = open_store()
     store.ingest(ada.posts(3)).result(10)
     store.close()
@@ -226,7 +230,8 @@ def test_messages_after_a_damaged_one_wait_and_stop_nothing_else(
 def test_a_message_of_no_feed_is_damage_and_stops_nothing_else(
     open_store: OpenStore, author: MakeAuthor
 ) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     store = open_store()
     store.ingest(ada.posts(3)).result(10)
     store.close()

@@ -100,7 +100,8 @@ def test_views_that_every_page_needs_take_every_other_turn(
     store = held(open_store, directory=tmp_path)
     store.ingest(author(1).posts(100)).result(10)
     store.close()
-    early, diary = EarlyDiary(), Diary()
+    early = EarlyDiary()
+    diary = Diary()
     store = open_store(views=[*base_views(), diary, early], directory=tmp_path)
     store.wait_folded().result(20)
     assert early.days[:20] == list(range(1, 21))
@@ -249,7 +250,8 @@ def test_view_is_emptied_and_folded_again(open_store: OpenStore, author: MakeAut
 def test_messages_that_leave_the_log_leave_the_views(
     open_store: OpenStore, author: MakeAuthor, tmp_path: Path
 ) -> None:
-    diary, ada = Diary(), author(1)
+    diary = Diary()
+    ada = author(1)
     store = open_store(views=[*base_views(), diary], directory=tmp_path)
     root = ada.posts(1)
     key = ada.messages[0].key

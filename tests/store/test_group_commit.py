@@ -34,7 +34,8 @@ def test_a_sync_into_a_long_log_waits_for_more(
     monkeypatch.setattr(group_commit, "SYNC_RATE_MIN", 1)
     monkeypatch.setattr(writer, "LINGER_S", 1e6)
     monkeypatch.setattr(writer, "LINGER_S_MAX", 1e6)
-    anna, ben = author(1), author(2)
+    anna = author(1)
+    ben = author(2)
 
     def send(sender: Any, count: int) -> Any:
         return store.ingest(sender.posts(count), source=sender.id, verifies_all=False)

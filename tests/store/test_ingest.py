@@ -40,7 +40,8 @@ def reasons(result: IngestResult) -> list[tuple[int, Reason]]:
 
 
 def test_feeds_of_a_batch_grow(store: Store, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     batch = [m for pair in zip(ada.posts(3), bob.posts(3), strict=True) for m in pair]
     result = ingest(store, *batch)
     assert result.count == 6
@@ -56,7 +57,8 @@ def test_feeds_of_a_batch_grow(store: Store, author: MakeAuthor) -> None:
 def test_good_prefix_is_kept_and_other_feeds_are_not_touched(
     store: Store, author: MakeAuthor
 ) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     bad = ada.posts(6)
     bad[3] = author(0).spoil(bad[3])
     result = ingest(store, *bad, *bob.posts(2))
@@ -84,7 +86,8 @@ def test_refused_message_can_come_right_in_the_same_batch(store: Store, author: 
 
 
 def test_batches_decided_together_are_answered_apart(store: Store, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     messages = ada.posts(4)
     bad = [messages[0], author(0).spoil(messages[1]), messages[2]]
     before = store._log_writer._db.total_changes()
@@ -124,7 +127,8 @@ def test_duplicates_are_reported(store: Store, author: MakeAuthor) -> None:
 
 
 def test_unknown_format_and_false_claims_are_refused(store: Store, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     (message,) = ada.posts(1)
     assert reasons(ingest(store, RawMessage(ada.id, 1, message.data, "bamboo"))) == [
         (1, Reason.FORMAT)
@@ -138,11 +142,13 @@ def test_fork_is_proved_and_ends_the_feed(
     open_store: Callable[[], Store], author: MakeAuthor, together: bool
 ) -> None:
     store = open_store()
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     ada.posts(3)
     twin = ada.again_from(1)
     twin.write({"type": "post", "text": "from the old machine"})
-    ours, theirs = ada.sent, twin.sent
+    ours = ada.sent
+    theirs = twin.sent
     if together:
         (result,) = ingest_together(store, [*ours, theirs[1], *ada.posts(1), *bob.posts(1)])
     else:
@@ -178,7 +184,8 @@ def test_unsigned_text_proves_no_fork(store: Store, author: MakeAuthor) -> None:
 
 
 def test_contacts_are_reported_only_of_what_was_taken(store: Store, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     follow = {"type": "contact", "contact": bob.id, "following": True}
     block = {"type": "contact", "contact": bob.id, "blocking": True}
     messages = ada.write(follow, block)
@@ -233,7 +240,10 @@ def test_error_of_a_format_reaches_the_caller_and_the_writer_lives(
 @pytest.fixture(scope="session")
 def awkward(author: MakeAuthor) -> list[RawMessage]:
     """Two good feeds, one with a forged message in it, one that forks; all mixed."""
-    ada, bob, eve, fay = author(1), author(2), author(3), author(4)
+    ada = author(1)
+    bob = author(2)
+    eve = author(3)
+    fay = author(4)
     for somebody in (ada, bob, eve, fay):
         somebody.posts(6)
     twin = fay.again_from(3)
@@ -276,7 +286,8 @@ def test_how_messages_are_split_into_batches_changes_nothing(
 def test_any_order_gives_unbroken_chains(
     author: MakeAuthor, open_store_in: OpenStoreIn, order: list[int], seed: int
 ) -> None:
-    ada, bob = author(10 + seed), author(20 + seed)
+    ada = author(10 + seed)
+    bob = author(20 + seed)
     everything = ada.posts(6) + bob.posts(6)
     with open_store_in() as store:
         ingest(store, *(everything[n] for n in order))

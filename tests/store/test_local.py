@@ -27,7 +27,8 @@ def end(store: Store) -> None:
 def test_clock_of_a_peer_lasts_over_clean_ends_only(
     open_store: OpenStore, author: MakeAuthor
 ) -> None:
-    ada, bob = author(1).id, author(2).id
+    ada = author(1).id
+    bob = author(2).id
     store = open_store()
     assert store.local.begin_run()
     store.local.save_clock(ada, {bob: 7, ada: -1})
@@ -69,7 +70,8 @@ def test_dirty_mark_is_flushed(store: Store) -> None:
 
 def test_clean_mark_is_set_only_after_the_log_is_flushed(store: Store, author: MakeAuthor) -> None:
     order: list[tuple[str, int]] = []
-    log, local = store._log_writer._db, store.local._db
+    log = store._log_writer._db
+    local = store.local._db
     store.local.begin_run()
     store.ingest(author(1).posts(2)).result(10)
     log.set_commit_hook(lambda: order.append(("log", log.pragma("synchronous"))) or False)
@@ -79,7 +81,8 @@ def test_clean_mark_is_set_only_after_the_log_is_flushed(store: Store, author: M
 
 
 def test_settings_and_addresses_last(open_store: OpenStore, author: MakeAuthor) -> None:
-    store, ada = open_store(), author(1).id
+    store = open_store()
+    ada = author(1).id
     store.local.set_setting("hops", 3)
     store.local.set_setting("odd", {"a": [1, None, "\u00e4"]})
     store.local.set_setting("gone", True)
@@ -272,7 +275,8 @@ def test_drafts_of_a_clock_that_was_ahead_are_evicted_too(
     open_store: OpenStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("lichen.store.drafts.DRAFTS_MAX", 2)
-    store, ahead_ms = open_store(), 1e9
+    store = open_store()
+    ahead_ms = 1e9
     for number, now_ms in enumerate((ahead_ms, ahead_ms + 1, 5.0, 6.0)):
         store.local.drafts.save(str(number), "x", now_ms).result(10)
         assert str(number) in store.local.drafts.all()

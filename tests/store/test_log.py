@@ -119,7 +119,8 @@ def test_keys_that_begin_alike_are_distinguished(tmp_path: Path, author: MakeAut
 
 
 def test_feed_is_known_by_its_mark_once_it_has_messages(store: Store, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     store.ingest(ada.posts(1)).result(10)
     assert store.log.feed_of(feed_mark(ada.id)) == ada.id
     assert store.log.feed_of(feed_mark(bob.id)) is None
@@ -128,7 +129,8 @@ def test_feed_is_known_by_its_mark_once_it_has_messages(store: Store, author: Ma
 
 
 def test_prefixes_find_ids(store: Store, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     store.ingest(ada.posts(40) + bob.posts(40)).result(10)
     everything = sorted(m.key for m in ada.messages + bob.messages)
     for key in everything[::9]:
@@ -145,7 +147,8 @@ def test_prefixes_find_ids(store: Store, author: MakeAuthor) -> None:
 
 
 def test_missing_messages_are_named(store: Store, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     bob.posts(1)
     store.ingest(ada.posts(2)).result(10)
     wanted = [ada.messages[0].key, bob.messages[0].key]

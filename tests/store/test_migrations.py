@@ -99,7 +99,8 @@ def columns(path: Path) -> set[tuple[str, str, str]]:
 
 @pytest.mark.parametrize(("name", "version"), OLDER)
 def test_old_file_is_migrated_with_all_its_rows(tmp_path: Path, name: str, version: int) -> None:
-    path, schema = tmp_path / name, SCHEMAS[name]
+    path = tmp_path / name
+    schema = SCHEMAS[name]
     make_old(path, schema, version)
     before = contents(path)
     open_for_writing(path, schema).close()
@@ -120,7 +121,8 @@ def test_old_file_is_migrated_with_all_its_rows(tmp_path: Path, name: str, versi
 def test_killed_in_the_middle_it_has_the_old_format(
     tmp_path: Path, name: str, version: int
 ) -> None:
-    path, schema = tmp_path / name, SCHEMAS[name]
+    path = tmp_path / name
+    schema = SCHEMAS[name]
     make_old(path, schema, version)
     before = contents(path)
     killed = subprocess.run([sys.executable, "-c", DIE_IN_LAST_STEP, str(path)], check=False)
@@ -131,7 +133,8 @@ def test_killed_in_the_middle_it_has_the_old_format(
 
 
 def test_refused_step_leaves_the_old_format(tmp_path: Path) -> None:
-    path, schema = tmp_path / "local.db", SCHEMAS["local.db"]
+    path = tmp_path / "local.db"
+    schema = SCHEMAS["local.db"]
     make_old(path, schema, 1)
     before = contents(path)
     broken = Schema(schema.name, schema.application_id, (*schema.steps, "SELECT no_such()"))

@@ -27,7 +27,8 @@ WAIT_S = 60
 @pytest.fixture(scope="module")
 def messages(tmp_path_factory: pytest.TempPathFactory, author: Any) -> list[Any]:
     """A generated log, with edits and deletions both near their originals and far from them."""
-    folder, ada = tmp_path_factory.mktemp("corpus"), author(1)
+    folder = tmp_path_factory.mktemp("corpus")
+    ada = author(1)
     generate_corpus(2_500, 20, 1, folder)
     with gzip.open(folder / "corpus.jsonl.gz") as lines:
         texts = [line[70 : line.rindex(b',"timestamp":')] for line in lines]

@@ -42,7 +42,8 @@ def publish(store: Store, somebody: Any, *texts: str, now_ms: float = NOW_MS) ->
 
 
 def test_messages_follow_each_other(open_store: Callable[[], Store], author: MakeAuthor) -> None:
-    store, ada = open_store(), author(1)
+    store = open_store()
+    ada = author(1)
     made = publish(store, ada, "one", "two") + publish(store, ada, "three", now_ms=NOW_MS - 5000)
     assert [m.sequence for m in made] == [1, 2, 3]
     assert [m.previous for m in made] == [None, made[0].key, made[1].key]
@@ -66,7 +67,8 @@ def test_claimed_time_is_now_and_never_that_of_the_last_message(now: float, last
 def test_a_message_after_the_clock_was_ahead_claims_the_real_time_again(
     store: Store, author: MakeAuthor
 ) -> None:
-    ada, year_ms = author(1), 365 * 86_400_000
+    ada = author(1)
+    year_ms = 365 * 86_400_000
     publish(store, ada, "ahead", now_ms=NOW_MS + year_ms)
     made = publish(store, ada, "right", "again") + publish(store, ada, "later", now_ms=NOW_MS + 9)
     assert [m.timestamp for m in made] == [NOW_MS, NOW_MS + 0.001, NOW_MS + 9]
@@ -96,7 +98,9 @@ def test_bad_content_refuses_the_whole_batch(store: Store, author: MakeAuthor) -
 def test_guard_closes_publishing_until_it_is_lifted(
     open_store: Callable[[], Store], author: MakeAuthor
 ) -> None:
-    store, ada, bob = open_store(), author(1), author(2)
+    store = open_store()
+    ada = author(1)
+    bob = author(2)
     store.local.save_guard(True, (bob.id,))
     with pytest.raises(PublishGuarded):
         publish(store, ada, "too early")
@@ -113,7 +117,9 @@ def test_guard_closes_publishing_until_it_is_lifted(
 def test_only_the_bound_identity_publishes(
     open_store: Callable[[], Store], author: MakeAuthor
 ) -> None:
-    store, ada, bob = open_store(), author(1), author(2)
+    store = open_store()
+    ada = author(1)
+    bob = author(2)
     store.bind_own(ada.id)
     store.bind_own(ada.id)
     with pytest.raises(WrongIdentity):
@@ -165,7 +171,8 @@ def test_message_that_does_not_verify_is_never_written(
 def test_one_bad_signature_anywhere_fails_a_large_batch(
     author: MakeAuthor, has_process: bool
 ) -> None:
-    ada, form = author(1), ClassicFormat()
+    ada = author(1)
+    form = ClassicFormat()
     ada.posts(LARGE_MESSAGES + 7)
     with (
         closing(Chainer(form, is_alone=not has_process)) as chainer,
@@ -194,7 +201,8 @@ def test_own_messages_are_flushed_before_they_are_acknowledged(
     store: Store, author: MakeAuthor
 ) -> None:
     """NORMAL would lose acknowledged messages in a power cut, and the next one would fork."""
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     publish(store, ada, "one")
     levels: list[int] = []
     db = store._log_writer._db
@@ -223,7 +231,8 @@ def test_errors_say_what_to_do(store: Store, author: MakeAuthor) -> None:
 def test_what_follows_a_damaged_message_is_not_published(
     open_store: Callable[[], Store], author: MakeAuthor, damage: str
 ) -> None:
-    store, ada = open_store(), author(1)
+    store = open_store()
+    ada = author(1)
     publish(store, ada, "one", "two")
     store.close()
     db = apsw.Connection(str(store.directory / "log.db"))
@@ -242,7 +251,8 @@ def test_what_follows_a_damaged_message_is_not_published(
 def test_log_that_lost_its_newest_own_message_waits_for_peers(
     open_store: Callable[..., Store], author: MakeAuthor, tmp_path: Path, how: str
 ) -> None:
-    store, ada = open_store(), author(1)
+    store = open_store()
+    ada = author(1)
     publish(store, ada, "one")
     store.close()
     store = open_store()

@@ -21,7 +21,8 @@ OpenStore = Callable[..., Store]
 
 
 class Late:
-    name, version = "late_numbers", 1
+    name = "late_numbers"
+    version = 1
     schema = "CREATE TABLE late_numbers(received_no INTEGER PRIMARY KEY)"
 
     def fold(self, db: apsw.Connection, rows: Any) -> None:
@@ -49,7 +50,8 @@ def scratch(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
 
 @pytest.mark.usefixtures("scratch")
 def test_nothing_changes_where_one_only_reads(open_store: OpenStore, author: MakeAuthor) -> None:
-    store, ada = open_store(), author(1)
+    store = open_store()
+    ada = author(1)
     store.ingest(ada.posts(3)).result(10)
     blob = store.blobs.add(b"picture", 99)
     store.local.set_setting("hops", 3).result(10)

@@ -64,7 +64,9 @@ def tables(store: Store) -> dict[str, list[tuple[object, ...]]]:
 
 def talk(author: MakeAuthor) -> list[Any]:
     """A little of everything, by three people."""
-    ada, bob, eve = author(1), author(2), author(3)
+    ada = author(1)
+    bob = author(2)
+    eve = author(3)
     rng = random.Random(5)
     sent: list[Any] = []
     for number in range(40):
@@ -86,7 +88,8 @@ def talk(author: MakeAuthor) -> list[Any]:
 
 
 def test_views_follow_the_log(store: Store, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     store.ingest(ada.posts(700) + bob.posts(1)).result(10)
     fold(store)
     assert [(p.name, p.folded, p.total) for p in store.views.progress()] == [
@@ -149,7 +152,8 @@ def test_new_version_drops_only_its_own_tables(
     store.ingest(author(1).posts(5)).result(10)
     fold(store)
     store.close()
-    unchanged, newer = Words(), Words(version=2)
+    unchanged = Words()
+    newer = Words(version=2)
     store = open_store(directory=tmp_path, views=[*base_views(), unchanged])
     fold(store)
     assert unchanged.folded == []
@@ -288,7 +292,8 @@ def test_views_damaged_while_in_use_are_rebuilt(
 def test_views_of_another_log_are_rebuilt(
     open_store: OpenStore, author: MakeAuthor, tmp_path: Path
 ) -> None:
-    here, there = tmp_path / "here", tmp_path / "there"
+    here = tmp_path / "here"
+    there = tmp_path / "there"
     for directory, somebody in ((here, author(1)), (there, author(2))):
         store = open_store(directory=directory)
         store.ingest(somebody.posts(5)).result(10)
@@ -307,7 +312,9 @@ def test_views_of_another_log_are_rebuilt(
 def test_folding_can_be_held_but_contacts_are_complete(
     open_store: OpenStore, author: MakeAuthor
 ) -> None:
-    ada, bob, eve = author(1), author(2), author(3)
+    ada = author(1)
+    bob = author(2)
+    eve = author(3)
     store = open_store()
     store.hold_folding()
     store.ingest(
@@ -349,7 +356,9 @@ def test_pages_of_a_type_begin_and_end_anywhere(store: Store, author: MakeAuthor
 
 def test_removing_messages_takes_work_in_proportion() -> None:
     def steps_for(blocks: int) -> int:
-        view, db, steps = IndexView(), apsw.Connection(":memory:"), []
+        view = IndexView()
+        db = apsw.Connection(":memory:")
+        steps = []
         db.execute(view.schema)
         view.write_rows(db, ([("post", block, 0b11) for block in range(blocks)], []))
         db.set_progress_handler(lambda: steps.append(1) or False, 10)
@@ -369,7 +378,8 @@ def test_half_a_character_is_in_no_table(store: Store, author: MakeAuthor) -> No
 
 
 def test_queries_give_pages_in_both_orders(store: Store, author: MakeAuthor) -> None:
-    ada, bob = author(1), author(2)
+    ada = author(1)
+    bob = author(2)
     store.ingest(ada.posts(3) + bob.posts(2)).result(10)
     root = ada.messages[0].key
     answer = {"type": "post", "text": "yes", "root": root, "branch": root}
@@ -425,7 +435,8 @@ def test_an_id_that_only_begins_like_another_hides_nothing(
         ada.write({"type": "hint", "a": root}, {"type": "hint", "a": alike, "b": blob})
     ).result(10)
     fold(store)
-    views, key = store.views, ada.messages[1].key
+    views = store.views
+    key = ada.messages[1].key
     assert [each.key for each in views.by_link(root, LogPage(limit=1))] == [key]
     assert [(link.source.key, link.rel) for link in views.links_to(root, LogPage(limit=1))] == [
         (key, "a")

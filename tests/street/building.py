@@ -94,7 +94,8 @@ async def _found_circle(street: Street, plan: Plan) -> None:
 
 
 async def _fill_circle(street: Street) -> None:
-    ana, bea = street.people[FIRST_HOST], street.people["bea"]
+    ana = street.people[FIRST_HOST]
+    bea = street.people["bea"]
     await deeds.ask(street)
     rota = {"kind": "sign-up", "title": "Bins", "options": ["Front: 2"], "until": "300d"}
     street.rota = (await call(ana.peer, "polls.ask", circle=street.circle, **rota))["id"]

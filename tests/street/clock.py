@@ -76,7 +76,8 @@ class Clock:
                 module.monotonic = time.monotonic
 
     def _watch_executors(self) -> None:
-        submit, run = ThreadPoolExecutor.submit, thread._WorkItem.run
+        submit = ThreadPoolExecutor.submit
+        run = thread._WorkItem.run
 
         def submit_watched(*args: Any, **named: Any) -> Future[Any]:
             future = submit(*args, **named)

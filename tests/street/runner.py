@@ -145,7 +145,8 @@ class Runner:
 
     def _fresh_copy(self, plan: str) -> Street:
         """Put the built folders at their paths, which settings contain, as they do the ports."""
-        folder, built = self._root / plan, self._root / f"{plan}.built"
+        folder = self._root / plan
+        built = self._root / f"{plan}.built"
         if plan not in self._built:
             self._built[plan] = (self._build(plan, folder), time.time())
             folder.rename(built)
@@ -179,7 +180,8 @@ class Runner:
 
 def report(runner: Runner, requests: list[str]) -> bool:
     """Play and print lives, and return whether all promises held."""
-    failed, refused = [], 0
+    failed = []
+    refused = 0
     for request in requests:
         line, outcome = runner.answer(request)
         print(

@@ -46,9 +46,10 @@ def divisible_lines(source: str) -> Iterator[int]:
 
 
 if __name__ == "__main__":
-    found = [
+    problems = [
         f"{file}:{line}: write one assignment a line"
-        for file in sorted(Path(sys.argv[1]).rglob("*.py"))
+        for folder in sys.argv[1:]
+        for file in sorted(Path(folder).rglob("*.py"))
         for line in divisible_lines(file.read_text("utf-8"))
     ]
-    sys.exit("\n".join(found) or None)
+    sys.exit("\n".join(problems) or None)

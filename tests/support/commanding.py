@@ -21,7 +21,8 @@ def run_command(home: Path, *arguments: str, stdin: str = "") -> subprocess.Comp
             return subprocess.run(
                 command, input=stdin, capture_output=True, encoding="utf-8", check=False, timeout=60
             )
-        out, err = io.BytesIO(), io.BytesIO()
+        out = io.BytesIO()
+        err = io.BytesIO()
         for name, data in {
             "stdin": io.BytesIO(stdin.encode()),
             "stdout": out,

@@ -27,8 +27,10 @@ async def settle(site: Any) -> None:
 
 def continue_feed(site: Any, writer: Any, identity: Identity) -> Any:
     """Make a writer continue a feed of the log, as somebody with a copy of its key would."""
-    log, parser = site.service.store.log, site.service.format
-    writer.identity, writer.id = identity, identity.id
+    log = site.service.store.log
+    parser = site.service.format
+    writer.identity = identity
+    writer.id = identity.id
     writer.messages += [
         parser.chain_text(log.at(identity.id, number).data)
         for number in range(1, log.received(identity.id) + 1)

@@ -58,7 +58,8 @@ def check_shares(seed: int) -> None:
     """The parts of a total add up to it, and none is a whole coin from its exact value."""
     for bill in _begin(seed)[3].bills.values():
         terms = bill.terms
-        parts, total = divide(terms), int(terms.value * 1000)
+        parts = divide(terms)
+        total = int(terms.value * 1000)
         coin = 10 ** (3 - len(terms.total.partition(".")[2]))
         all_weights = sum(terms.weights.values())
         assert sum(parts.values()) == total, seed
@@ -86,7 +87,8 @@ def check_plan(seed: int) -> None:
     rng, people, story, ledger = _begin(seed)
     debts = count_debts(people, story.messages)
     for unit in UNITS:
-        plan, uneven = dict(ledger.plan(unit)), ledger.balances(unit).keys()
+        plan = dict(ledger.plan(unit))
+        uneven = ledger.balances(unit).keys()
         if uneven and uneven <= people.present:
             assert len(plan) < len(uneven), seed
         leavers = {*people.person_by_key.values()} - people.present
@@ -133,7 +135,8 @@ def check_continuations(seed: int) -> None:
         assert sharing[0].id == expected[0], seed
         assert sorted(circle.id for circle in sharing) == sorted(expected), seed
 
-        roster, people = read_roster(sharing, undone), history.people(street)
+        roster = read_roster(sharing, undone)
+        people = history.people(street)
         assert _people_of(roster) == people, seed
         if street.id == expected[0]:
             ledger = Ledger(roster).with_messages(parsed(story.messages))

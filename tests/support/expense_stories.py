@@ -74,7 +74,8 @@ def random_people(rng: Random) -> tuple[People, list[tuple[FeedId, FeedId]]]:
         replacements += pairwise(keys)
     rng.shuffle(replacements)
     persons = sorted(set(person_by_key.values()))
-    leaving, outdated = rng.choice([0, 0.2, 0.5]), rng.choice([0, 0, 0.2])
+    leaving = rng.choice([0, 0.2, 0.5])
+    outdated = rng.choice([0, 0, 0.2])
     present = {person for person in persons if rng.random() >= leaving}
     updated = {person for person in persons if rng.random() >= outdated}
     return People(person_by_key, present, updated), replacements

@@ -11,10 +11,8 @@ class Objects:
         self.entries: list[bytes] = []
 
     def add(self, kind: bytes, data: bytes) -> bytes:
-        header, rest = (
-            [[b"", b"commit", b"tree", b"blob", b"tag"].index(kind) << 4 | len(data) & 15],
-            len(data) >> 4,
-        )
+        header = [[b"", b"commit", b"tree", b"blob", b"tag"].index(kind) << 4 | len(data) & 15]
+        rest = len(data) >> 4
         while rest:
             header[-1] |= 128
             header.append(rest & 127)
@@ -23,7 +21,8 @@ class Objects:
         return hashlib.sha1(b"%b %d\0%b" % (kind, len(data), data)).digest()
 
     def commit(self, tree: bytes) -> str:
-        who, sha = b"T <t@example.org> 1 +0000", self.add(b"tree", tree).hex().encode()
+        who = b"T <t@example.org> 1 +0000"
+        sha = self.add(b"tree", tree).hex().encode()
         return self.add(
             b"commit", b"tree %b\nauthor %b\ncommitter %b\n\nx\n" % (sha, who, who)
         ).hex()

@@ -21,7 +21,8 @@ def held_download(port: int, bytes_max: int) -> Iterator[int]:
                     release.wait()
 
     def serve() -> None:
-        client, server = listener.accept()[0], socket.create_connection(("127.0.0.1", port))
+        client = listener.accept()[0]
+        server = socket.create_connection(("127.0.0.1", port))
         threading.Thread(target=copy, args=(client, server, math.inf), daemon=True).start()
         copy(server, client, bytes_max)
 

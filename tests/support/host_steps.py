@@ -139,7 +139,8 @@ class Running:
         await self.publish()
 
     async def sync(self) -> None:
-        feed, log = generate_identity(self._step.seed).id, self._service.store.log
+        feed = generate_identity(self._step.seed).id
+        log = self._service.store.log
         batch = [RawMessage(feed, *each) for each in enumerate(self._step.messages, 1)]
         await self._service.context.ingest(batch[log.received(feed) :], verifies_all=True)
         await self._host.check()

@@ -30,7 +30,8 @@ class Phone:
     """A browser without JavaScript."""
 
     def __init__(self, street: Street, http: httpx.AsyncClient) -> None:
-        self.http, self._street = http, street
+        self.http = http
+        self._street = street
         self.page = httpx.Response(204)
         """The last response to ``reads`` or ``sends``."""
 
@@ -77,7 +78,9 @@ class Street:
     circle: str
 
     def __init__(self, service: Service, until: Any, stack: AsyncExitStack) -> None:
-        self.service, self.until, self._stack = service, until, stack
+        self.service = service
+        self.until = until
+        self._stack = stack
         self.host = Host.of(service)
         self.call: Any = OfflineClient(service).call
 

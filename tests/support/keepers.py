@@ -32,7 +32,8 @@ async def carry(*services: Any) -> None:
     """Give each peer the own messages of the others, and wait until they are folded."""
     for reader in services:
         for author in services:
-            feed, log = author.keyring.id, author.store.log
+            feed = author.keyring.id
+            log = author.store.log
             numbers = range(reader.store.log.received(feed) + 1, log.received(feed) + 1)
             if batch := [RawMessage(feed, each, log.at(feed, each).data) for each in numbers]:
                 await reader.context.ingest(batch, verifies_all=True)

@@ -77,7 +77,8 @@ def run_pebble(
     ``prefix`` is a command that enters a network namespace. The name ``blocked.test`` is refused.
     """
     folder.mkdir(parents=True, exist_ok=True)
-    authority, own = trustme.CA(), folder / "own.pem"
+    authority = trustme.CA()
+    own = folder / "own.pem"
     authority.issue_cert(host).private_key_and_cert_chain_pem.write_to_path(own)
     with ExitStack() as stack:
         port, management, dns_management = (stack.enter_context(reserve_port()) for _ in range(3))

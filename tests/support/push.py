@@ -91,7 +91,8 @@ class PushService(ThreadingHTTPServer):
         der = utils.encode_dss_signature(*map(int.from_bytes, (signature[:32], signature[32:])))
         key = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), point)
         key.verify(der, found[1].encode(), ec.ECDSA(SHA256()))
-        said, own = json.loads(claims), urlsplit(self.origin)
+        said = json.loads(claims)
+        own = urlsplit(self.origin)
         assert said["aud"] == f"{own.scheme}://{own.hostname}"  # real services name no port
         assert time.time() < said["exp"] <= time.time() + 86_400
         assert said["sub"].startswith("mailto:")
@@ -102,7 +103,8 @@ class _Handler(BaseHTTPRequestHandler):
     server: PushService
 
     def do_POST(self) -> None:
-        body, status = self.rfile.read(int(self.headers["content-length"])), self.server.status
+        body = self.rfile.read(int(self.headers["content-length"]))
+        status = self.server.status
         self.server.received.put((self.headers, body))
         self.server.is_answering.wait()
         with suppress(OSError):  # the sender may have given up

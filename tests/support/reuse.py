@@ -42,7 +42,8 @@ _open_views = Opener.open
 _open_reader = Readers._open
 _refuse_foreign = LimitedViews._refuse_foreign
 _allowed_queries: set[tuple[object, ...]] = set()
-_has_apps, _mounts = installed._has_apps, drives._mounts
+_has_apps = installed._has_apps
+_mounts = drives._mounts
 
 
 def install(*, keeps_signatures: bool = True) -> None:

@@ -128,7 +128,8 @@ class Author(SignedFeed):
     def on_another_machine(self, sequence: int) -> Author:
         """Return a copy of this author that knows nothing after ``sequence``."""
         other = Author(0)
-        other.identity, other.id = self.identity, self.id
+        other.identity = self.identity
+        other.id = self.id
         other.messages = self.messages[:sequence]
         return other
 

@@ -73,7 +73,9 @@ class SavedHost:
     """Ana hosts Bea, and Cem has left. The stick has one backup."""
 
     def __init__(self, root: Path) -> None:
-        self.home, self.stick, self.new = root / "ana", root / "stick", root / "new"
+        self.home = root / "ana"
+        self.stick = root / "stick"
+        self.new = root / "new"
         self.stick.mkdir()
         asyncio.run(self._begin())
 
@@ -112,11 +114,9 @@ def restored(home: Path) -> dict[str, tuple[str, int | None]]:
     """Return the state and the own sequence of each unconfirmed member."""
     found = {}
     for folder in records.member_folders(home):
-        record, log, key = (
-            records.read_record(folder),
-            folder / "log.db",
-            load_identity(Home(folder)),
-        )
+        record = records.read_record(folder)
+        log = folder / "log.db"
+        key = load_identity(Home(folder))
         assert key is not None
         assert key.id == record.feed
         assert record.name not in found
@@ -137,7 +137,8 @@ def damage(file: Path) -> None:
 def kills(folder: Path) -> Iterator[list[Path]]:
     """Collect copies of a folder, as kills before renames in a block would leave it."""
     copies: list[Path] = []
-    rename, numbers = os.replace, itertools.count()
+    rename = os.replace
+    numbers = itertools.count()
 
     def copy_and_rename(path: Path, to: Path) -> None:
         if (number := next(numbers)) % sized(2, 1) == 0:

@@ -7,7 +7,8 @@ from functools import cache
 
 @cache
 def greeting_for(name: str | None, *protocols: str) -> bytes:
-    context, sent = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.MemoryBIO()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    sent = ssl.MemoryBIO()
     context.check_hostname = False
     context.set_alpn_protocols(protocols)
     with suppress(ssl.SSLWantReadError):

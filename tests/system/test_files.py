@@ -14,7 +14,8 @@ from lichen.system import files
 
 def hold(monkeypatch: pytest.MonkeyPatch, name: str, times: int) -> list[object]:
     """Let a function of ``os`` fail as it does on Windows for an open file."""
-    perform, refused = getattr(os, name), []
+    perform = getattr(os, name)
+    refused = []
 
     def refuse(*arguments: Any, **options: Any) -> Any:
         if len(refused) < times:
@@ -69,7 +70,8 @@ def test_termux_gets_an_identity_without_hard_links(
         monkeypatch.delattr(os, "link")
     else:
         monkeypatch.setattr(os, "link", forbid)
-    home, identity = Home(tmp_path), generate_identity(b"\1" * 32)
+    home = Home(tmp_path)
+    identity = generate_identity(b"\1" * 32)
     write_secret(home, identity)
     assert (load_identity(home).id, [*tmp_path.iterdir()]) == (identity.id, [home.secret])
     files.link_or_copy(home.secret, tmp_path / "copy")

@@ -43,7 +43,9 @@ def test_the_system_judges_certificates(mac: None) -> None:
             _, writer = await asyncio.open_connection(*place, ssl=context, server_hostname=name)
             writer.transport.abort()
 
-    authority, context, name = trustme.CA(), sockets.client_tls(), "room.example"
+    authority = trustme.CA()
+    context = sockets.client_tls()
+    name = "room.example"
     assert isinstance(context, truststore.SSLContext)
     with pytest.raises(ssl.SSLCertVerificationError):
         asyncio.run(dial())
@@ -66,7 +68,8 @@ def test_named_certificates_count_on_every_system(
 def test_this_system_refuses_an_unknown_authority() -> None:
     own = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     trustme.CA().issue_cert("room.example").configure_cert(own)
-    there, back = ssl.MemoryBIO(), ssl.MemoryBIO()
+    there = ssl.MemoryBIO()
+    back = ssl.MemoryBIO()
     server = own.wrap_bio(there, back, server_side=True)
     client = sockets.client_tls().wrap_bio(back, there, server_hostname="room.example")
     for side in (client, server):

@@ -85,7 +85,8 @@ def test_a_full_disk_leaves_the_programs_for_links_as_they_were(
     def fail(_descriptor: int) -> None:
         raise OSError(errno.ENOSPC, "No space left on device")
 
-    real, link = user / "dotfiles", user / ".config" / "mimeapps.list"
+    real = user / "dotfiles"
+    link = user / ".config" / "mimeapps.list"
     real.write_text("[Default Applications]\ntext/html=browser.desktop;\n")
     link.parent.mkdir()
     link.symlink_to(real)
@@ -113,10 +114,8 @@ def mac_tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_start_declares_the_local_network_in_what_is_installed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    entry, unit = (
-        entry_of(macos.Applet),
-        services.launchd(services.Job("lichen", (), (), {}, ()), 1),
-    )
+    entry = entry_of(macos.Applet)
+    unit = services.launchd(services.Job("lichen", (), (), {}, ()), 1)
     monkeypatch.setattr(local_network, "NEEDS_PERMISSION", True)
     monkeypatch.setattr(autostart, "entry_for", lambda _directory: entry)
     monkeypatch.setattr(autostart, "unit_for", lambda _directory: unit)
@@ -175,7 +174,8 @@ def test_the_bundle_of_macos(user: Path, tmp_path: Path) -> None:
 
 
 def test_the_shortcut_and_keys_of_windows(user: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    shortcuts, values = [], {}
+    shortcuts = []
+    values = {}
     monkeypatch.setattr(windows, "known_folder", lambda _number: user)
     monkeypatch.setattr(windows, "write_shortcut", lambda *given: shortcuts.append(given))
     monkeypatch.setattr(windows, "write_value", lambda *row: values.update({row[:2]: row[2]}))

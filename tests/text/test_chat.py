@@ -12,7 +12,8 @@ from lichen.text.direction import direction_of
 from lichen.text.expressions import plain_expression
 from lichen.web.text.markdown import PATHS, render
 
-FEED, BLOB = f"@{'A' * 43}=.ed25519", f"&{'A' * 43}=.sha256"
+FEED = f"@{'A' * 43}=.ed25519"
+BLOB = f"&{'A' * 43}=.sha256"
 TYPED = [
     *("20*30*40", "2*3", "2 * 3 * 4", "2 *3* 4", "2**3**4", "a_b_c", "__init__", "*.txt or *.*"),
     *("- 5 degrees", "+ 1", "-", "*", "#", "# 1", "1.", "1. Mai", "3) no", "> 5", ">", ">_<"),

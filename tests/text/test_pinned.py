@@ -24,7 +24,8 @@ from lichen.apps.market.deals.content import parse_terms
 from lichen.apps.market.offers.content import parse_offer
 from lichen.text import pinned
 
-PINK, BLUE = "\U0001fa77", "\U0001fa75"
+PINK = "\U0001fa77"
+BLUE = "\U0001fa75"
 """Two hearts of Unicode 15."""
 SOURCE = Path(lichen.__file__).parent
 DECIDING = [

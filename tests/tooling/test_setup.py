@@ -69,7 +69,8 @@ def test_the_commit_chooses_the_slice(tmp_path: Path) -> None:
 
 def test_the_slices_together_have_every_case(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sizes, "IS_FULL", False)
-    cases, pairs = [], set()
+    cases = []
+    pairs = set()
     for number in range(3):
         monkeypatch.setattr(sizes, "SLICE", number)
         cases += sizes.sliced(range(10), 3)

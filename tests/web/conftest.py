@@ -23,7 +23,9 @@ __all__ = ["open_peer", "until"]
 def live_port(tmp_path: Path) -> Iterator[Callable[[], int]]:
     """Return a function that serves a peer's pages and gives the port. Its loop must not fail."""
     umask = os.umask(0o077)
-    ready, threads, faults = threading.Event(), [], []
+    ready = threading.Event()
+    threads = []
+    faults = []
     told: dict[str, Any] = {}
 
     async def serve() -> None:

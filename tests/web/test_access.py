@@ -78,7 +78,8 @@ def test_a_link_works_once(logins: Logins) -> None:
 
 
 def test_a_link_works_for_a_minute(logins: Logins) -> None:
-    early, late = logins.token(), logins.token()
+    early = logins.token()
+    late = logins.token()
     logins.clock.now += limits.LINK_S_MAX - 0.1
     assert logins.access.use_link(early) is not None
     logins.clock.now += 0.1
@@ -124,7 +125,8 @@ def test_no_link_outlives_the_run(end: str, logins: Logins) -> None:
 def test_the_file_is_where_a_browser_from_a_snap_may_read_it(
     private: str, is_seen: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    folder, home = tmp_path / private, tmp_path / "home"
+    folder = tmp_path / private
+    home = tmp_path / "home"
     folder.mkdir(parents=True)
     home.mkdir(exist_ok=True)
     set_home(monkeypatch, home)
@@ -168,7 +170,8 @@ def test_sessions_survive_a_restart_and_only_their_digest_is_kept(logins: Logins
 
 
 def test_a_session_lasts_while_it_is_used(logins: Logins) -> None:
-    value, other = logins.let_in(), logins.let_in()
+    value = logins.let_in()
+    other = logins.let_in()
     for _ in range(3):
         logins.clock.now += limits.SESSION_DAYS * DAY_S
         assert logins.access.is_session(value)
@@ -196,7 +199,9 @@ def test_sessions_are_limited_and_the_oldest_is_evicted(logins: Logins) -> None:
 
 
 def test_a_session_ends_at_once(logins: Logins) -> None:
-    one, two, three = logins.let_in(), logins.let_in(), logins.let_in()
+    one = logins.let_in()
+    two = logins.let_in()
+    three = logins.let_in()
     logins.access.end_session(one)
     assert [logins.access.is_session(each) for each in (one, two, three)] == [False, True, True]
     assert logins.access.end_others(two) == 1

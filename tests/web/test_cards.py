@@ -36,8 +36,10 @@ def test_only_the_card_that_changed_is_rendered(
     visit: Play, writer: Any, rendered: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, now = writer(1), time.time()
-        liked, _ = anna.write(type="post", text="Ferns"), anna.write(type="post", text="Moss")
+        anna = writer(1)
+        now = time.time()
+        liked = anna.write(type="post", text="Ferns")
+        _ = anna.write(type="post", text="Moss")
         await befriend(site, anna)
         monkeypatch.setattr("lichen.web.frame.time.time", lambda: now)
         first = await home(site)
@@ -54,7 +56,8 @@ def test_only_the_card_that_changed_is_rendered(
 
 def test_a_card_follows_names_edits_replies_blocks_and_deletions(visit: Play, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         post = anna.write(type="post", text="Ferns")
         await befriend(site, anna, bert)
         changes = {
@@ -80,7 +83,9 @@ def test_a_card_follows_files_language_and_age(
     visit: Play, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        data, anna, now = b"%PDF-1.4 ferns", writer(1), time.time()
+        data = b"%PDF-1.4 ferns"
+        anna = writer(1)
+        now = time.time()
         blob = blob_id_from_bytes(sha256(data).digest())
         anna.add({"type": "post", "text": f"[A list]({blob})"}, now * 1000)
         await befriend(site, anna)
@@ -99,7 +104,10 @@ def test_counters_are_kept_until_something_changes(
     visit: Play, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        asked, ask, anna, now = [], navigation.ask, writer(1), time.time()
+        asked = []
+        ask = navigation.ask
+        anna = writer(1)
+        now = time.time()
         monkeypatch.setattr(navigation, "ask", lambda *args: asked.append(1) or ask(*args))
         await befriend(site, anna)
         monkeypatch.setattr("lichen.web.frame.time.time", lambda: now)

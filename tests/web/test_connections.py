@@ -24,7 +24,8 @@ class Crowd:
     """The clients of a listener. A path says who asks, and a query holds the answer back."""
 
     def __init__(self, stack: AsyncExitStack, address: Any) -> None:
-        self.stack, self.address = stack, address
+        self.stack = stack
+        self.address = address
         self.held: asyncio.Queue[None] = asyncio.Queue()
         self.release = asyncio.Event()
 

@@ -27,7 +27,9 @@ def asking(site: Any, **query: str) -> Visit:
 
 def test_the_watch_answers_only_for_own_messages_to_others(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        bert, cleo, peer = writer(1), writer(2), site.service.peer_for("")
+        bert = writer(1)
+        cleo = writer(2)
+        peer = site.service.peer_for("")
         for _ in range(9):
             bert.write(type="about", about=bert.id, name="<b>Bert")
         cleo.write(type="about", about=cleo.id, name="Cleo")
@@ -125,7 +127,8 @@ def events_caused_by_pages(monkeypatch: pytest.MonkeyPatch) -> list[events.Event
     """Record what requests tell the core, but not the timers and receipts that run meanwhile."""
     caused: list[events.Event] = []
     is_page = ContextVar("is_page", default=False)
-    for_app, deliver = OwnVisit.for_app, Shell.deliver
+    for_app = OwnVisit.for_app
+    deliver = Shell.deliver
 
     def begin_page(visit: OwnVisit, app: str) -> Visit:
         is_page.set(True)

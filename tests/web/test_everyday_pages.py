@@ -26,7 +26,8 @@ async def text_at(site: Any, path: str) -> str:
 
 def test_no_key_and_no_mechanics(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        client, ben = OfflineClient(site.service), writer(1)
+        client = OfflineClient(site.service)
+        ben = writer(1)
         await site.post("/welcome/name", {"name": "Ana"})
         await site.call("social.follow", {"id": ben.id})
         ben.write(type="about", about=ben.id, name="Ben")

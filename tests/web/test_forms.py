@@ -56,7 +56,8 @@ def send(
 
 @in_loop
 async def test_the_same_at_the_same_time_is_done_once() -> None:
-    sending, handle = FormDeduplicator(), Handler(Moved("/a"), Moved("/b"))
+    sending = FormDeduplicator()
+    handle = Handler(Moved("/a"), Moved("/b"))
     sent = [send(sending, handle, text="x") for _ in range(5)]
     await asyncio.sleep(0)
     handle.may_go_on.set()
@@ -67,7 +68,8 @@ async def test_the_same_at_the_same_time_is_done_once() -> None:
 
 @in_loop
 async def test_a_form_with_a_token_is_remembered_with_all_that_is_in_it() -> None:
-    sending, handle = FormDeduplicator(), Handler(*(Moved(f"/{number}") for number in range(4)))
+    sending = FormDeduplicator()
+    handle = Handler(*(Moved(f"/{number}") for number in range(4)))
     handle.may_go_on.set()
     assert await send(sending, handle, text="x", once="w") == Moved("/0")
     assert await send(sending, handle, text="x", once="w") == Moved("/0")
@@ -81,7 +83,8 @@ async def test_a_form_with_a_token_is_remembered_with_all_that_is_in_it() -> Non
 @pytest.mark.parametrize("failure", [ApiError("refused", "No."), Shown("web/fault.html")])
 @in_loop
 async def test_what_failed_may_be_sent_again(failure: Any) -> None:
-    sending, handle = FormDeduplicator(), Handler(failure, Moved("/a"))
+    sending = FormDeduplicator()
+    handle = Handler(failure, Moved("/a"))
     sent = [send(sending, handle, once="w") for _ in range(2)]
     await asyncio.sleep(0)
     handle.may_go_on.set()
@@ -94,7 +97,8 @@ async def test_what_failed_may_be_sent_again(failure: Any) -> None:
 @in_loop
 async def test_a_bounded_number_is_remembered(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "ONCE_MAX", 2)
-    sending, handle = FormDeduplicator(), Handler(*(Moved("/a") for _ in range(9)))
+    sending = FormDeduplicator()
+    handle = Handler(*(Moved("/a") for _ in range(9)))
     slow = Handler(ApiError("refused", "No."))
     waiting = send(sending, slow, once="slow")
     await asyncio.sleep(0)

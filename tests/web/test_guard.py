@@ -22,7 +22,8 @@ Visit = Callable[[Any], None]
 OPEN = {"/enter/{token}", "/static/{digest}/{file:path}"}
 """The routes that need no session: login, and files that are the same for everybody."""
 CHECKS = {"/-/health", "/-/ready"}
-SECRET_NAME, SECRET_TEXT = "Zephyrine", "cinnabar lighthouse"
+SECRET_NAME = "Zephyrine"
+SECRET_TEXT = "cinnabar lighthouse"
 
 
 def routes_of(site: Any) -> Iterator[tuple[str, str, str]]:
@@ -36,7 +37,8 @@ def routes_of(site: Any) -> Iterator[tuple[str, str, str]]:
 
 
 def foreign_headers(site: Any, method: str) -> Iterator[Mapping[str, str]]:
-    origin, port = site.server.origin, site.server.port
+    origin = site.server.origin
+    port = site.server.port
     for host in ("evil.example", f"evil.example:{port}", "127.0.0.1", f"127.0.0.1:{port + 1}", ""):
         yield {"host": host, "origin": origin}
     for other in ("http://evil.example", "null", f"http://127.0.0.1:{port + 1}", "file://", ""):

@@ -85,7 +85,9 @@ async def furnish(site: Any, writer: Any) -> list[str]:
 
     People write no letters that English has.
     """
-    anna, bert, carl = writer(1), writer(2), writer(3)
+    anna = writer(1)
+    bert = writer(2)
+    carl = writer(3)
     missing = msg_id_from_bytes(b"\x11" * 32)
     anna.write(type="about", about=anna.id, name="Ж1", description="Ж2")
     bert.write(type="about", about=bert.id, name="Ж1")

@@ -73,7 +73,8 @@ class Counter:
     """A watch that answers how often it was asked."""
 
     def __init__(self, answer: Any = None) -> None:
-        self.count, self.answer = 0, answer
+        self.count = 0
+        self.answer = answer
 
     async def __call__(self, _visit: Visit) -> Any:
         self.count += 1
@@ -91,7 +92,8 @@ def lines_of(site: Any, **watches: Ask) -> Live:
 
 def test_a_place_within_another_adds_to_its_count(visit: Play) -> None:
     async def scene(site: Any) -> None:
-        inner, broken = Counter(2), Counter(ApiError("refused", "no"))
+        inner = Counter(2)
+        broken = Counter(ApiError("refused", "no"))
         app = App(
             "test",
             "",
@@ -136,8 +138,10 @@ def test_a_chat_message_runs_the_chat_first_and_each_counter_once(
     visit: Play, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        ran, anna = note_runs(monkeypatch), writer(1).id
-        path, marks = f"/private/{segment_of(anna)}?part=1", "web.copies?of=1"
+        ran = note_runs(monkeypatch)
+        anna = writer(1).id
+        path = f"/private/{segment_of(anna)}?part=1"
+        marks = "web.copies?of=1"
         counters = ["activity.unread", "private.unread"]
         line = EventStream(site.server._live, site, *counters, marks, "private.fresh")
         assert [(await line.receive())[0] for _ in range(4)] == [marks, "private.fresh", *counters]
@@ -167,7 +171,8 @@ def test_chatting_with_known_people_runs_only_the_watches_that_it_can_change(
     visit: Play, writer: Any, monkeypatch: pytest.MonkeyPatch, kind: str, is_known: bool
 ) -> None:
     async def scene(site: Any) -> None:
-        ran, anna = note_runs(monkeypatch), writer(1).id
+        ran = note_runs(monkeypatch)
+        anna = writer(1).id
         monkeypatch.setattr(limits, "LIVE_LATER_S", 0)
         await site.call("publish", {"type": "contact", "contact": anna, "following": is_known})
         await site.receive()
@@ -236,7 +241,8 @@ def test_what_followed_people_write_is_reported_and_what_others_do_is_not(
     visit: Play, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         root = anna.write(type="post", text="first")
         await site.receive(anna)
         await site.call("social.follow", {"id": anna.id})
@@ -327,7 +333,8 @@ def test_a_flood_is_reported_in_big_steps(visit: Play, monkeypatch: pytest.Monke
 
 def test_only_another_answer_is_reported(visit: Play) -> None:
     async def scene(site: Any) -> None:
-        counter, same = Counter(), Counter({"text": "same"})
+        counter = Counter()
+        same = Counter({"text": "same"})
         line = EventStream(lines_of(site, count=counter, same=same), site, "same", "count")
         assert [await line.receive(), await line.receive()] == [
             ("same", {"text": "same"}),
@@ -346,7 +353,8 @@ def test_what_the_audit_settles_is_reported_although_nothing_happens(
 ) -> None:
     async def scene(site: Any) -> None:
         monkeypatch.setattr(limits, "LIVE_FLOOD_S_MIN", 0.05)
-        log, waiting = site.service.store.log, [2]
+        log = site.service.store.log
+        waiting = [2]
         monkeypatch.setattr(log.__class__, "unaudited_count", lambda _log: waiting[0])
 
         async def ask(_visit: Visit) -> Any:
@@ -365,7 +373,8 @@ def test_what_the_audit_settles_is_reported_although_nothing_happens(
 
 def test_a_watch_that_fails_is_left_out(visit: Play) -> None:
     async def scene(site: Any) -> None:
-        bad, good = Counter(ApiError("failed", "No.")), Counter()
+        bad = Counter(ApiError("failed", "No."))
+        good = Counter()
         line = EventStream(lines_of(site, bad=bad, good=good), site, "bad", "good")
         assert await line.receive() == ("good", 1)
         bad.answer = "mended"

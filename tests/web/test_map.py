@@ -40,7 +40,8 @@ def drawn(plan: Plan | None) -> Plan:
 
 def boxes(node: Node) -> list[Box]:
     """Return the bounding boxes of a face and of its name."""
-    radius, half = plan_of.RADIUS, plan_of.LABEL_WIDTH / 2
+    radius = plan_of.RADIUS
+    half = plan_of.LABEL_WIDTH / 2
     top = node.y - radius - plan_of.LABEL_HEIGHT if node.is_label_above else node.y + radius
     return [
         (node.x - radius, node.y - radius, node.x + radius, node.y + radius),
@@ -80,11 +81,13 @@ PEOPLE = st.lists(st.integers(0, 2**32), min_size=1, max_size=40, unique=True)
 def test_nobody_stands_on_somebody_else_or_outside(
     seeds: list[int], linked_count: int, at_the_door: list[int]
 ) -> None:
-    links, asleep = linked(*seeds[:linked_count]), linked(*seeds[linked_count:])
+    links = linked(*seeds[:linked_count])
+    asleep = linked(*seeds[linked_count:])
     plan = drawn(draw_map(OWN, links, asleep, [feed(seed) for seed in at_the_door]))
     assert len(plan.nodes) == min(len(seeds), NODES_MAX)
     assert plan.more == len(seeds) + len(at_the_door) - len(plan.nodes) - len(plan.spores)
-    (x, y), radius = plan_of.MIDDLE, plan_of.OWN_RADIUS
+    (x, y) = plan_of.MIDDLE
+    radius = plan_of.OWN_RADIUS
     groups = [[(x - radius, y - radius, x + radius, y + radius + 24)]]
     groups += [boxes(node) for node in plan.nodes]
     groups += [[spore_box(spore)] for spore in plan.spores]

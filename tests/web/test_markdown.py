@@ -13,7 +13,9 @@ inspect = runpy.run_path(str(Path(__file__).with_name("inert.py")))["inspect"]
 KEY = "+MDEgxFBU1cqQ/gsr1m0ISOda5K3F3B60Rg9yudbYNc="
 SEGMENT = "-MDEgxFBU1cqQ_gsr1m0ISOda5K3F3B60Rg9yudbYNc"
 BOXED = f"/blob/{SEGMENT}?unbox=%2BMDEgxFBU1cqQ%2Fgsr1m0ISOda5K3F3B60Rg9yudbYNc%3D.boxs"
-FEED, MESSAGE, BLOB = f"@{KEY}.ed25519", f"%{KEY}.sha256", f"&{KEY}.sha256"
+FEED = f"@{KEY}.ed25519"
+MESSAGE = f"%{KEY}.sha256"
+BLOB = f"&{KEY}.sha256"
 PERSON = f'<a href="/people/{SEGMENT}" class="at">'
 
 

@@ -13,7 +13,8 @@ from lichen.node.runtime import key_guard
 from lichen.node.runtime.key_guard import KeyRefused
 
 Visit = Callable[[Any], None]
-BLOB, KEY = f"&{'A' * 43}=.sha256", f"ab+/{'c' * 38}A="
+BLOB = f"&{'A' * 43}=.sha256"
+KEY = f"ab+/{'c' * 38}A="
 LINK = f"{BLOB}?unbox={KEY}.boxs"
 TEXT = f"> [a.txt]({LINK})"
 POST = {"type": "post", "text": TEXT}

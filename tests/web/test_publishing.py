@@ -117,7 +117,8 @@ def test_pages_and_methods_agree_and_home_lists_the_duties(
         assert "My last words" not in str(await client.call("lichen.identityStatus"))
 
     async def scene(site: Any) -> None:
-        client, shell = OfflineClient(site.service), site.service.shell
+        client = OfflineClient(site.service)
+        shell = site.service.shell
         for title, is_private in (("A bench?", False), ("A secret", True)):
             circle = (await circles.Create("Mill", is_private).call(client)).id
             await circles.Ask("proposal", title, circle=circle).call(client)

@@ -15,7 +15,8 @@ from lichen.system.socket_owner import find_owner, is_own
 pytestmark = pytest.mark.unix("Windows has no such table")
 UID = os.getuid() if hasattr(os, "getuid") else 0
 PYTHON = shutil.which("python3", path="/usr/bin:/bin") or ""
-CLIENT, SERVER = ("127.0.0.1", 40_000), ("127.0.0.1", 8990)
+CLIENT = ("127.0.0.1", 40_000)
+SERVER = ("127.0.0.1", 8990)
 HEADER = (
     "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid"
     "  timeout inode"
@@ -47,7 +48,8 @@ MAPPED = tuple(f"0000000000000000FFFF0000{end}" for end in ENDS)
 
 
 def test_the_owner_is_the_clients(table: Callable[..., Path]) -> None:
-    other_way, elsewhere = line(ENDS[1], ENDS[0], 7), line("0100007F:9C41", ENDS[1], 8)
+    other_way = line(ENDS[1], ENDS[0], 7)
+    elsewhere = line("0100007F:9C41", ENDS[1], 8)
     tables = table(other_way, elsewhere, line(*ENDS, 1234))
     assert find_owner(CLIENT, SERVER, tables) == 1234
 

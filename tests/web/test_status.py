@@ -53,7 +53,8 @@ def test_a_peer_that_passed_on_what_was_not_signed_is_reported_until_it_is_block
     visit: Play, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        forger, victim = writer(1), writer(2)
+        forger = writer(1)
+        victim = writer(2)
         forger.write(type="about", about=forger.id, name="Crooked Carl")
         await site.receive(forger)
         assert "Trust" not in (await site.get("/status")).text

@@ -135,7 +135,9 @@ def install() -> None:
         old.unlink()
     build = ("wheel", "--quiet", "--no-deps", "--no-build-isolation", "--wheel-dir", FOLDER)
     _call(sys.executable, "-m", "pip", *build, PROJECT)
-    built, pins, installed = next(FOLDER.glob("*.whl")), FOLDER / "pins.txt", FOLDER / "installed"
+    built = next(FOLDER.glob("*.whl"))
+    pins = FOLDER / "pins.txt"
+    installed = FOLDER / "installed"
     locked = re.findall(r"(?m)^\S+==[^\\\n]+", (PROJECT / "requirements/dev.lock").read_text())
     pins.write_text("\n".join(locked))
     digest = hashlib.sha256(built.read_bytes() + pins.read_bytes()).hexdigest()

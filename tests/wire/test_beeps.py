@@ -51,7 +51,8 @@ def introduce(one: Computer, other: Computer) -> None:
 
 @pytest.fixture
 def pair() -> tuple[Computer, Computer]:
-    ana, ben = Computer("ana", 1), Computer("ben", 2)
+    ana = Computer("ana", 1)
+    ben = Computer("ben", 2)
     introduce(ana, ben)
     return ana, ben
 
@@ -109,7 +110,8 @@ def test_every_beep_has_one_size_and_shares_nothing_with_another(fellow_count: i
 
 def test_a_greeting_changes_neither_the_time_nor_the_size_of_the_next_beep() -> None:
     def next_beep_after(is_fellow: bool) -> tuple[float, int]:
-        ana, ben = Computer("ana", 1), Computer("ben", 2)
+        ana = Computer("ana", 1)
+        ben = Computer("ben", 2)
         introduce(ana, Computer("cleo", 3))
         introduce(ben, ana if is_fellow else Computer("dan", 4))
         ana.beep()
@@ -182,7 +184,8 @@ def test_a_removed_member_is_neither_recognised_nor_answered(pair: tuple[Compute
 
 
 def test_another_ssb_network_has_other_keys() -> None:
-    ana, ben = FeedId("ana"), FeedId("ben")
+    ana = FeedId("ana")
+    ben = FeedId("ben")
     here = pair_keys(b"s" * 32, NETWORK_KEY, ana, ben)
     there = pair_keys(b"s" * 32, bytes(32), ana, ben)
     assert here.sending != there.sending

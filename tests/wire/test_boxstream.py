@@ -19,9 +19,13 @@ def test_boxing_vectors(load_vectors: Callable[[str], list[dict[str, Any]]]) -> 
     cases = load_vectors("boxstream/box.json")
     assert cases
     for case in cases:
-        key, nonce = bytes.fromhex(case["key"]), bytes.fromhex(case["nonce"])
-        plain, cipher = bytes.fromhex(case["plain"]), bytes.fromhex(case["cipher"])
-        boxer, boxed, offset = Boxer(key, nonce), b"", 0
+        key = bytes.fromhex(case["key"])
+        nonce = bytes.fromhex(case["nonce"])
+        plain = bytes.fromhex(case["plain"])
+        cipher = bytes.fromhex(case["cipher"])
+        boxer = Boxer(key, nonce)
+        boxed = b""
+        offset = 0
         for size in case["chunk_sizes"]:
             boxed += boxer.box(plain[offset : offset + size])
             offset += size
@@ -46,7 +50,9 @@ def test_unboxing_vectors(load_vectors: Callable[[str], list[dict[str, Any]]]) -
 def test_any_cutting_gives_the_same_plaintext(plain: bytes, sizes: list[int]) -> None:
     boxer = Boxer(KEY, NONCE)
     cipher = boxer.box(plain) + boxer.goodbye()
-    unboxer, received, offset = Unboxer(KEY, NONCE), b"", 0
+    unboxer = Unboxer(KEY, NONCE)
+    received = b""
+    offset = 0
     for size in sizes:
         received += unboxer.receive_data(cipher[offset : offset + size])
         offset += size
@@ -57,7 +63,8 @@ def test_any_cutting_gives_the_same_plaintext(plain: bytes, sizes: list[int]) ->
 
 def test_every_flipped_bit_is_found_before_plaintext() -> None:
     boxer = Boxer(KEY, NONCE)
-    first, second = boxer.box(b"first"), boxer.box(b"second" * 4)
+    first = boxer.box(b"first")
+    second = boxer.box(b"second" * 4)
     for bit in range(len(second) * 8):
         tampered = bytearray(second)
         tampered[bit // 8] ^= 1 << bit % 8

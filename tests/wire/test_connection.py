@@ -218,7 +218,9 @@ class TestTalk:
         @given(st.lists(st.integers(1, 300), min_size=1, max_size=30))
         def check(sizes: list[int]) -> None:
             def cut(data: bytes) -> list[bytes]:
-                pieces, offset, turn = [], 0, 0
+                pieces = []
+                offset = 0
+                turn = 0
                 while offset < len(data):
                     size = sizes[turn % len(sizes)]
                     pieces.append(data[offset : offset + size])
@@ -252,7 +254,8 @@ class TestTalk:
         assert server.calls_max == CALLS_STRANGER_MAX
 
     def test_plain_connections_are_ready_at_once(self) -> None:
-        client, server = Connection.plain(), Connection.plain()
+        client = Connection.plain()
+        server = Connection.plain()
         assert client.is_ready
         assert client.receive_data(b"") == [Ready()]
         client.perform(OPEN)

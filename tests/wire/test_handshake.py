@@ -142,7 +142,8 @@ def test_rejection_vectors(load_vectors: Callable[[str], list[dict[str, Any]]]) 
 
 def test_tampered_vectors(load_vectors: Callable[[str], list[dict[str, Any]]]) -> None:
     for case in load_vectors("shs/tampered.json"):
-        base, message = case["base"], bytes.fromhex(case["bytes"])
+        base = case["base"]
+        message = bytes.fromhex(case["bytes"])
         client, server = make_both(base)
         client.data_to_send()
         if case["message"] == 3:

@@ -21,7 +21,8 @@ def test_a_frame_is_escaped() -> None:
 
 @given(st.lists(frames, max_size=5), st.integers(1, 30))
 def test_frames_are_read_however_the_bytes_arrive(sent: list[bytes], step: int) -> None:
-    data, reader = b"".join(map(kiss.encode_frame, sent)), kiss.KissReader()
+    data = b"".join(map(kiss.encode_frame, sent))
+    reader = kiss.KissReader()
     pieces = [data[start : start + step] for start in range(0, len(data), step)]
     assert [frame for piece in pieces for frame in reader.receive_data(piece)] == sent
 
@@ -47,7 +48,8 @@ def test_frames_may_share_a_delimiter() -> None:
 
 
 def test_the_longest_frame_may_be_all_escapes() -> None:
-    frame, reader = b"\xc0" * kiss.FRAME_BYTES_MAX, kiss.KissReader()
+    frame = b"\xc0" * kiss.FRAME_BYTES_MAX
+    reader = kiss.KissReader()
     assert reader.receive_data(kiss.encode_frame(frame)[:-1]) == []
     assert reader.receive_data(b"\xc0") == [frame]
 

@@ -30,7 +30,8 @@ from lichen.wire.events import (
     WireEvent,
 )
 
-LEFT, RIGHT = 0, 1
+LEFT = 0
+RIGHT = 1
 CallName = tuple[int, int]
 """Which side opened a call, and its number."""
 

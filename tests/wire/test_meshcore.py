@@ -8,7 +8,8 @@ from meshcore_board import ModelBoard, reply
 from lichen.wire import kiss, meshcore
 from lichen.wire.lora import Lora
 
-HZ, LORA = 915_000_000, Lora(12, 125_000, 5)  # this frequency has a byte that needs escaping
+HZ = 915_000_000  # this frequency has a byte that needs escaping
+LORA = Lora(12, 125_000, 5)
 
 
 class Pair:
@@ -16,7 +17,9 @@ class Pair:
 
     def __init__(self, seed: int = 0, loss: float = 0) -> None:
         self.ours, self.model = meshcore.Board(HZ, LORA), ModelBoard()
-        self.rng, self.loss, self.now = random.Random(seed), loss, 0.0
+        self.rng = random.Random(seed)
+        self.loss = loss
+        self.now = 0.0
 
     def write(self, data: bytes) -> None:
         if data and self.rng.random() >= self.loss:

@@ -152,7 +152,8 @@ class TestStreams:
     def test_an_end_that_is_held_is_answered_when_we_end(self) -> None:
         session = session_with(request(1, kind="sink"))
         session.holds_ends = True
-        item, end = frame(STREAM | JSON, 1, b"1"), frame(END_STREAM, 1, b"true")
+        item = frame(STREAM | JSON, 1, b"1")
+        end = frame(END_STREAM, 1, b"true")
         events = session.receive_data(item + end + item + end)
         assert events == [ItemsReceived(-1, JSON, [b"1"]), CallEnded(-1, None)]
         assert sent_by(session) == []

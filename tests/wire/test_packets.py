@@ -49,7 +49,8 @@ def test_codec_vectors(load_vectors: Callable[[str], list[dict[str, Any]]]) -> N
     cases = load_vectors("packet-stream/codec.json")
     assert cases
     for case in cases:
-        data, message = bytes.fromhex(case["frame"]), case["message"]
+        data = bytes.fromhex(case["frame"])
+        message = case["message"]
         reader = FrameReader()
         if message == "GOODBYE":
             assert data == GOODBYE
@@ -74,7 +75,9 @@ frames = st.builds(
 @given(st.lists(frames, max_size=10), st.lists(st.integers(1, 400), max_size=30))
 def test_any_cutting_gives_the_same_frames(sent: list[Frame], sizes: list[int]) -> None:
     data = b"".join(pack_header(f.flags, len(f.body), f.number) + f.body for f in sent)
-    reader, received, offset = FrameReader(), [], 0
+    reader = FrameReader()
+    received = []
+    offset = 0
     for size in sizes:
         received += reader.receive_data(data[offset : offset + size])
         offset += size

@@ -62,12 +62,14 @@ def test_no_catalogue_names_source_files() -> None:
 
 def test_arabic_has_the_plural_forms_of_unicode() -> None:
     form_of = parse_catalogue(COLLECT["header_of"]("ar")).form_of
-    names, rule = ("zero", "one", "two", "few", "many", "other"), Locale("ar").plural_form
+    names = ("zero", "one", "two", "few", "many", "other")
+    rule = Locale("ar").plural_form
     assert [names[form_of(n)] for n in range(300)] == [rule(n) for n in range(300)]
 
 
 def test_only_a_form_for_a_single_number_may_omit_it() -> None:
-    english, numbers = ("{n} by {who}", "{n} by {who}"), [1, 0, 1]
+    english = ("{n} by {who}", "{n} by {who}")
+    numbers = [1, 0, 1]
     assert fits(english, ("{who}", "{who} {n}"), numbers)
     assert not fits(english, ("{who}", "{who}"), numbers)
     assert not fits(english, ("{n}", "{who} {n}"), numbers)

@@ -12,7 +12,9 @@ from lichen.words import LANGUAGES, Words, add_locale, words, words_for
 from lichen.words.catalogue import CatalogueError
 
 NOON_S = 1_700_000_000.0  # Tuesday, 14 November 2023, 23:13:20 in Berlin
-MINUTE_S, HOUR_S, DAY_S = 60.0, 3600.0, 86_400.0
+MINUTE_S = 60.0
+HOUR_S = 3600.0
+DAY_S = 86_400.0
 
 
 def test_every_language_has_words(berlin: None) -> None:

@@ -32,7 +32,8 @@ def test_pages_of_public_and_private_messages_join_in_order(
     async def run() -> None:
         numbers = [*range(1, COUNT + 1)]
         async with open_peer() as peer, open_calls() as calls:
-            own, post = peer.keyring.id, {"type": "post", "root": ROOT}
+            own = peer.keyring.id
+            post = {"type": "post", "root": ROOT}
             secret = {**post, "tag": "#hidden-name", "recps": [own]}
             await peer.publish([post if number % 10 else secret for number in numbers])
             assert not [view for view in peer.store.views.progress() if "query" in view.name]

@@ -53,7 +53,8 @@ def values(messages: list[Any]) -> list[Any]:
 
 def test_signed_messages_are_added_and_deleted(open_peer: Any, author: Any) -> None:
     async def scene() -> None:
-        own, other = author(1), author(2)
+        own = author(1)
+        other = author(2)
         written = values(other.write(5))
         async with open_peer(identity=own.identity, listens=False) as peer:
             log = peer.store.log
@@ -132,7 +133,8 @@ def test_blobs_are_stored_whole_or_not_at_all(open_peer: Any) -> None:
 def test_connections_requests_and_blocks(open_peer: Any, until: Any) -> None:
     async def scene() -> None:
         async with open_peer("a") as one, open_peer("b") as other:
-            feed, log = other.keyring.id, one.store.log
+            feed = other.keyring.id
+            log = one.store.log
             made = await call(other, "publish", {**POST, "recps": [feed]})
             await call(other, "replicate.block", feed, one.keyring.id, True)
             await call(one, "replicate.request", feed)

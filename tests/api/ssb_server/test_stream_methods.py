@@ -115,7 +115,8 @@ def test_unused_index_is_dropped_when_old_rows_change(
 
 
 def test_corrected_time_of_receipt_moves_an_entry() -> None:
-    db, view = apsw.Connection(":memory:"), CLAIMED._public
+    db = apsw.Connection(":memory:")
+    view = CLAIMED._public
     db.execute(view.schema)
     for received_ms in (900.0, 900.0, 100.0):
         view.fold(db, [FoldRow(1, MsgId(ROOT), FeedId("@"), 1, 500.0, received_ms, "", None)])
@@ -124,7 +125,8 @@ def test_corrected_time_of_receipt_moves_an_entry() -> None:
 
 @pytest.mark.parametrize("reverse", [False, True])
 def test_pages_of_an_index_cost_no_more_than_their_entries(reverse: bool) -> None:
-    db, view = apsw.Connection(":memory:"), CLAIMED._public
+    db = apsw.Connection(":memory:")
+    view = CLAIMED._public
     db.execute(view.schema)
     view.fold(db, [FoldRow(n, MsgId(ROOT), FeedId("@"), n, 5, 9, "", None) for n in range(5000)])
     steps: list[None] = []

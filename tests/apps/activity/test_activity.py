@@ -166,7 +166,8 @@ def test_threads_count_from_joining_or_following_until_muted(
     visit: Any, writer: Any, tmp_path: Path
 ) -> None:
     anna = writer(1)
-    joined, followed = anna.write(type="post", text="A"), anna.write(type="post", text="B")
+    joined = anna.write(type="post", text="A")
+    followed = anna.write(type="post", text="B")
 
     async def scene(site: Any) -> None:
         anna.write(type="post", text="Before", root=joined)
@@ -198,7 +199,8 @@ def test_threads_count_from_joining_or_following_until_muted(
 
 def test_after_a_migration_old_replies_are_found_and_read(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, owner = writer(1), writer(2)
+        anna = writer(1)
+        owner = writer(2)
         SignedFeed.__init__(owner, site.service.keyring.identity)
         root = owner.write(type="post", text="From the old machine")
         anna.write(type="post", text="Old", root=root)

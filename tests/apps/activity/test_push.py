@@ -40,7 +40,8 @@ class Phone:
         return self._peer._network.step(lambda: asyncio.to_thread(blocking))
 
     def open(self, path: str = PATH, language: str = "en", **form: str) -> httpx.Response:
-        cookie, url = f"__Host-a={self._secret}", self._origin + path
+        cookie = f"__Host-a={self._secret}"
+        url = self._origin + path
         headers = {"cookie": cookie, "origin": self._origin, "accept-language": language}
         method = "POST" if form else "GET"
         return self.wait(
@@ -84,7 +85,8 @@ def test_each_phone_is_told_of_questions_and_chat_as_it_chose(make_phone: MakePh
         group = ana.call(GetCircle(circle)).group
         bo.get("/activity")
         plain = make_phone(bo).turn_on(chat="on", language="de")
-        full, quiet = make_phone(bo).turn_on(chat="on", text="on"), make_phone(bo).turn_on()
+        full = make_phone(bo).turn_on(chat="on", text="on")
+        quiet = make_phone(bo).turn_on()
 
         ana.publish({"type": "post", "text": "Soup is ready", "recps": [group]})
         title, body, path = full.read()
@@ -108,7 +110,8 @@ def test_each_phone_is_told_of_questions_and_chat_as_it_chose(make_phone: MakePh
 def test_what_was_read_meanwhile_does_not_notify(
     make_phone: MakePhone, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    is_read, fresh_after = asyncio.Event(), news.fresh_after
+    is_read = asyncio.Event()
+    fresh_after = news.fresh_after
 
     async def later(*arguments: Any) -> Any:
         await is_read.wait()
@@ -132,7 +135,8 @@ def test_slow_failing_and_gone_services_affect_only_their_phone(make_phone: Make
     with peers() as (ana, bo):
         slow, failing, gone, left, off, good = (make_phone(bo).turn_on() for _ in range(6))
         slow.mock.is_answering.clear()
-        failing.mock.status, gone.mock.status = 503, 410
+        failing.mock.status = 503
+        gone.mock.status = 410
         left.open("/leave", others="")
         off.open(act="off")
         mention(ana, bo)

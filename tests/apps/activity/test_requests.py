@@ -68,7 +68,9 @@ def test_a_stranger_has_one_quiet_row_until_followed(
     visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        ana, eve, wanted = writer(1), writer(2), note_wants(site, monkeypatch)
+        ana = writer(1)
+        eve = writer(2)
+        wanted = note_wants(site, monkeypatch)
         await relate(site, ana)
         now(ana, type="about", about=ana.id, name="Ana")
         now(ana, type="contact", contact=eve.id, following=True)
@@ -177,7 +179,9 @@ def test_a_flood_hides_nothing_of_a_friend(
     monkeypatch.setattr(news, "PRIVATE_MAX", 3)
 
     async def scene(site: Any) -> None:
-        ana, bob, eve = writer(1), writer(2), writer(3)
+        ana = writer(1)
+        bob = writer(2)
+        eve = writer(3)
         await relate(site, ana)
         for author in (ana, bob, *[eve] * 10):
             now(author, mentions=[site.own])
@@ -194,7 +198,8 @@ def test_a_flood_hides_nothing_of_a_friend(
 
 def test_home_leaves_out_mentions_by_strangers(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        ana, eve = writer(1), writer(2)
+        ana = writer(1)
+        eve = writer(2)
         await relate(site, ana)
         now(ana, type="contact", contact=eve.id, following=True)
         root = now(ana, text="Bread")
@@ -222,8 +227,11 @@ def test_only_the_host_and_known_people_move_a_reminder(
     visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        host, eve, soon = writer(1), writer(2), int(time.time() * 1000) + HOUR_MS
-        key, wanted = now(host, type="gathering"), note_wants(site, monkeypatch)
+        host = writer(1)
+        eve = writer(2)
+        soon = int(time.time() * 1000) + HOUR_MS
+        key = now(host, type="gathering")
+        wanted = note_wants(site, monkeypatch)
         path = f"/gatherings/{segment_of(key)}"
 
         async def move(author: Any, hours: int) -> list[int]:
@@ -260,7 +268,8 @@ def test_the_index_does_not_depend_on_the_order() -> None:
             else Concern(FOLLOW, is_withdrawn=number % 2 == 0)
         ]
     ]
-    in_order, shuffled = EventIndex(), EventIndex()
+    in_order = EventIndex()
+    shuffled = EventIndex()
     in_order.add(found)
     for each in random.Random(1).sample(found * 2, 2 * len(found)):
         shuffled.add([each])

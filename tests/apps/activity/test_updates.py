@@ -22,7 +22,8 @@ from lichen.sdk.testing import peers
 from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer
 from lichen.words import N_
 
-FEED, KEY = feed_id_from_bytes(bytes(32)), msg_id_from_bytes(bytes(32))
+FEED = feed_id_from_bytes(bytes(32))
+KEY = msg_id_from_bytes(bytes(32))
 DAY_MS = 86_400_000
 
 
@@ -61,7 +62,8 @@ async def mention(site: Any, author: Any, text: str) -> Any:
 
 def test_updates_are_listed_counted_and_read_by_id(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        items, anna = install(site), writer(1)
+        items = install(site)
+        anna = writer(1)
         first = await mention(site, anna, "First")
         await mention(site, anna, "Last")
         odd = N_("{name} asks {what}", name="{name}", what="{0} {detail}")
@@ -102,7 +104,8 @@ def test_marking_leaves_out_what_came_after_the_list(visit: Any, writer: Any) ->
 
 def test_a_request_of_an_app_is_quiet_also_after_its_mark_is_gone(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        items, eve = install(site), writer(2)
+        items = install(site)
+        eve = writer(2)
         key = eve.write(type="post", text="Hello")
         await site.receive(eve)
         asked = item("Club", message=key, author=eve.id, kind="invitation", is_request=True)
@@ -122,11 +125,13 @@ def test_a_request_of_an_app_is_quiet_also_after_its_mark_is_gone(visit: Any, wr
 
 def test_paging_skips_no_update(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        items, anna = install(site), writer(1)
+        items = install(site)
+        anna = writer(1)
         for number in range(12):
             stored = await mention(site, anna, f"Post {number}")
             items += [item(f"Item {number} {each}", at_ms=stored.received_ms) for each in "abc"]
-        paged, before = [], None
+        paged = []
+        before = None
         while page := (await site.call("activity.list", {"limit": 2, "before": before}))["items"]:
             paged += [each["text"] for each in page]
             before = page[-1]["receivedNo"]
@@ -143,7 +148,9 @@ def test_paging_skips_no_update(visit: Any, writer: Any) -> None:
 
 def test_after_a_restore_only_later_updates_are_unread(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        items, anna, owner = install(site), writer(1), writer(2)
+        items = install(site)
+        anna = writer(1)
+        owner = writer(2)
         SignedFeed.__init__(owner, site.service.keyring.identity)
         owner.write(type="post", text="From the old machine")
         question = anna.write(type="poll", title="Asked long ago")

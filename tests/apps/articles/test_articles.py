@@ -62,7 +62,9 @@ def test_a_long_article_from_draft_to_deletion(visit: Any, writer: Any) -> None:
 
 def test_odd_articles_of_others(visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(site: Any) -> None:
-        anna, blobs, never = writer(1), site.service.blobs, blob_id_from_bytes(bytes(32))
+        anna = writer(1)
+        blobs = site.service.blobs
+        never = blob_id_from_bytes(bytes(32))
         wanted: list[str] = []
         monkeypatch.setattr(blobs, "want", wanted.append)
         for blob, words in (

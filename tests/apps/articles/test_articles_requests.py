@@ -7,7 +7,8 @@ import pytest
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
 
-FEED, KEY = feed_id_from_bytes(bytes(32)), msg_id_from_bytes(bytes(32))
+FEED = feed_id_from_bytes(bytes(32))
+KEY = msg_id_from_bytes(bytes(32))
 REFUSED = [
     ("articles.publish", {"title": ["a"], "text": "b"}, "`title`"),
     ("articles.publish", {"title": "a", "text": "b", "dryRun": "no"}, "`dryRun`"),

@@ -46,7 +46,8 @@ def test_bookmarks_are_private(visit: Any, writer: Any) -> None:
 
 def test_tags_of_several_people(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         posts = [bert.write(type="post", text=f"n{number}") for number in range(53)]
         tag = anna.write(type="tag", version=1)
         anna.write(type="about", about=tag, name="Bread")
@@ -56,7 +57,8 @@ def test_tags_of_several_people(visit: Any, writer: Any) -> None:
         bert.write(type="tag", root=tag, message=posts[2], tagged=False)
         bert.write(type="tag", root=[], message={}, tagged=1)
         await site.receive(anna, bert)
-        form, path = f"/message/{segment_of(posts[0])}/tag", f"/tags/{segment_of(tag)}.json"
+        form = f"/message/{segment_of(posts[0])}/tag"
+        path = f"/tags/{segment_of(tag)}.json"
         for name, status in ((" #bread ", 303), ("BREAD", 303), (" ", 400), ("x" * 41, 400)):
             assert (await site.post(form, {"name": name})).status_code == status
         assert [each["root"] for each in site.own_messages()] == [tag]
@@ -69,7 +71,9 @@ def test_tags_of_several_people(visit: Any, writer: Any) -> None:
         await site.post(form, {"remove": tag})
         assert "This list is empty" in (await site.get("/tags")).text
 
-        store, db, sql = site.service.store, apsw.Connection(""), "SELECT * FROM bookmarks_tags"
+        store = site.service.store
+        db = apsw.Connection("")
+        sql = "SELECT * FROM bookmarks_tags"
         db.execute(TagsView.schema)
         TagsView().fold(db, log_rows(store.log, (1, 999), ["tag"]).result()[::-1] * 2)
         assert db.execute(sql).fetchall() == store.views.read(sql)

@@ -7,7 +7,8 @@ import pytest
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
 
-FEED, KEY = feed_id_from_bytes(bytes(32)), msg_id_from_bytes(bytes(32))
+FEED = feed_id_from_bytes(bytes(32))
+KEY = msg_id_from_bytes(bytes(32))
 REFUSED = [
     ("bookmarks.set", {"id": KEY, "remove": "no"}, "`remove`"),
     ("tags.set", {"id": KEY, "tag": ["a"]}, "`tag`"),

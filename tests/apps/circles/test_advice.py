@@ -55,7 +55,8 @@ def test_a_veto_outlasts_a_change_of_rule(trio: Trio) -> None:
     ana, ben, cy = trio
     circle = found_circle(ana, ben, cy)
     ana.call(api.Change(circle, rule="consent", quorum=60))
-    key, uncopied = ask(ben, circle, "proposal"), ask(ben, circle, "proposal", rule="two-thirds")
+    key = ask(ben, circle, "proposal")
+    uncopied = ask(ben, circle, "proposal", rule="two-thirds")
     for peer, choice in (ana, "agree"), (ben, "agree"), (cy, "veto"):
         answer(peer, key, choice)
     with refused("once it is closed"):
@@ -101,7 +102,8 @@ def test_only_the_steward_of_the_time_omits_answers() -> None:
 def test_a_task_stays_done_when_somebody_leaves() -> None:
     log = StatementLog()
     circle = log.found(ANA, BEN)
-    done, other = log.ask("task", circle), log.ask("task", circle)
+    done = log.ask("task", circle)
+    other = log.ask("task", circle)
     log.answer(done, BEN, 2)
     log.enter(circle, ANA, remove=[BEN])
     log.answer(other, BEN, 2, at_ms=START_MS + 1)

@@ -40,7 +40,8 @@ def reveal_block(blocker: RunningPeer, blocked: RunningPeer) -> None:
 
     Gossip brings the block only if a third peer passes it on in the moment before obeying it.
     """
-    log, service = blocker._service.store.log, blocked._service
+    log = blocker._service.store.log
+    service = blocked._service
     sequences = range(1, log.received(blocker.id) + 1)
     feed = [service.format.parse(log.at(blocker.id, sequence).data) for sequence in sequences]
     blocked._network.step(lambda: service.context.ingest(feed))

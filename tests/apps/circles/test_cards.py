@@ -126,7 +126,8 @@ def test_other_dates_leave_one_card(trio: Trio) -> None:
 def test_a_form_returns_only_to_a_local_page(trio: Trio) -> None:
     ana, ben, _cy = trio
     key = ask(ana, None, "proposal")
-    thread, form = f"/thread/{segment_of(key)}", {"tap": "", "choice": "0"}
+    thread = f"/thread/{segment_of(key)}"
+    form = {"tap": "", "choice": "0"}
     back = f"{thread}#q-{segment_of(key)}"
     assert f'value="{back}"' in ben.get(thread).text
     assert ben.post(poll_path(key), form | {"back": back}).path.startswith(thread)

@@ -15,7 +15,8 @@ Trio = list[RunningPeer]
 def test_a_private_circle_from_its_name_to_its_first_question(trio: Trio) -> None:
     ana, ben, cy = trio
     page = ana.post("/circles/new", {"act": "create", "name": "Mill Lane"})
-    path, key = page.path, message_of(page.path.rpartition("/")[2])
+    path = page.path
+    key = message_of(page.path.rpartition("/")[2])
     assert "Private · 1 member" in text_of(page)
     assert f'href="{path}/poster"' in page.text
     assert [each for each in ("Board", "Open questions", "Closed") if each in text_of(page)] == []

@@ -21,7 +21,8 @@ class Person:
     """A data folder on which commands run."""
 
     def __init__(self, folder: Path, name: str) -> None:
-        self.home, self.said = folder / name, ""
+        self.home = folder / name
+        self.said = ""
         self.id = self("whoami").strip()
         self("name", self.id, name)
 

@@ -25,7 +25,8 @@ from lichen.apps.circles.content import NUMBER_MAX, Poll, Report, Vote
 from lichen.apps.circles.kinds import NAMES, Kind
 from lichen.feed.circles import MEMBERS_MAX
 
-CIRCLE, CLOSE = message_id("circle"), message_id("close")
+CIRCLE = message_id("circle")
+CLOSE = message_id("close")
 QUESTIONS: dict[str, dict[str, Any]] = {
     "proposal": {"pass": "consent", "quorum": 50, "count": "people", "origin": message_id("top")},
     "choice": {"choices": ["Oak", "Ash"], "body": "For the *green*"},
@@ -137,7 +138,8 @@ def test_a_report_has_one_total_for_each_option(log: StatementLog, totals: Any) 
 
 
 def test_nobody_counts_twice_for_one_option(log: StatementLog) -> None:
-    date, pledge = log.ask("date", None, DATES), log.ask("pledge", None, [2])
+    date = log.ask("date", None, DATES)
+    pledge = log.ask("pledge", None, [2])
     log.answer(date, BEN, 1, 1, maybe=(1, 2, 2))
     log.write(
         BEN, content.encode_answer(ask(log, "pledge"), Vote((0,), (), 9)) | {"root": pledge.key}
@@ -187,7 +189,8 @@ def test_no_repr_shows_private_text() -> None:
 
 
 def chain_of_companions(log: StatementLog, count: int) -> Poll:
-    poll, people = log.ask("pledge", None, range(1, 13)), crowd(count + 1)
+    poll = log.ask("pledge", None, range(1, 13))
+    people = crowd(count + 1)
     for author, companion in pairwise(people):
         log.answer(poll, author, 0, companions=(companion,))
     return poll
@@ -222,7 +225,9 @@ def many_traces(log: StatementLog, count: int) -> Poll:
 
 def lines_run(scene: Callable[[StatementLog, int], Poll], count: int) -> int:
     """Return how many lines of Python it takes to read a poll."""
-    log, lines, previous = StatementLog(), 0, sys.gettrace()
+    log = StatementLog()
+    lines = 0
+    previous = sys.gettrace()
     poll = scene(log, count)
 
     def trace(*_arguments: object) -> Any:

@@ -95,7 +95,9 @@ class Reader:
     """A peer. Whenever it looks at its messages, it compares what it sees with what it saw."""
 
     def __init__(self, feed: FeedId, circle: MsgId, seen: Counter[str]) -> None:
-        self.feed, self._key, self._seen = feed, circle, seen
+        self.feed = feed
+        self._key = circle
+        self._seen = seen
         self.filed: defaultdict[object, list[Statement]] = defaultdict(list)
         self._new: list[Statement] = []
         self.clock: Counter[FeedId] = Counter()
@@ -120,7 +122,8 @@ class Reader:
         if before is not None:
             assert self.circle.minutes[: len(before.minutes)] == before.minutes, "minutes changed"
         for messages in filter(None, polls.values()):
-            key, tally = messages.poll.key, rules.tally(messages, self.circle)
+            key = messages.poll.key
+            tally = rules.tally(messages, self.circle)
             if key in self.tallies:
                 self._compare(self.tallies[key], tally)
             self.tallies[key] = tally
@@ -139,7 +142,8 @@ class History:
 
     def __init__(self, seed: int, seen: Counter[str], *, has_liars: bool) -> None:
         self.rng = rng = Random(seed)
-        self.seen, self.now_ms = seen, START_MS
+        self.seen = seen
+        self.now_ms = START_MS
         self.log = StatementLog(rng.choice(self.PLACES))
         self.liars = rng.sample(PEOPLE, 2) if has_liars else []
         self.circle = self.log.found(*PEOPLE[:4], seats=rng.choice([None, self.seats()]))
@@ -186,7 +190,8 @@ class History:
         reader.look()
 
     def act(self, reader: Reader) -> None:
-        rng, is_liar = self.rng, reader.feed in self.liars
+        rng = self.rng
+        is_liar = reader.feed in self.liars
         tally = rng.choice([*reader.tallies.values()] or [None])
         due = [t for t in reader.tallies.values() if (t.closer, t.state) == (reader.feed, OPEN)]
         if due and rng.random() < (0.9 if self.now_ms > DEADLINE_MS else 0.1):
@@ -222,7 +227,8 @@ class History:
         return self.rng.choice([*(each.statement.key for each in reader.circle.minutes), SEATS[0]])
 
     def enter(self, reader: Reader) -> None:
-        rng, somebody = self.rng, self.rng.choice(PEOPLE)
+        rng = self.rng
+        somebody = self.rng.choice(PEOPLE)
         change = rng.choice([
             {"add": reader.circle.applicants() or [somebody]},
             {"remove": reader.circle.leavers() or [somebody]},
@@ -247,7 +253,8 @@ class History:
         reader.receive([self.polls[-1].statement])
 
     def answer(self, reader: Reader, poll: Poll) -> None:
-        rng, options = self.rng, len(poll.options)
+        rng = self.rng
+        options = len(poll.options)
         choice = options if self.lies(reader, 0.15) else rng.choice([0, rng.randrange(options)])
         companions = (*rng.sample(PEOPLE, rng.choice([0, 0, 1])),)
         vote = Vote((choice,), (rng.randrange(options),), 1, companions)
@@ -258,7 +265,9 @@ class History:
         self.write(reader, content.encode_answer(poll, vote if rng.random() < 0.9 else None))
 
     def close(self, reader: Reader, tally: Tally) -> None:
-        rng, poll, count = self.rng, tally.poll, tally.count
+        rng = self.rng
+        poll = tally.poll
+        count = tally.count
         after = self.after(reader) if poll.circle else None
         close = content.encode_close(poll, after, count.answers, count.totals)
         if self.lies(reader, 0.7):
@@ -321,7 +330,8 @@ class VersionReader(Reader):
         return self.held
 
     def look(self) -> None:
-        counted, before = {each.key: each for each in self.counted()}, self.circle
+        counted = {each.key: each for each in self.counted()}
+        before = self.circle
         if counted == self._counted:
             return
         self._counted = counted
@@ -492,7 +502,8 @@ class ChangingHistory(History):
         self.write(reader, content.encode_omission(tally.poll, answers))
 
     def replace(self, reader: Reader, tally: Tally) -> None:
-        poll, is_asker = tally.poll, tally.poll.asker == reader.feed
+        poll = tally.poll
+        is_asker = tally.poll.asker == reader.feed
         new = {**poll.statement.content, "replaces": poll.key, "saw": tally.correction_key}
         if is_asker and poll.kind == "date":
             new["details"] = new["details"] | self.dates(reader)
@@ -674,7 +685,8 @@ class KeyedHistory(ChangingHistory):
         super().sync(reader, *others)
 
     def act(self, reader: KeyReader) -> None:
-        access, feed = reader.access, reader.feed
+        access = reader.access
+        feed = reader.feed
         if self.lies(reader, 0.2):
             self.abuse_keys(reader)
         elif feed in access.rules.removed and self.lies(reader, 0.3):
@@ -709,7 +721,8 @@ class KeyedHistory(ChangingHistory):
         ]))  # fmt: skip
 
     def enter(self, reader: KeyReader) -> None:
-        circle, somebody = reader.circle, self.rng.choice([*PEOPLE[:4], *self.liars])
+        circle = reader.circle
+        somebody = self.rng.choice([*PEOPLE[:4], *self.liars])
         if (circle.removals.still_reading and not reader.access.awaited()) or self.lies(
             reader, 0.1
         ):

@@ -27,7 +27,10 @@ class Street:
     def __init__(
         self, ana: RunningPeer, ben: RunningPeer, bea: RunningPeer, new: RunningPeer
     ) -> None:
-        self.ana, self.ben, self.bea, self.new = ana, ben, bea, new
+        self.ana = ana
+        self.ben = ben
+        self.bea = bea
+        self.new = new
         for peer, name in (ana, "Ana"), (ben, "Ben"), (bea, "Bea"):
             peer.publish({"type": "about", "about": peer.id, "name": name})
         self.steward = ana
@@ -85,7 +88,10 @@ def street(monkeypatch: pytest.MonkeyPatch) -> Iterator[Street]:
 
 def promise_everything(street: Street) -> None:
     """Let Bea post, ask, and take a shift, a task, an open pledge and one that is met."""
-    ana, ben, bea, circle = street.ana, street.ben, street.bea, street.circle
+    ana = street.ana
+    ben = street.ben
+    bea = street.bea
+    circle = street.circle
     bea.publish({"type": "post", "text": "The door code is 4711", "recps": [street.group]})
     answer(bea, ask(ana, circle, "sign-up", *SHIFTS, title="Bins"), 0)
     answer(bea, ask(ana, circle, "task", title="Hedge"), "taken")
@@ -172,7 +178,9 @@ def test_a_steward_is_led_to_hide_the_posts_of_their_own_old_key(street: Street)
 
 
 def test_nobody_is_sent_to_a_steward_who_has_moved_away(street: Street) -> None:
-    ana, ben, new = street.ana, street.ben, street.new
+    ana = street.ana
+    ben = street.ben
+    new = street.new
     street.bea.publish({"type": "post", "text": "The code is 4711", "recps": [street.group]})
     swing = ask(street.bea, street.circle, "pledge", "3")
     street.replaced()
@@ -364,7 +372,8 @@ def test_moving_away_keeps_a_deputys_circle_beside_a_members(street: Street) -> 
 
 @pytest.mark.parametrize("event", ["removed", "replaced"])
 def test_the_old_circle_drops_a_profile_and_a_shift(street: Street, event: str) -> None:
-    ana, bea = street.ana, street.bea
+    ana = street.ana
+    bea = street.bea
     bea.call(api.SetProfile(street.circle, text="Key under the mat"))
     answer(bea, ask(ana, street.circle, "sign-up", *SHIFTS), 0)
     street.continued()
@@ -379,7 +388,9 @@ def test_the_old_circle_drops_a_profile_and_a_shift(street: Street, event: str) 
 
 
 def test_only_undoing_shuts_out_a_former_member_of_the_continuation(street: Street) -> None:
-    ana, ben, new = street.ana, street.ben, street.new
+    ana = street.ana
+    ben = street.ben
+    new = street.new
     street.continued()
     # As with a link, this invitation does not name the circle.
     ben.call("groups.invite", {"group": street.group, "people": [new.id], "text": "Welcome"})
@@ -398,7 +409,8 @@ def test_only_undoing_shuts_out_a_former_member_of_the_continuation(street: Stre
 
 
 def test_undoing_is_not_advised_if_it_would_be_refused(street: Street) -> None:
-    ana, new = street.ana, street.new
+    ana = street.ana
+    new = street.new
     new.publish({"type": "about", "about": new.id, "name": "Cy"})
     street.continued()
     ana.call("groups.invite", {"group": street.group, "people": [new.id], "text": "For the chat"})
@@ -422,7 +434,9 @@ def test_a_replaced_steward_is_not_told_to_remove_herself(street: Street) -> Non
 
 
 def test_an_old_key_is_named_as_the_cause(street: Street) -> None:
-    ana, bea, new = street.ana, street.bea, street.new
+    ana = street.ana
+    bea = street.bea
+    new = street.new
     swing = ask(bea, street.circle, "proposal")
     street.replaced()
     assert "only the steward can withdraw" in new.run("poll", "withdraw", swing).stderr

@@ -194,7 +194,8 @@ def test_a_kept_shift_that_was_given_up_by_leaving_is_not_offered_again(trio: Tr
 def test_an_answer_that_another_copy_counts_is_not_repeated(trio: Trio) -> None:
     ana, old, new = trio
     village = found_circle(ana, old, name="Village")
-    mill, oak = found_circle(ana, old), found_circle(old, new, name="Oak Row")
+    mill = found_circle(ana, old)
+    oak = found_circle(old, new, name="Oak Row")
     ana.call(api.Join(village, seat=mill))
     old.call(api.Join(village, seat=oak))
     ana.call(api.Admit(village, [old.id]))

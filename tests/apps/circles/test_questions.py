@@ -88,7 +88,8 @@ def test_a_deleted_voter_makes_a_result_unchecked_and_not_wrong(trio: Trio) -> N
 def test_a_closer_who_has_deleted_a_member_is_asked(trio: Trio) -> None:
     ana, ben, cy = trio
     circle = found_circle(ana, ben, cy)
-    key, other = ask(ana, circle, "pledge", "1"), ask(ben, circle, "pledge", "1")
+    key = ask(ana, circle, "pledge", "1")
+    other = ask(ben, circle, "pledge", "1")
     ana.call("moderation.remove", {"id": cy.id})
     answer(ben, key, "1")
     answer(ben, other, "1")
@@ -211,10 +212,8 @@ def test_edits_and_deletions_change_no_result(trio: Trio) -> None:
 
 def test_nothing_of_a_private_circle_is_public(trio: Trio) -> None:
     ana, ben, cy = trio
-    circle, town = (
-        found_circle(ana, ben, name="Secret Lane", is_private=True),
-        found_circle(ana, cy),
-    )
+    circle = found_circle(ana, ben, name="Secret Lane", is_private=True)
+    town = found_circle(ana, cy)
     key = ask(ben, circle, "proposal", title="Secret plan")
     answer(ana, key, "agree", reason="Secret reason")
     with refused("readers of that circle"):

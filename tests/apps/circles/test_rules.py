@@ -86,7 +86,9 @@ def test_proposals_follow_the_stricter_of_their_own_and_the_circles_rule(
     *,
     is_circles: bool,
 ) -> None:
-    log, people, strict = StatementLog(), crowd(members), {"pass": rule, "quorum": quorum}
+    log = StatementLog()
+    people = crowd(members)
+    strict = {"pass": rule, "quorum": quorum}
     circle = log.found(*people, **(strict if is_circles else {}))
     poll = log.ask("proposal", circle, asker=people[1], **({} if is_circles else strict))
     vote(log, poll, people, *totals)
@@ -257,7 +259,8 @@ def test_only_the_closers_first_close_counts(kind: str, choices: Any, closer: Fe
 
 def test_a_stewards_close_counts_only_as_an_entry_of_the_minutes(log: StatementLog) -> None:
     circle = log.found(ANA, BEN)
-    poll, earlier = log.ask("proposal", circle), log.circle(circle).last
+    poll = log.ask("proposal", circle)
+    earlier = log.circle(circle).last
     log.enter(circle, ANA, steward=BEN)
     log.close(poll, ANA)
     log.close(poll, ANA, after=earlier)
@@ -322,7 +325,8 @@ def test_an_askers_close_must_name_its_electorate(log: StatementLog, changes: An
 
 
 def test_a_close_with_an_answer_to_another_poll_stays_unchecked(log: StatementLog) -> None:
-    poll, other = log.ask("proposal"), log.ask("proposal")
+    poll = log.ask("proposal")
+    other = log.ask("proposal")
     log.close(poll, ANA, [log.answer(other, BEN, AGREE)], totals=[1, 0, 0, 0])
     assert log.tally(poll).state == "reported"
 
@@ -422,7 +426,9 @@ def largest_consistent_set(votes: dict[FeedId, Vote], steps: list[int]) -> set[F
 def test_pledges_equal_an_exhaustive_search() -> None:
     sizes = set()
     for seed in range(sized(300, 5000)):
-        rng, log, people = Random(seed), StatementLog(), crowd(9)
+        rng = Random(seed)
+        log = StatementLog()
+        people = crowd(9)
         unit, amount_max = rng.choice([("", 1), ("EUR", 5)])
         steps = sorted(rng.sample(range(1, 5 + 4 * amount_max), rng.randint(1, 4)))
         poll = log.ask("pledge", None, steps, details={"unit": unit})
@@ -467,7 +473,8 @@ class Village:
 
 def test_a_proposal_passes_by_delegates_and_is_rejected_by_people(log: StatementLog) -> None:
     village = Village(log, 3)
-    by_delegates, by_people = village.ask("proposal"), village.ask("proposal", count="people")
+    by_delegates = village.ask("proposal")
+    by_people = village.ask("proposal", count="people")
     vote(log, by_delegates, village.stewards, 2, 1)
     copies = village.pass_down(by_people, (), (3, 2), (3, 2), (0, 5))
     results = [decide(log, each) for each in (by_delegates, by_people)]
@@ -489,7 +496,8 @@ def test_two_streets_meet_a_pledge_that_each_misses(log: StatementLog) -> None:
 
 def test_a_seat_has_one_vote_and_the_quorum_counts_seats(log: StatementLog) -> None:
     village = Village(log, 2, quorum=50)
-    poll, (first, second, *_) = village.ask("proposal"), village.people[0]
+    poll = village.ask("proposal")
+    (first, second, *_) = village.people[0]
     answers = [log.answer(poll, second, DISAGREE)]
     assert log.tally(poll).count.totals == (0, 1, 0, 0)
     answers += [log.answer(poll, first, AGREE)]
@@ -504,7 +512,8 @@ def test_a_seat_has_one_vote_and_the_quorum_counts_seats(log: StatementLog) -> N
 )
 def test_two_reports_for_one_seat_count_once_or_not_at_all(second: Any, agree: int) -> None:
     village = Village(log := StatementLog(), 2)
-    poll, people = village.ask("proposal", count="people"), village.people[1]
+    poll = village.ask("proposal", count="people")
+    people = village.people[1]
     log.report(poll, people[0], village.streets[1], (3, 2, 0, 0))
     log.report(poll, people[1], village.streets[1], second)
     assert decide(log, poll).count.totals[AGREE] == agree
@@ -513,7 +522,8 @@ def test_two_reports_for_one_seat_count_once_or_not_at_all(second: Any, agree: i
 @pytest.mark.parametrize(("totals", "problem"), [((1, 0, 0, 0), "twice"), (None, "not-an-answer")])
 def test_a_close_cannot_list_a_second_report_or_a_contest(totals: Any, problem: str) -> None:
     village = Village(log := StatementLog(), 1)
-    poll, street = village.ask("proposal", count="people"), village.streets[0]
+    poll = village.ask("proposal", count="people")
+    street = village.streets[0]
     first, second, *_ = village.people[0]
     listed = [
         log.report(poll, first, street, (1, 0, 0, 0)),
@@ -527,9 +537,11 @@ def test_only_a_delegate_reports_for_the_own_seat_when_people_are_counted(
     log: StatementLog,
 ) -> None:
     village = Village(log, 2)
-    (first, second), street = village.stewards, village.streets[0]
+    (first, second) = village.stewards
+    street = village.streets[0]
     log.enter(village.id, first, add=[ANA, BEN])
-    by_delegates, by_people = village.ask("proposal"), village.ask("proposal", count="people")
+    by_delegates = village.ask("proposal")
+    by_people = village.ask("proposal", count="people")
     log.report(by_delegates, first, street, (9, 0, 0, 0))
     log.answer(by_people, first, AGREE)
     for author in (second, ANA, EVE):
@@ -540,7 +552,8 @@ def test_only_a_delegate_reports_for_the_own_seat_when_people_are_counted(
 
 
 def test_huge_amounts_do_not_make_a_report_malformed(log: StatementLog) -> None:
-    village, unit = Village(log, 1), {"unit": "EUR"}
+    village = Village(log, 1)
+    unit = {"unit": "EUR"}
     top = village.ask("pledge", [500], details=unit, count="people")
     copy = log.ask("pledge", village.streets[0], [500], details=unit, origin=top.key)
     for author in village.people[0]:
@@ -624,7 +637,8 @@ def test_added_totals_equal_one_flat_count(levels: int) -> None:
     verdicts = set()
     for seed in range(sized(60, 1000)):
         region = Region(seed)
-        added, flat = region.count(levels, "top", None)[1], decide(region.flat_log, region.flat)
+        added = region.count(levels, "top", None)[1]
+        flat = decide(region.flat_log, region.flat)
         assert (added.count.totals, added.verdict) == (flat.count.totals, flat.verdict), seed
         verdicts.add(flat.verdict)
     assert len(verdicts) >= 8

@@ -19,7 +19,8 @@ Skip = Callable[[float], None]
 def village(trio: Trio) -> tuple[MsgId, MsgId, MsgId]:
     """Return a village, in which Ana and Cy's street and Ben's street have seats."""
     ana, ben, cy = trio
-    mill, oak = found_circle(ana, cy), found_circle(ben, name="Oak Row")
+    mill = found_circle(ana, cy)
+    oak = found_circle(ben, name="Oak Row")
     parent = found_circle(ana, name="Village")
     ana.call(api.Join(parent, seat="mill"))
     ben.call(api.Join(parent, seat="oak"))
@@ -88,7 +89,8 @@ def test_ending_a_seat_warns_of_its_report(trio: Trio, skip_days: Skip) -> None:
     answer(ben, ben.call(api.PassDown(key)).id, "agree")
     skip_days(5.1)
     until(lambda: poll(ana, key).answer_count)
-    path, warning = f"/circles/{segment_of(parent)}", "loses the totals that Ben"
+    path = f"/circles/{segment_of(parent)}"
+    warning = "loses the totals that Ben"
     assert warning in text_of(ana.get(f"{path}/members/{segment_of(ben.id)}"))
     assert warning in text_of(ben.get(f"{path}/settings"))
     assert warning in ben.run("circle", "leave", "village").stderr
@@ -309,7 +311,8 @@ def test_a_seat_keeps_its_voter_and_returns_when_a_continuation_is_undone(trio: 
 
 def test_a_seat_waits_for_its_report_and_drops_a_former_member(trio: Trio, skip_days: Skip) -> None:
     ana, ben, cy = trio
-    street, parent = found_circle(ben, cy), found_circle(ana, name="Village")
+    street = found_circle(ben, cy)
+    parent = found_circle(ana, name="Village")
     ben.call(api.Join(parent, street))
     ana.call(api.Admit(parent, everybody=True))
     key = ask(ana, parent, "proposal", count_people=True)

@@ -61,7 +61,8 @@ def test_an_heir_who_has_left_learns_of_it_and_hands_back(trio: Trio) -> None:
 
 def test_a_hand_over_warns_if_the_heir_may_not_know_posters(trio: Trio) -> None:
     ana, ben, cy = trio
-    key, warning = found_circle(ana, ben, cy), "may have to update"
+    key = found_circle(ana, ben, cy)
+    warning = "may have to update"
     bens, cys = (f"{circle_path(key)}/members/{segment_of(each.id)}" for each in (ben, cy))
     assert warning not in ana.get(bens).text
     last = ana.call(api.Change(key, "Mill Road")).messages[-1]
@@ -77,7 +78,8 @@ def test_a_hand_over_warns_if_the_heir_may_not_know_posters(trio: Trio) -> None:
 
 def test_the_heir_of_a_delegate_is_told_to_ask_for_the_seat(trio: Trio) -> None:
     ana, ben, cy = trio
-    street, village = found_circle(ana, ben), found_circle(cy, name="Village")
+    street = found_circle(ana, ben)
+    village = found_circle(cy, name="Village")
     ana.call(api.Join(village, street))
     cy.call(api.Admit(village, everybody=True))
     ana.call(api.HandOver(street, ben.id))
@@ -107,7 +109,8 @@ def test_members_are_told_who_can_continue_after_a_move(trio: Trio) -> None:
 def test_members_follow_the_deputy_unasked(trio: Trio) -> None:
     ana, ben, cy = trio
     key = found_circle(ana, ben, cy, is_private=True)
-    path, proposal = circle_path(key), ask(ana, key, "proposal")
+    path = circle_path(key)
+    proposal = ask(ana, key, "proposal")
     answer(cy, proposal, "agree")
     ana.post(f"{path}/deputy", {f"to-{segment_of(ben.id)}": "on"})
     assert "made you the deputy" in news(ben)
@@ -173,14 +176,16 @@ def test_the_invite_page_says_why_a_friend_is_not_offered(trio: Trio) -> None:
 
 def test_a_pin_follows_its_message_and_keeps_its_readers(trio: Trio) -> None:
     ana, ben, _cy = trio
-    public, private = found_circle(ana, ben), found_circle(ana, ben, is_private=True)
+    public = found_circle(ana, ben)
+    private = found_circle(ana, ben, is_private=True)
     for key in public, private:
         path = circle_path(key)
         assert ana.post(f"{path}/pin", {"text": " "}).status == 400
         ana.post(f"{path}/pin", {"text": "Bins on Monday"})
         assert "Pinned Bins on Monday" in text_of(ben.get(path))
         assert "Ana pinned a notice" in news(ben)
-        pin, group = circle(ben, key).pin, circle(ben, key).group
+        pin = circle(ben, key).pin
+        group = circle(ben, key).group
         assert pin is not None
         assert "Bins on Monday" in text_of(ben.get(f"/thread/{segment_of(pin.message)}"))
         ana.post(path, {"act": "unpin"})

@@ -86,7 +86,8 @@ def test_a_close_that_the_disk_refused_is_repeated_once(
 ) -> None:
     ana, ben, _cy = trio
     key = ask(ana, found_circle(ana, ben), "pledge", "1")
-    publish, attempts = Service.publish_sealed, []
+    publish = Service.publish_sealed
+    attempts = []
 
     async def filling(service: Service, texts: Any) -> Any:
         attempts.extend([texts] if service.keyring.id == ana.id else [])
@@ -131,7 +132,9 @@ def test_a_second_close_is_not_seen_before_the_first_is_indexed(
     assert verdict(ana, key) == ("chosen", (0,))
 
     # As during a rebuild, which folds the newest messages first.
-    folded, read, gap = Views.folded, Views.read, first.received_no
+    folded = Views.folded
+    read = Views.read
+    gap = first.received_no
 
     def with_gap(views: Views, name: str) -> Any:
         parts = folded(views, name)
@@ -158,7 +161,8 @@ def test_an_empty_place_is_not_the_public(trio: Trio, place: str) -> None:
 
 def test_the_result_of_a_closer_who_forks_is_kept_and_marked(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        one, other = writer(1), writer(1)
+        one = writer(1)
+        other = writer(1)
         details = {"type": "chooseOne", "choices": ["Red", "Blue"]}
         for choice, branch in enumerate((one, other)):
             key = branch.write(type="poll", title="Paint", details=details)

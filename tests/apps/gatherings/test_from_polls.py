@@ -53,11 +53,13 @@ def test_a_settled_tie_becomes_a_private_gathering(pair: list[RunningPeer]) -> N
         ana.call(api.Create(poll=key))
     ana.call(circles.WriteOutcome(key, choices=[1]))
 
-    one, date = by_form(ana, key), poll(ana, key).options[1]
+    one = by_form(ana, key)
+    date = poll(ana, key).options[1]
     assert (one.title, one.start_ms, one.end_ms) == ("Quinces", date.start_ms, date.end_ms)
     assert (one.circle, one.group) == (circle, ana.call(circles.GetCircle(circle)).group)
     assert (one.attendee_count, one.said_yes) == (1, [ben.id])
-    page, question = ben.get(path_of(one.id)), ben.get(poll_path(key)).text
+    page = ben.get(path_of(one.id))
+    question = ben.get(poll_path(key)).text
     assert "You said yes to this date" in text_of(page)
     assert poll_path(key) in page.text
     assert path_of(one.id) in question
@@ -104,7 +106,8 @@ def test_settling_a_tie_again_moves_its_gathering(pair: list[RunningPeer]) -> No
     assert (one.start_ms, one.end_ms) == (before[0].start_ms + DAY_MS, before[0].end_ms + DAY_MS)
     assert others == before[1:]
     ana.post(poll_path(key), {"act": "outcome", "choice": "2"})
-    one, date = ben.call(api.Get(own)), poll(ben, key).options[2]
+    one = ben.call(api.Get(own))
+    date = poll(ben, key).options[2]
     assert (one.start_ms, one.end_ms, one.said_yes) == (date.start_ms, date.end_ms, [ben.id])
 
 

@@ -49,7 +49,9 @@ def png() -> bytes:
 
 def test_a_gathering_belongs_to_a_circle_of_its_host_and_readers(visit: Play, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert, cleo = writer(1), writer(2), writer(3)
+        anna = writer(1)
+        bert = writer(2)
+        cleo = writer(3)
         lane = anna.write(type="circle", name="Mill Lane")
         added = anna.write(type="circle", circle=lane, after=lane, add=[bert.id])
         anna.write(type="circle", circle=lane, after=added, remove=[bert.id])
@@ -240,7 +242,8 @@ def test_a_circle_offers_the_form_and_shows_its_gatherings(visit: Play) -> None:
             shown = await circle_parts(Visit(peer, words_for("en"), 5e9), circle)
             return [each for each in shown if each.template == "gatherings/circle.html"]
 
-        peer, (composer,) = site.service.peer_for("gatherings"), APP.composers
+        peer = site.service.peer_for("gatherings")
+        (composer,) = APP.composers
         for is_private, readers in (
             (False, "read it for good"),
             (True, "Everybody who can read it"),
@@ -265,7 +268,8 @@ def test_a_circle_offers_the_form_and_shows_its_gatherings(visit: Play) -> None:
 def test_members_of_a_private_circle_meet(tmp_path: Any) -> None:
     with peers(3) as (ana, bo, cy):
         made: Any = ana.call("groups.create", {"name": "Kin"})
-        group, recps = made["id"], {"recps": [made["id"]]}
+        group = made["id"]
+        recps = {"recps": [made["id"]]}
         kin = ana.publish({"type": "circle", "name": "Kin", **recps}).key
         (tmp_path / "hall.png").write_bytes(png())
         new = ("Supper", "--start", SUPPER["start"], "--picture", str(tmp_path / "hall.png"))

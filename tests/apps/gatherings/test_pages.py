@@ -34,7 +34,8 @@ def fields_in(page: Any) -> dict[str, str]:
 
 async def listed(site: Any, which: str) -> list[str]:
     """Return the titles on all pages of a list."""
-    titles, paths = [], [f"/gatherings?list={which}"]
+    titles = []
+    paths = [f"/gatherings?list={which}"]
     while paths:
         page = (await site.get(html.unescape(paths[0]))).text
         titles += re.findall(r"<h3>.*?<bdi>(.*?)</bdi>", page)
@@ -44,8 +45,10 @@ async def listed(site: Any, which: str) -> list[str]:
 
 def test_the_latest_change_counts_unless_its_author_is_blocked(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
-        start, end = hours(50), hours(52)
+        anna = writer(1)
+        bert = writer(2)
+        start = hours(50)
+        end = hours(52)
         key = announce(anna, "Swap", start, endDateTime=end, location="Hall")
         moved = {"title": "Moved", "location": "Yard", "startDateTime": hours(-50)}
         bert.add({"type": "about", "about": key, **moved}, 9e12)
@@ -75,7 +78,8 @@ def test_the_latest_change_counts_unless_its_author_is_blocked(visit: Visit, wri
 
 def test_lists_have_each_gathering_once_and_in_order(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, then = writer(1), hours(-100)
+        anna = writer(1)
+        then = hours(-100)
         for n in reversed(range(45)):
             announce(anna, f"soon {n}", hours(10 + n))
             announce(anna, f"over {n}", then)

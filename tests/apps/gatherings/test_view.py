@@ -39,8 +39,10 @@ def test_order_and_repetition_change_nothing(view: GatheringsView, groups: list[
         for n, key in enumerate(KEYS):
             content = {member: dice.choice(VALUES) for member in (*MEMBERS, "circle")}
             content["about"] = dice.choice([*KEYS[:4], FEEDS[0], []])
-            kind, claimed_ms = "gathering" if n < 3 else "about", dice.uniform(0, 3e12)
-            feed, group = dice.choice(FEEDS), dice.choice(groups) if n else groups[-1]
+            kind = "gathering" if n < 3 else "about"
+            claimed_ms = dice.uniform(0, 3e12)
+            feed = dice.choice(FEEDS)
+            group = dice.choice(groups) if n else groups[-1]
             rows.append(FoldRow(n, key, feed, n, claimed_ms, 2e12, content, kind, group))
         expected = tables(view, rows)
         assert all(expected)

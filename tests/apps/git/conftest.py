@@ -27,7 +27,9 @@ class Project:
     """A repository in a test peer, and a working copy."""
 
     def __init__(self, site: Any, repo: Repo, work: Work) -> None:
-        self.site, self.repo, self.work = site, repo, work
+        self.site = site
+        self.repo = repo
+        self.work = work
         self.peer = site.service.peer_for("git")
 
     async def push(self, refs: Mapping[str, str | None] | None = None, **more: Any) -> Push:

@@ -126,7 +126,9 @@ def test_activity_has_what_concerns_the_owner(visit: Any, project: Any, writer: 
 
 def test_activity_has_the_changes_of_a_team(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        peer, ben, cleo = site.service.peer_for("git"), writer(1), writer(2)
+        peer = site.service.peer_for("git")
+        ben = writer(1)
+        cleo = writer(2)
         repo = now(ben, type="git-repo", name="notes")
         team = {"type": "git-maintainers", "repo": repo}
         now(ben, **team, maintainers=[site.own])

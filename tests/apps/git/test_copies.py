@@ -27,7 +27,8 @@ class Team:
 
     def __init__(self, start_peer: Any, folder: Path, *, is_private: bool = False) -> None:
         owner, kim, self.mirror, self.newcomer = (start_peer() for _ in range(4))
-        self.owner, self.kim = owner, kim
+        self.owner = owner
+        self.kim = kim
         self.owners, kims, self.newcomers = (
             Work(folder / f"work-{number}", lichen_environment(peer.home))
             for number, peer in enumerate((owner, kim, self.newcomer))
@@ -65,7 +66,10 @@ def test_a_mirror_that_follows_the_team_counts_only_if_a_newcomer_can_clone(
     start_peer: Any, tmp_path: Path, blocker: str, is_private: bool
 ) -> None:
     team = Team(start_peer, tmp_path, is_private=is_private)
-    owner, kim, mirror, newcomer = team.owner, team.kim, team.mirror, team.newcomer
+    owner = team.owner
+    kim = team.kim
+    mirror = team.mirror
+    newcomer = team.newcomer
     befriend(owner, mirror)
     for reader in (kim, newcomer) if is_private else (kim,):
         mirror.follow(reader.feed)
@@ -105,7 +109,9 @@ def test_a_mirror_must_give_strangers_the_files_of_every_maintainer(
     start_peer: Any, tmp_path: Path
 ) -> None:
     team = Team(start_peer, tmp_path)
-    owner, kim, mirror = team.owner, team.kim, team.mirror
+    owner = team.owner
+    kim = team.kim
+    mirror = team.mirror
     befriend(owner, mirror)
     meet(owner, mirror)
     team.wait_for_copy()  # a friend, who serves no strangers
@@ -129,7 +135,8 @@ def commands_in(guide: str, heading: str) -> list[str]:
 
 def test_a_stranger_clones_by_the_guides(start_peer: Any, tmp_path: Path) -> None:
     team = Team(start_peer, tmp_path)
-    owner, mirror = team.owner, team.mirror
+    owner = team.owner
+    mirror = team.mirror
     values = {
         "YOUR_ID": owner.feed,
         "LIST_ID": owner.feed,
@@ -163,7 +170,8 @@ def test_a_stranger_without_a_leavers_pack_is_told_of_republishing(
     start_peer: Any, tmp_path: Path
 ) -> None:
     team = Team(start_peer, tmp_path)
-    owner, newcomer = team.owner, team.newcomer
+    owner = team.owner
+    newcomer = team.newcomer
     owner.call("git.who", {"repo": team.url, "remove": [team.kim.feed], "fromNow": True})
     newcomer.call("mirror.add", {"ids": [owner.feed, team.kim.feed]})
     newcomer.connect(owner.address)  # who gives strangers only the packs of their own pushes

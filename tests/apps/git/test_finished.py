@@ -8,7 +8,8 @@ from working import Work, lichen_environment
 
 
 def test_a_finished_branch_is_pruned(start_peer: Any, tmp_path: Path) -> None:
-    owner, contributor = start_peer(), start_peer()
+    owner = start_peer()
+    contributor = start_peer()
     befriend(owner, contributor)
     contributor.connect(owner.address)
     ours = Work(tmp_path / "ours", lichen_environment(owner.home)).init()
@@ -43,7 +44,8 @@ def test_a_finished_branch_is_pruned(start_peer: Any, tmp_path: Path) -> None:
     hers.git("clone", url, ".")
     hers.git("switch", "-c", "begun")
     hers.git("push", "-u", "origin", "begun")
-    merged, squashed = push_branch("merged"), push_branch("squashed")
+    merged = push_branch("merged")
+    squashed = push_branch("squashed")
     ours.git("push", url, f"{squashed}:refs/heads/squashed")
     assert branches() == {"begun", "merged", "squashed"}
 

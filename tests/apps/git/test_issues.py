@@ -19,7 +19,8 @@ from lichen.apps.git.repos.actions import fork_repo
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import message_of
 
-MAIN, FOR_MAIN = "refs/heads/main", "refs/for/main"
+MAIN = "refs/heads/main"
+FOR_MAIN = "refs/for/main"
 LINES = "".join(f"line {number}\n" for number in range(30))
 
 
@@ -93,7 +94,9 @@ def test_whose_changes_count(visit: Any, project: Any, writer: Any) -> None:
 def test_pages_from_issue_to_merge(visit: Any, project: Any, recps: Any) -> None:
     async def scene(site: Any) -> None:
         made = await project(site, {"a": LINES}, recps=recps)
-        root, work, is_public = repo_path(made.repo), made.work, recps is None
+        root = repo_path(made.repo)
+        work = made.work
+        is_public = recps is None
         await site.post(f"{root}/issues/new", {"text": "gutter", "act": "preview"})
         assert bool(made.peer.drafts.all()) == is_public
         issue = await send(site, f"{root}/issues/new", title="Leak", text="gutter")
@@ -202,7 +205,8 @@ def lichen(work: Work, *arguments: str, code: int = 0) -> str:
 def test_two_peers_request_review_and_merge(
     start_peer: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    one, two = start_peer(), start_peer()
+    one = start_peer()
+    two = start_peer()
     befriend(one, two)
     two.connect(one.address)
 

@@ -16,7 +16,8 @@ from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.web.data.readonly import PublicScriptPeer
 
-MAIN, FIX = "refs/heads/main", "refs/heads/fix"
+MAIN = "refs/heads/main"
+FIX = "refs/heads/fix"
 
 
 def request(made: Any, **more: Any) -> dict[str, Any]:
@@ -97,7 +98,8 @@ def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any)
         made, other = await project(site, {"a": "1"}), writer(1)
         await made.change(add=[other.id])
         await made.peer.publish([{"type": "contact", "contact": other.id, "following": True}])
-        root, key = repo_path(made.repo), other.write(request(made, head_branch="--all\0"))
+        root = repo_path(made.repo)
+        key = other.write(request(made, head_branch="--all\0"))
         for number, odd in enumerate((None, 1e300, "\ud800\0/", [[]], {"a": {}})):
             members: dict[str, Any] = dict.fromkeys(names, odd)
             item = {**members, "link": key}

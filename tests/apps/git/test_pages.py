@@ -141,7 +141,8 @@ def test_maintainers_choose_the_default_branch(visit: Any, project: Any, writer:
 def test_a_proposal_becomes_a_conflict(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         made, other = await project(site, {"a": "1"}), writer(1)
-        root, theirs = repo_path(made.repo), made.work.commit(HOSTILE, {"b": "2"})
+        root = repo_path(made.repo)
+        theirs = made.work.commit(HOSTILE, {"b": "2"})
         made.work.git("reset", "--hard", "HEAD^")
         made.work.commit("Water the seedlings")
         await made.push()
@@ -174,7 +175,9 @@ def test_a_proposal_becomes_a_conflict(visit: Any, project: Any, writer: Any) ->
 def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
     async def scene(site: Any) -> None:
         made = await project(site, {"a": "1"}, "canary", recps=[] if is_private else None)
-        root, local, sha = repo_path(made.repo), site.service.store.local, made.work.refs()[MAIN]
+        root = repo_path(made.repo)
+        local = site.service.store.local
+        sha = made.work.refs()[MAIN]
         await made.push({"refs/tags/v1": sha})
         await site.post(f"{root}/releases", {"tag": "v1"}, files={"files": ("a.bin", b"built")})
         (link,) = re.findall(r'"(/blob/[^"]+)" download', await shown(site, f"{root}/releases"))
@@ -199,7 +202,8 @@ def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
         assert (await git.post(f"{root}/star", headers=headers)).status_code == 401
         headers["content-encoding"] = "gzip"
         want = gzip.compress(f"0032want {sha}\n00000009done\n".encode())
-        url, opens = f"{root}.git/git-upload-pack", 403 if is_private else 200
+        url = f"{root}.git/git-upload-pack"
+        opens = 403 if is_private else 200
         for token, status in ((private, 200), (public, opens), (own, opens), (wrong, 401)):
             assert (await git.get(root + ADVERTISE, auth=("git", token))).status_code == status
             pack = await git.post(url, content=want, headers=headers, auth=("git", token))

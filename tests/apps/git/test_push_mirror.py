@@ -13,7 +13,8 @@ from lichen.node.errors import ApiError
 
 
 def test_a_mirror_push_leaves_proposals_alone(start_peer: Any, tmp_path: Path) -> None:
-    owner, contributor = start_peer(), start_peer()
+    owner = start_peer()
+    contributor = start_peer()
     befriend(owner, contributor)
     contributor.connect(owner.address)
     ours = Work(tmp_path / "notes", lichen_environment(owner.home)).init()

@@ -21,7 +21,8 @@ def lichen(work: Work, *arguments: str, code: int = 0) -> str:
 
 
 def test_two_peers_without_a_server(start_peer: Any, tmp_path: Path) -> None:
-    one, two = start_peer(), start_peer()
+    one = start_peer()
+    two = start_peer()
     befriend(one, two)
     ours = Work(tmp_path / "notes", lichen_environment(one.home)).init()
     theirs = Work(tmp_path / "theirs", lichen_environment(two.home))
@@ -91,7 +92,8 @@ def work(start_peer: Any, tmp_path: Path) -> Work:
 def test_a_merge_is_not_warned_of_and_a_cancelled_commit_is(
     start_peer: Any, tmp_path: Path
 ) -> None:
-    one, two = start_peer(), start_peer()
+    one = start_peer()
+    two = start_peer()
     befriend(one, two)
     ours = Work(tmp_path / "notes", lichen_environment(one.home)).init()
     theirs = Work(tmp_path / "theirs", lichen_environment(two.home))
@@ -189,9 +191,11 @@ def test_lfs_and_submodules_are_explained(work: Work) -> None:
 
 @pytest.mark.campaign
 def test_peer_killed_in_a_push(start_peer: Any, tmp_path: Path) -> None:
-    one, two = start_peer(), start_peer()
+    one = start_peer()
+    two = start_peer()
     work = Work(tmp_path / "notes", lichen_environment(one.home)).init()
-    url, rng = lichen(work, "create"), random.Random(1)
+    url = lichen(work, "create")
+    rng = random.Random(1)
     work.commit("Large", {str(number): rng.randbytes(3_000_000) for number in range(12)})
     with subprocess.Popen(["git", "push", "ssb", "main"], cwd=work.path, env=work.environment):
         wait_until(lambda: one.received(one.feed) > 1, 200, every_s=0.001)
@@ -209,7 +213,8 @@ def test_peer_killed_in_a_push(start_peer: Any, tmp_path: Path) -> None:
 
 
 def test_a_contributor_in_a_clone_with_its_own_home(start_peer: Any, tmp_path: Path) -> None:
-    one, two = start_peer(), start_peer()
+    one = start_peer()
+    two = start_peer()
     befriend(one, two)
     two.connect(one.address)
     ours = Work(tmp_path / "notes", lichen_environment(one.home)).init()

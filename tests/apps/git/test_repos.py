@@ -93,7 +93,8 @@ def test_a_pack_that_never_arrives_stops_only_one_push(
 def test_proposals_and_threshold(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         made, other = await project(site, {"a": "1"}), writer(1)
-        before, theirs = made.work.refs(), made.work.commit("Theirs", {"b": "2"})
+        before = made.work.refs()
+        theirs = made.work.commit("Theirs", {"b": "2"})
         other.write(type="git-maintainers", repo=made.repo.id, maintainers=[other.id])
         key = await made.push_as(other, {MAIN: theirs})
         mirror = await made.mirror()
@@ -148,7 +149,8 @@ def test_replaced_push_of_an_added_person_stays(visit: Any, project: Any, writer
         await site.receive(owner)
         made.repo = await open_repo(made.peer, key)
         await made.change(add=[friend.id])
-        base, offered = made.work.commit("Base"), made.work.commit("Offer")
+        base = made.work.commit("Base")
+        offered = made.work.commit("Offer")
         seen = await made.push_as(friend, {MAIN: offered})
         await made.push_as(owner, {MAIN: base}, refsBranch=[seen])
         mirror = await made.mirror()
@@ -163,7 +165,8 @@ def test_strangers_make_us_fetch_little(visit: Any, project: Any, writer: Any) -
         made, strangers = await project(site), [writer(number) for number in range(1, 9)]
         for place, stranger in enumerate(strangers):
             for number in range(5 if place else 120):
-                packs, indexes = [link_of(bytes([place, number]))], [link_of(b"index")]
+                packs = [link_of(bytes([place, number]))]
+                indexes = [link_of(b"index")]
                 stranger.write(
                     type="git-update",
                     repo=made.repo.id,
@@ -194,7 +197,8 @@ def test_interrupted_push_is_resumed(
     visit: Any, project: Any, monkeypatch: Any, recps: Any
 ) -> None:
     monkeypatch.setattr(limits, "PACK_BYTES_MAX", 1 << 20)
-    publish, large = Peer.publish, random.Random(1).randbytes(2_200_000)
+    publish = Peer.publish
+    large = random.Random(1).randbytes(2_200_000)
 
     async def scene(site: Any) -> None:
         async def twice(peer: Peer, contents: Any) -> Any:
@@ -262,7 +266,8 @@ def test_private_repository_stays_private(visit: Any, project: Any, writer: Any)
     async def scene(site: Any) -> None:
         reader = writer(1)
         made = await project(site, {"a": "1"}, "hush-hush", recps=[reader.id])
-        peer, home = made.peer, site.service.home.directory
+        peer = made.peer
+        home = site.service.home.directory
         await made.push({"refs/heads/hush-hush": made.work.commit("hush-hush")})
         await actions.star_repo(peer, made.repo)
         await made.change(add=[reader.id])
@@ -290,7 +295,8 @@ def test_private_repository_stays_private(visit: Any, project: Any, writer: Any)
 def test_lookup_explains_what_is_wrong(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         made, other, absent = await project(site), writer(1), writer(2)
-        twin, far = other.write(type="git-repo", name="Notes"), absent.write(type="git-repo")
+        twin = other.write(type="git-repo", name="Notes")
+        far = absent.write(type="git-repo")
         fork = other.write(type="git-repo", upstream=far, repoOwner=absent.id)
         other.write(type="git-repo", name=far[:9])
         post = other.write(type="about", about=made.repo.id, name="junk")
@@ -322,11 +328,13 @@ def test_malformed_messages_change_nothing(visit: Any, project: Any, writer: Any
     async def scene(site: Any) -> None:
         made, other = await project(site, {"a": "1"}), writer(1)
         await made.change(add=[other.id])
-        link, half = {"link": made.repo.id}, "\ud800"
+        link = {"link": made.repo.id}
+        half = "\ud800"
         entry = {"sha1": "1" * 40, "title": half, "key": half, **link_of(b"")}
         for odd in (True, -1, 1e300, half, [[]], link, [entry]):
             for kind in ("git-repo", "git-update", "git-maintainers", "about", "vote"):
-                refs, members = {MAIN: odd, MAIN + half: None}, dict.fromkeys(names, odd)
+                refs = {MAIN: odd, MAIN + half: None}
+                members = dict.fromkeys(names, odd)
                 other.write(type=kind, repo=link, about=made.repo.id, refs=refs, **members)
         await site.receive(other)
         assert (await made.mirror()).refs == made.work.refs()

@@ -183,7 +183,8 @@ def test_a_private_republication_is_encrypted(start_peer: Any, tmp_path: Path) -
 
 
 def test_a_circle_republishes_under_its_new_key(start_peer: Any, tmp_path: Path) -> None:
-    owner, leaver = start_peer(), start_peer()
+    owner = start_peer()
+    leaver = start_peer()
     owners = Work(tmp_path / "owner", lichen_environment(owner.home))
     leavers = Work(tmp_path / "leaver", lichen_environment(leaver.home)).init()
     circle = {"circle": owner.call("circles.create", {"name": "Mill", "private": True})["id"]}
@@ -428,7 +429,10 @@ class Abandoned:
 
     async def build(self, threshold: int = 1) -> None:
         """Let Ben leave, with this threshold from then on."""
-        made, ana, ben, cleo = self.made, self.ana, self.ben, self.cleo
+        made = self.made
+        ana = self.ana
+        ben = self.ben
+        cleo = self.cleo
         repo_id = ana.write(type="git-repo")
         self.team = {"type": "git-maintainers", "repo": repo_id}
         self.old_list = ana.write(**self.team, maintainers=[ben.id, cleo.id])

@@ -259,7 +259,8 @@ def test_a_lost_push_is_told_until_it_is_merged(visit: Any, project: Any, writer
 def test_a_hand_over_is_final(visit: Any, project: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         made, ben, cleo = await project(site, {"a": "1"}), writer(1), writer(2)
-        repo, refs = made.repo.id, made.work.refs()
+        repo = made.repo.id
+        refs = made.work.refs()
         await site.call("git.name", {"repo": repo, "name": "almanac"})
         with pytest.raises(ApiError, match="No messages of"):
             await site.call("git.handOver", {"repo": repo, "to": ben.id})

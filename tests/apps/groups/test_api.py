@@ -54,7 +54,8 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
 def test_no_repr_shows_private_text(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         client = OfflineClient(site.service)
-        create, write = api.CreateGroup(SECRET), WriteToGroup(SECRET, text=SECRET)
+        create = api.CreateGroup(SECRET)
+        write = WriteToGroup(SECRET, text=SECRET)
         group, sent = await create.call(client), await write.call(client)
         threads = [each async for each in api.ListThreads(group.id).stream(client)]
         assert (group.name, threads[0].messages[0].text) == (SECRET, SECRET)

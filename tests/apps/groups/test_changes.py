@@ -19,8 +19,11 @@ async def read(site: Any, group: str) -> list[Any]:
 
 def test_changes_count_only_with_the_key_of_the_same_group(visit: Visit, member: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert, peer = member(1), member(2), site.service.peer_for("")
-        here, elsewhere = anna.group, bert.group
+        anna = member(1)
+        bert = member(2)
+        peer = site.service.peer_for("")
+        here = anna.group
+        elsewhere = bert.group
         key = anna.say("heron")
         anna.say("crane", type="edit", original=key)
         anna.invite(site.own)

@@ -121,7 +121,8 @@ def test_no_chat_costs_more_when_it_is_longer(
     """Work is counted in SQLite steps and in decrypted messages."""
     steps: list[int] = []
     decrypted: list[str] = []
-    opening, unseal = Readers._open, PrivateMessages._unseal
+    opening = Readers._open
+    unseal = PrivateMessages._unseal
 
     def opened(self: Readers) -> apsw.Connection:
         db = opening(self)
@@ -141,7 +142,8 @@ def test_no_chat_costs_more_when_it_is_longer(
     async def scene(site: Any) -> None:
         anna = member(1)
         paths = [await join(site, anna), f"/private/{segment_of(anna.id)}"]
-        root, found = anna.say("First"), []
+        root = anna.say("First")
+        found = []
         for count in (PAGE_SIZE + 10, 4 * PAGE_SIZE):
             for number in range(count):
                 anna.say("In the group", **({"root": root, "branch": root} if number % 2 else {}))

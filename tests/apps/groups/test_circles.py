@@ -60,7 +60,8 @@ def test_one_press_joins_and_a_second_signs_nothing(visit: Visit, member: Any) -
         ana.invite(site.own, member(3).id, text="Mill Lane")
         ana.say(type="circle", circle=circle, after=circle, name="<i>Mill Road")
         await receive(site, ana)
-        path, count = f"{chat_of(ana)}/invitation", len(site.own_messages())
+        path = f"{chat_of(ana)}/invitation"
+        count = len(site.own_messages())
         for each in ("/", "/private", "/circles", path):
             page = await site.get(each)
             assert "invites you to the circle &lt;i&gt;Mill Road" in words_of(page), each
@@ -84,7 +85,8 @@ def test_an_invitation_that_has_changed_is_shown_again(visit: Visit, member: Any
         ana = member(1)
         ana.invite(site.own)
         await receive(site, ana)
-        path, count = f"{chat_of(ana)}/invitation", len(site.own_messages())
+        path = f"{chat_of(ana)}/invitation"
+        count = len(site.own_messages())
 
         async def form() -> dict[str, str]:
             (seen,) = re.findall(r'name="seen" value="(\w+)"', (await site.get(path)).text)
@@ -103,7 +105,8 @@ def test_an_invitation_that_has_changed_is_shown_again(visit: Visit, member: Any
 
 def test_other_readers_are_named_before_anything_is_signed(visit: Visit, member: Any) -> None:
     async def scene(site: Any) -> None:
-        ana, uncle = member(1), member(2)
+        ana = member(1)
+        uncle = member(2)
         uncle.writer.write(type="about", about=uncle.id, name="Otto")
         name_group(ana, "Family")
         ana.invite(uncle.id, text="Family")
@@ -111,7 +114,8 @@ def test_other_readers_are_named_before_anything_is_signed(visit: Visit, member:
         garden = ana.say(type="circle", name="Garden")
         ana.invite(site.own, text="Garden")
         await receive(site, ana, uncle)
-        path, count = f"{chat_of(ana)}/invitation", len(site.own_messages())
+        path = f"{chat_of(ana)}/invitation"
+        count = len(site.own_messages())
         assert (await site.post(path, ACCEPT)).headers["location"] == path
         assert "including Otto ." in words_of(await site.get(path))
         with pytest.raises(ApiError, match="including Otto"):
@@ -134,7 +138,8 @@ def test_a_circle_that_arrives_after_a_restart_is_joined_if_it_is_as_shown(
     visit: Visit, member: Any, surprise: str
 ) -> None:
     ana = member(1)
-    ben, path = member(2, ana.group), f"{chat_of(ana)}/invitation"
+    ben = member(2, ana.group)
+    path = f"{chat_of(ana)}/invitation"
     circles = []
 
     async def watched(site: Any) -> object:
@@ -176,7 +181,8 @@ def test_a_circle_that_arrives_after_a_restart_is_joined_if_it_is_as_shown(
 def test_invitation_and_chat_follow_a_deputy_but_no_namesake(visit: Visit, member: Any) -> None:
     async def scene(site: Any) -> None:
         ana = member(1)
-        ben, mal = member(2, ana.group), member(3, ana.group)
+        ben = member(2, ana.group)
+        mal = member(3, ana.group)
         name_group(ana, "Mill Lane")
         old = ana.say(type="circle", name="Mill Lane", add=[ben.id, mal.id], deputy=ben.id)
         ana.invite(ben.id, mal.id)
@@ -223,7 +229,8 @@ def test_a_member_of_a_circle_never_meets_the_word_group() -> None:
         made: Any = ana.call(
             "circles.create", {"name": "Mill", "private": True, "people": [ben.id]}
         )
-        circle, home = {"circle": made["id"]}, page_of(made["id"])
+        circle = {"circle": made["id"]}
+        home = page_of(made["id"])
         accepted = ben.run("circle", "accept", "mill")
         assert accepted.stdout.strip() == made["id"]
         assert "accepted the invitation" in accepted.stderr

@@ -20,7 +20,8 @@ def test_a_group_is_history_until_the_new_identity_joins(visit: Visit, member: A
         anna.invite(site.own)
         anna.say("Before the move")
         await site.receive(anna.writer)
-        group, path = anna.group.id, f"/groups/{segment_of(anna.group.root)}"
+        group = anna.group.id
+        path = f"/groups/{segment_of(anna.group.root)}"
         await site.call("groups.accept", {"group": group})
         await site.call("groups.write", {"group": group, "text": "Mine"})
         await site.get(path)
@@ -51,12 +52,14 @@ def test_a_group_is_history_until_the_new_identity_joins(visit: Visit, member: A
 
 def test_a_group_warns_of_a_member_who_has_moved(visit: Visit, member: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, new = member(1), writer(2)
+        anna = member(1)
+        new = writer(2)
         anna.invite(site.own)
         new.write(encode_move(anna.writer.identity, new.id))
         await site.receive(anna.writer, new)
         await site.call("groups.accept", {"group": anna.group.id})
-        path, warning = f"/groups/{segment_of(anna.group.root)}", "may have the old key"
+        path = f"/groups/{segment_of(anna.group.root)}"
+        warning = "may have the old key"
         assert warning not in (await site.get(path)).text
         await site.call("social.answerMove", anna.id, new.id, "accept")
         assert warning in (await site.get(path)).text

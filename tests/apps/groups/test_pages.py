@@ -61,7 +61,8 @@ def test_the_form_for_a_new_group_explains_groups(visit: Visit) -> None:
 
 def test_a_group_is_created_with_a_name_and_selected_people(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         anna.write(type="about", about=anna.id, name="Anna")
         bert.write(type="about", about=bert.id, name="Bert")
         await site.receive(anna, bert)
@@ -146,7 +147,8 @@ def test_a_name_becomes_a_mention_and_an_ambiguous_one_is_queried(
     visit: Visit, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, other = writer(1), writer(2)
+        anna = writer(1)
+        other = writer(2)
         for each in (anna, other):
             each.write(type="about", about=each.id, name="Anna")
             await site.receive(each)
@@ -282,7 +284,8 @@ def test_a_decline_that_names_no_invitation_answers_those_before_it(
 def test_only_people_who_have_not_written_can_be_invited_again(visit: Visit, member: Any) -> None:
     async def scene(site: Any) -> None:
         anna = member(1)
-        bert, cleo = member(2, anna.group), member(3, anna.group)
+        bert = member(2, anna.group)
+        cleo = member(3, anna.group)
         anna.invite(site.own, bert.id, cleo.id)
         bert.say("Here")
         cleo.writer.write(type="contact", contact=anna.id, following=True)
@@ -318,7 +321,8 @@ def test_unread_groups_come_first_and_are_counted_until_they_are_read(
     visit: Visit, member: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = member(1), member(2)
+        anna = member(1)
+        bert = member(2)
         for each, text in ((anna, "from anna"), (bert, "from bert")):
             each.invite(site.own)
             each.say(text)
@@ -399,7 +403,8 @@ def test_leaving_is_final_and_ends_writing_but_not_reading(visit: Visit, member:
 def test_malformed_paths_and_forms_are_refused_with_a_reason(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         path = await create(site, "Kin")
-        count, nobody = len(site.own_messages()), "A" * 43
+        count = len(site.own_messages())
+        nobody = "A" * 43
         for wrong in (
             "/groups/x",
             f"/groups/{nobody}",
@@ -431,7 +436,8 @@ def test_what_is_measured_as_short_enough_can_be_published(visit: Visit) -> None
         await create(site, "Kin")
         (group,) = await site.call("groups.list")
         request = {"group": group["id"], "dryRun": True}
-        fits, too_long = 1, 8192
+        fits = 1
+        too_long = 8192
         while too_long - fits > 1:
             middle = (fits + too_long) // 2
             try:
@@ -464,7 +470,8 @@ def test_programs_may_refer_to_a_group_by_a_unique_name(visit: Visit) -> None:
 
 def test_text_by_others_is_escaped(visit: Visit, member: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, evil = member(1), '"><script>alert(1)</script>{{ 7 * 7 }}'
+        anna = member(1)
+        evil = '"><script>alert(1)</script>{{ 7 * 7 }}'
         anna.writer.write(type="about", about=anna.id, name=evil)
         anna.invite(site.own, text=evil)
         await site.service.publish([encode_follow(anna.id)])

@@ -12,7 +12,8 @@ from lichen.node.private.saved_groups import SETTING
 async def join(site: Any, member: Any) -> list[Any]:
     """Join a group in which Anna has invited Ben, and Ben has invited Cleo."""
     anna = member(1)
-    ben, cleo = member(2, anna.group), member(3, anna.group)
+    ben = member(2, anna.group)
+    cleo = member(3, anna.group)
     anna.say(type="about", about=anna.group.root, name="Orchard")
     anna.invite(site.own, ben.id)
     ben.invite(cleo.id)
@@ -39,7 +40,8 @@ def test_a_removed_feed_takes_no_member_away(
 
     async def scene(site: Any) -> None:
         people.extend(await join(site, member))
-        group, feeds = people[0].group, {each.id for each in people}
+        group = people[0].group
+        feeds = {each.id for each in people}
         assert "4 members can read this." in await page_of(site, group)
         await remove(site, people[removed].id)
         assert "At least 4 people can read this." in await page_of(site, group)

@@ -49,7 +49,8 @@ def row(number: int, feed: int, said: Any, group: str | None, claimed_ms: float 
 
 
 def folded(batches: list[list[FoldRow]]) -> dict[str, list[Any]]:
-    view, db = GroupsView(), apsw.Connection(":memory:")
+    view = GroupsView()
+    db = apsw.Connection(":memory:")
     db.execute(view.schema)
     for batch in batches:
         view.fold(db, batch)

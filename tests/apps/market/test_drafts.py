@@ -45,7 +45,8 @@ def test_two_devices_keep_their_offers_apart_until_each_is_sent_or_discarded(vis
 
 def test_requests_notes_and_new_accounts_are_resumed(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, expires = writer(1), int(time.time() + 9999) * 1000
+        anna = writer(1)
+        expires = int(time.time() + 9999) * 1000
         offer = anna.write(type="market/offer", side="have", way="give", title="A", expires=expires)
         await site.call("social.follow", {"id": anna.id})
         await site.receive(anna)

@@ -65,7 +65,8 @@ class Street:
 
     def __init__(self, running: list[RunningPeer]) -> None:
         self.ana, self.ben, self.bea, *self.spare_keys = running
-        ben, bea = self.ben, self.bea
+        ben = self.ben
+        bea = self.bea
         self.first_key = bea
         self.steward = self.ana
         self.circle = found_circle(self.ana, ben, bea, is_private=True)
@@ -107,7 +108,8 @@ class Street:
             self.can_take_over = self.can_take_over and self.is_continued
 
     def _admit_new_key(self, *, has_moved: bool) -> None:
-        old, new = self.bea, self.spare_keys.pop()
+        old = self.bea
+        new = self.spare_keys.pop()
         self.steward.call(circles.Invite(self.circle, [new.id]))
         new.call("groups.accept", {"group": self.group})
         new.call(circles.Join(self.circle))
@@ -262,7 +264,8 @@ def test_the_list_of_accounts_has_the_command_that_takes_a_balance_over() -> Non
 
 def test_a_debt_is_named_after_a_move_that_the_steward_has_not_recorded() -> None:
     with street_after("") as street:
-        lost, new = street.bea.id, street.ana
+        lost = street.bea.id
+        new = street.ana
         new.call(Move(lost=lost, digest=new.call(PreviewMove(lost=lost)).digest))
         matters = new._network.step(lambda: new._service.unsettled(street.group))
         assert "Your old identity owes 30 EUR" in " ".join(matters)
@@ -282,7 +285,8 @@ def test_a_key_that_cannot_agree_is_not_told_to() -> None:
 
 def test_a_replaced_creditor_is_named_beside_every_repayment() -> None:
     with street_after("") as street:
-        ben, old = street.ben, street.bea
+        ben = street.ben
+        old = street.bea
         old.call(circles.SetProfile(street.circle, name="Bea"))
         bill = old.call(
             SplitBill("50 EUR", "Wine", street.circle, people=[ben.id], without_owner=True)
@@ -319,7 +323,9 @@ def test_offers_of_somebody_who_has_yet_to_follow_the_deputy_stay_listed() -> No
 
 def test_the_original_of_a_members_continuation_keeps_its_offers() -> None:
     with street_after("") as street:
-        ana, ben, lane = street.ana, street.ben, street.circle
+        ana = street.ana
+        ben = street.ben
+        lane = street.circle
         rival = ben.call(circles.Create("Rival", group=street.group, continues=lane)).id
         ana.call(AddOffer(title="Rake", way="lend", circle=lane))
         ana.call(circles.Join(rival))
@@ -367,7 +373,8 @@ def test_a_deal_about_a_public_offer_can_be_ended_alone() -> None:
 def test_a_new_key_is_told_only_what_it_can_do_about_its_old_entries() -> None:
     with peers(4) as running:
         street = Street(running)
-        old, ben = street.bea, street.ben
+        old = street.bea
+        ben = street.ben
         repayment = old.call(accounts.Repay(street.money)).id
         charge = old.call(accounts.Charge(street.hours, "1", person=ben.id)).id
         street.happen("replaced")
@@ -389,7 +396,8 @@ def test_a_balance_that_stays_behind_is_listed_with_its_old_circle() -> None:
     with peers(4) as running:
         street = Street(running)
         street.happen("deputy")
-        ben, path = street.ben, f"/circles/{segment_of(street.circle)}"
+        ben = street.ben
+        path = f"/circles/{segment_of(street.circle)}"
         ben.call(SplitBill("9 EUR", "Pie", street.circle))
         assert "(EUR) old circle" in text_of(street.bea.get(path))
         assert "You owe 30 EUR" in text_of(street.bea.get(path))

@@ -23,7 +23,8 @@ def test_whoever_moved_with_the_old_key_is_told_what_it_has_borrowed(
 
     async def scene() -> None:
         async with peer("ana") as ana, run_app_work(ana), peer("bea") as bea, run_app_work(bea):
-            lender, borrower = OfflineClient(ana), OfflineClient(bea)
+            lender = OfflineClient(ana)
+            borrower = OfflineClient(bea)
             lane = (await circles.Create("Lane", private=True).call(lender)).id
             choices = {"circle": lane, "shareHistory": True, "local": True}
             link = (await lender.call("invite.friend", choices))["link"]

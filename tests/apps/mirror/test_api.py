@@ -34,7 +34,8 @@ def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
 
 def test_loose_forms_are_accepted(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        client, anna = OfflineClient(site.service), writer(1).id
+        client = OfflineClient(site.service)
+        anna = writer(1).id
         assert await site.call("mirror.add", {"ids": [anna], "list": 1}) == {"changed": True}
         await site.call("mirror.quota", {"total": None, "feeds": 0})
         status = await api.SetQuota().call(client)

@@ -53,7 +53,8 @@ def test_lists_fold_alike_in_any_order() -> None:
 
 def test_a_followed_list_yields_to_blocks_and_quotas(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bo = writer(1), writer(2)
+        anna = writer(1)
+        bo = writer(2)
         anna.write(type="mirror", feeds={B: 0, bo.id: 1, site.own: 0}, copies={C: 1})
         bo.write(type="mirror", feeds={C: 0})
         await site.receive(anna, bo)
@@ -128,7 +129,8 @@ def test_only_recent_claims_of_known_people_are_copies(visit: Any, writer: Any) 
 
 def test_only_changes_are_published(visit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(site: Any) -> None:
-        feeds, audited = [*map(lab_feed_id, range(100))], Log.audited
+        feeds = [*map(lab_feed_id, range(100))]
+        audited = Log.audited
         monkeypatch.setattr(Log, "audited", lambda log, feed: audited(log, feed) or HELD_MAX)
         await site.call("mirror.add", {"ids": feeds})
         for options, count in (({"dryRun": True}, 0), ({"daily": False}, 0), ({}, 2), ({}, 0)):
@@ -136,7 +138,8 @@ def test_only_changes_are_published(visit: Any, monkeypatch: pytest.MonkeyPatch)
         assert (await site.get("/mirror?after=80")).text.count('value="remove"') == 20
         await site.call("mirror.publish", {"daily": True})
         await site.call("mirror.remove", {"ids": [A]})
-        peer, growth = site.service.peer_for(APP.name), site.service.hub.growth()
+        peer = site.service.peer_for(APP.name)
+        growth = site.service.hub.growth()
         peer.set_note("published", 1)
         async with mirroring(peer), asyncio.timeout(60):
             await growth.wait()
@@ -151,11 +154,13 @@ def test_saved_sizes_are_used_if_the_log_agrees(
     visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, peer = writer(1), site.service.peer_for(APP.name)
+        anna = writer(1)
+        peer = site.service.peer_for(APP.name)
         anna.write(type="post", text=f"&{'A' * 43}=.sha256")
         await site.receive(anna)
         await site.call("mirror.add", {"ids": [anna.id]})
-        file, size = peer.folder() / replicator.FILE, len(anna.messages[0].data)
+        file = peer.folder() / replicator.FILE
+        size = len(anna.messages[0].data)
         saved = json.loads(file.read_text())[anna.id] | {"size": 7}
         for changes in ({}, {"key": "AAAA"}, {"sequence": 2}, {"has_blobs": False}, {"size": ""}):
             file.write_text(json.dumps({anna.id: saved | changes}))
@@ -214,7 +219,8 @@ def test_a_daily_list_reports_a_new_copy_at_once(
         await site.call("mirror.publish", {"daily": True})
         anna.write(type="post", text="One")
         await site.receive(anna)
-        peer, growth = site.service.peer_for(APP.name), site.service.hub.growth()
+        peer = site.service.peer_for(APP.name)
+        growth = site.service.hub.growth()
         async with mirroring(peer), asyncio.timeout(60):
             await growth.wait()
         assert site.own_messages() == [{"type": "mirror", "copies": {anna.id: 1}}]

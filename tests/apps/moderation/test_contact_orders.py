@@ -73,7 +73,8 @@ def test_every_order(visit: Any) -> None:
     async def scene(site: Any) -> None:
         peer = site.service.peer_for("")
         for number, order in enumerate(orders()):
-            feed, state = generate_identity(number.to_bytes(32)).id, State()
+            feed = generate_identity(number.to_bytes(32)).id
+            state = State()
             for step in order:
                 await take(site, step, feed)
                 state = after(state, step)

@@ -33,7 +33,9 @@ def files_with(word: str, files: Iterable[Path]) -> list[str]:
 
 def test_the_page_names_what_is_affected_and_removes(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bo, store = writer(1), writer(2), site.service.store
+        anna = writer(1)
+        bo = writer(2)
+        store = site.service.store
         hers, shared, pinned = (store.blobs.add(bytes([n]) * 100, 1000) for n in range(3))
         site.service.blobs.set_mark(pinned, "pinned")
         anna.write(type="post", text="", mentions=[{"link": b} for b in (hers, shared, pinned)])
@@ -143,8 +145,11 @@ def test_in_the_terminal(visit: Any, writer: Any, tmp_path: Path) -> None:
 
 def test_a_file_that_another_feed_names_only_in_a_text_stays(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bo, blobs = writer(1), writer(2), site.service.store.blobs
-        hers, shared = blobs.add(b"hers", 1000), blobs.add(b"shared", 1000)
+        anna = writer(1)
+        bo = writer(2)
+        blobs = site.service.store.blobs
+        hers = blobs.add(b"hers", 1000)
+        shared = blobs.add(b"shared", 1000)
         anna.write(type="post", text=f"![]({hers})", mentions=[{"link": shared}])
         bo.write(type="post", text=f"Look: ![]({shared})")
         await site.receive(anna, bo)
@@ -159,7 +164,8 @@ def test_removed_text_is_in_no_file(
     visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch, is_small: bool
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bo = writer(1), writer(2)
+        anna = writer(1)
+        bo = writer(2)
         anna.write(type="post", text="quaggamuffin")
         write_much(bo, 60)
         await site.receive(anna, bo)

@@ -12,14 +12,17 @@ ME, TROLL, *OTHERS = map(lab_feed_id, range(102))
 
 @pytest.mark.parametrize(("followed", "needed"), [(3, 3), (14, 3), (15, 4), (49, 4), (50, 8)])
 def test_only_followed_people_count_towards_the_threshold(followed: int, needed: int) -> None:
-    follows, strangers = frozenset(OTHERS[:followed]), OTHERS[50:]
+    follows = frozenset(OTHERS[:followed])
+    strangers = OTHERS[50:]
     assert not hidden_people(ME, follows, Choices(), {TROLL: OTHERS[: needed - 1] + strangers})
     causes = hidden_people(ME, follows, Choices(), {TROLL: OTHERS[:needed] + strangers})
     assert set(causes[TROLL].by) == set(OTHERS[:needed])
 
 
 def test_own_choices_come_before_those_of_others() -> None:
-    follows, friend, shown = frozenset(OTHERS[:5]), OTHERS[4], OTHERS[9]
+    follows = frozenset(OTHERS[:5])
+    friend = OTHERS[4]
+    shown = OTHERS[9]
     blockers = dict.fromkeys((ME, TROLL, friend, shown), OTHERS[:4])
     chosen = Choices({TROLL: Mute()}, lists=frozenset(OTHERS[:1]), shown=frozenset({shown, TROLL}))
     causes = hidden_people(ME, follows, chosen, blockers)

@@ -137,7 +137,8 @@ def test_a_private_block_ends_privately(visit: Any, writer: Any, is_followed: bo
 
 def test_news_only_counts_private_messages(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, peer = writer(1), site.service.peer_for("")
+        anna = writer(1)
+        peer = site.service.peer_for("")
         await peer.private.publish({"type": "post", "text": "Secret"}, [anna.id])
         (box,) = site.own_messages()
         anna.write(box)
@@ -153,7 +154,8 @@ def test_news_only_counts_private_messages(visit: Any, writer: Any) -> None:
 
 
 def test_commands(visit: Any, writer: Any, tmp_path: Path) -> None:
-    anna, bert = writer(1), writer(2)
+    anna = writer(1)
+    bert = writer(2)
 
     def lichen(*arguments: str) -> str:
         home = {**os.environ, "LICHEN_HOME": str(tmp_path / "site")}

@@ -35,7 +35,8 @@ def test_a_held_post_is_shown_as_it_will_be_signed(visit: Any, writer: Any) -> N
 
 def test_a_lookalike_is_marked_where_people_are_chosen(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        bert, twin = writer(1), writer(2)
+        bert = writer(1)
+        twin = writer(2)
         for who, name in ((bert, "Bert"), (twin, "B\u0435rt")):
             who.write(type="about", about=who.id, name=name)
             await site.call("social.follow", who.id)
@@ -53,7 +54,8 @@ def test_a_lookalike_is_marked_where_people_are_chosen(visit: Any, writer: Any) 
 
 def test_lists_show_what_they_hide_on_request(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         key = anna.write(type="post", text="Zebra finale", mentions=[site.own])
         bert.write(type="blog", title="Zebra spoiler", blog=blob_id_from_bytes(bytes(32)))
         await site.receive(anna, bert)

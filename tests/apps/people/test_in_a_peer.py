@@ -47,7 +47,8 @@ def test_a_private_name_is_shown_and_goes_nowhere(visit: Any, writer: Any) -> No
         post = anna.write(type="post", text="moss", mentions=[{"link": site.own}])
         await site.call("social.follow", anna.id)
         await site.receive(anna)
-        names, profile = f"/names?id={quote(anna.id)}", f"/people/{segment_of(anna.id)}"
+        names = f"/names?id={quote(anna.id)}"
+        profile = f"/people/{segment_of(anna.id)}"
         for _ in range(2):
             assert (await site.post(names, {"private": SECRET})).status_code == 303
         assert len(site.own_messages()) == 2
@@ -63,7 +64,8 @@ def test_a_private_name_is_shown_and_goes_nowhere(visit: Any, writer: Any) -> No
         assert ("Anna" in atom, SECRET in atom) == (True, False)
 
         await site.call("social.post", {"text": f"@{SECRET.upper()} and [@{SECRET}]({anna.id})"})
-        said, link = site.own_messages()[-1], f"[@Anna(x)]({anna.id})"
+        said = site.own_messages()[-1]
+        link = f"[@Anna(x)]({anna.id})"
         assert said["text"] == f"{link} and {link}"
         assert said["mentions"] == [{"link": anna.id, "name": "Anna(x)"}]
         assert SECRET not in str(site.own_messages())
@@ -86,7 +88,8 @@ def test_a_private_name_is_shown_and_goes_nowhere(visit: Any, writer: Any) -> No
 
 
 def test_a_name_for_other_readers_too_is_no_private_name(writer: Any) -> None:
-    me, other = writer(1).id, writer(2).id
+    me = writer(1).id
+    other = writer(2).id
     about: Any = {"type": "about", "about": other, "name": "x"}
     assert private_name_in(me, {**about, "recps": [me]}) == {other: "x"}
     assert private_name_in(me, {**about, "recps": [me, other]}) == {}
@@ -177,7 +180,8 @@ def test_lists_over_the_follow_graph(visit: Any, writer: Any) -> None:
 
 def test_replies_and_storage(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         blob = await site.service.blobs.add(bytes(50_000))
         root = anna.write(type="post", text=f"![]({blob})", mentions=[{"link": blob}])
         bert.write(type="post", text="word 99")

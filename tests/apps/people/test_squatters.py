@@ -39,7 +39,8 @@ async def preview(site: Any, text: str, **more: Any) -> tuple[str, list[str]]:
 def test_a_contact_with_a_similar_name_comes_first(names: Any, visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         anna, (other,) = await meet(site, writer, names, "Anna")
-        both, peer = [anna.id, other.id], site.service.peer_for("social")
+        both = [anna.id, other.id]
+        peer = site.service.peer_for("social")
         assert await preview(site, "@Anna") == ("@Anna", both)
         assert list(people_meant(peer, site.own, "anna")) == both
         assert suggestions.people_called(peer, site.own, "anna") == both

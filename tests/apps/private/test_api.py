@@ -54,7 +54,8 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
 
 def test_no_repr_shows_private_text(visit: Visit) -> None:
     async def scene(site: Any) -> None:
-        client, request = OfflineClient(site.service), WritePrivately([site.own], text=SECRET)
+        client = OfflineClient(site.service)
+        request = WritePrivately([site.own], text=SECRET)
         sent, listed = await request.call(client), await api.ListConversations().call(client)
         assert listed[0].last is not None
         assert listed[0].last.text == SECRET

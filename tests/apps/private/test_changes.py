@@ -45,9 +45,13 @@ def test_only_the_author_revises_and_only_for_the_same_readers(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert, cleo = writer(1), writer(2), writer(3)
-        peer, three = site.service.peer_for(""), [site.own, anna.id, bert.id]
-        key, note = seal(anna, three, text="heron"), seal(anna, three, type="note", text="heron")
+        anna = writer(1)
+        bert = writer(2)
+        cleo = writer(3)
+        peer = site.service.peer_for("")
+        three = [site.own, anna.id, bert.id]
+        key = seal(anna, three, text="heron")
+        note = seal(anna, three, type="note", text="heron")
         public = anna.write(type="post", text="heron")
         for change in (
             {"type": "edit", "original": key, "text": "forged"},
@@ -84,7 +88,8 @@ def test_a_deleted_text_is_left_only_in_the_raw_message(
     monkeypatch.setattr(news, "AGE_S_MAX", 1e10)
 
     async def scene(site: Any) -> None:
-        anna, peer = writer(1), site.service.peer_for("")
+        anna = writer(1)
+        peer = site.service.peer_for("")
         await follow(site, anna)
         seal(anna, [site.own], text="Hello")
         more = {"contentWarning": "heron", "mentions": [{"link": FILE, "name": "heron"}]}
@@ -114,8 +119,11 @@ def test_a_deleted_text_is_left_only_in_the_raw_message(
 
 def test_each_reader_has_one_reaction(visit: Visit, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert, cleo = writer(1), writer(2), writer(3)
-        peer, three = site.service.peer_for(""), [site.own, anna.id, bert.id]
+        anna = writer(1)
+        bert = writer(2)
+        cleo = writer(3)
+        peer = site.service.peer_for("")
+        three = [site.own, anna.id, bert.id]
         key = seal(anna, three, text="heron")
         seal(bert, three, **vote(key, "😮"))
         seal(bert, three, **vote(key, "Like"))
@@ -147,8 +155,11 @@ def test_public_methods_and_routes_encrypt_to_the_same_readers(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert, peer = writer(1), writer(2), site.service.peer_for("")
-        theirs, closed = seal(anna, [site.own, bert.id], text="Hi"), seal(anna, [bert.id], text="")
+        anna = writer(1)
+        bert = writer(2)
+        peer = site.service.peer_for("")
+        theirs = seal(anna, [site.own, bert.id], text="Hi")
+        closed = seal(anna, [bert.id], text="")
         await site.receive(anna)
         sent = await site.call("private.write", {"people": [anna.id, bert.id], "text": "heron"})
         ours = sent["message"]["key"]
@@ -220,7 +231,8 @@ QUERIES = (
 
 
 def row(number: int, feed: int, content: dict[str, Any], original: Any = None) -> FoldRow:
-    key, kind = msg_id_from_bytes(bytes([number]) * 32), content["type"]
+    key = msg_id_from_bytes(bytes([number]) * 32)
+    kind = content["type"]
     return FoldRow(number, key, FEEDS[feed], number, 1.0, 2.0, content, kind, original=original)
 
 

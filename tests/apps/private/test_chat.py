@@ -76,7 +76,8 @@ def test_a_message_for_other_readers_is_neither_quoted_nor_changed(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         path = f"/private/{segment_of(anna.id)}"
         secret = await say(site, f"/private/{segment_of(bert.id)}", "For Bert alone")
         seal(anna, [site.own], text="Guess", quote=secret)
@@ -99,7 +100,8 @@ def test_a_message_for_other_readers_is_neither_quoted_nor_changed(
 def test_a_reaction_is_given_once_and_withdrawn(visit: Visit, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1)
-        path, key = f"/private/{segment_of(anna.id)}", seal(anna, [site.own], text="Done")
+        path = f"/private/{segment_of(anna.id)}"
+        key = seal(anna, [site.own], text="Done")
         await site.receive(anna)
         assert "?edit=" not in await line_of(site, path, key)
         for _again in range(2):
@@ -158,7 +160,8 @@ def test_the_script_marks_messages_as_read_only_when_they_are_seen(
 
 def test_every_page_shows_the_typed_text(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        path, typed = f"/private/{segment_of(writer(1).id)}", "- 20*30*40 box"
+        path = f"/private/{segment_of(writer(1).id)}"
+        typed = "- 20*30*40 box"
         key = await say(site, path, typed)
         assert f"<p>{typed}</p>" in await line_of(site, path, key)
         assert typed in (await site.get("/private")).text
@@ -193,7 +196,8 @@ def test_a_deleted_message_is_not_unread(
 def test_two_spellings_of_a_heart_are_one_reaction(visit: Visit, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1)
-        path, key = f"/private/{segment_of(anna.id)}", seal(anna, [site.own], text="Done")
+        path = f"/private/{segment_of(anna.id)}"
+        key = seal(anna, [site.own], text="Done")
         seal(anna, [site.own], type="vote", vote={"link": key, "value": 1, "expression": "❤"})
         await site.receive(anna)
         await site.post(path, {"act": "react", "message": key, "expression": "❤\ufe0f"})

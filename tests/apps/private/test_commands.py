@@ -27,7 +27,8 @@ def test_write_look_and_list(lichen: Lichen, writer: Any) -> None:
     empty = lichen("private")
     assert (empty.returncode, empty.stdout) == (0, "")
     assert "You have no private conversations yet." in empty.stderr
-    anna, bert = writer(1).id, writer(2).id
+    anna = writer(1).id
+    bert = writer(2).id
     lichen("name", anna, "Anna")
 
     look = lichen("post", "--to", "anna", "--to", bert, "See you at eight", "--dry-run")
@@ -50,7 +51,8 @@ def test_write_look_and_list(lichen: Lichen, writer: Any) -> None:
 
 
 def test_notes_to_oneself_and_mentions(lichen: Lichen, writer: Any) -> None:
-    own, anna = lichen("whoami").stdout.strip(), writer(1).id
+    own = lichen("whoami").stdout.strip()
+    anna = writer(1).id
     lichen("name", anna, "Anna")
     note = lichen("post", "--to", own, "Ask @Anna for the key", "--json")
     assert json.loads(note.stdout)["people"] == []

@@ -64,7 +64,8 @@ def test_what_came_before_the_import_counts_as_read(
     visit: Visit, writer: Any, seal: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         peer = site.service.peer_for("private")
         # A new identity has no old messages, so an early timestamp means a wrong clock.
         seal(anna, [site.own], text="by a wrong clock")
@@ -85,7 +86,8 @@ def test_what_came_before_the_import_counts_as_read(
 
 def test_names_become_mentions_within_the_sealed_text(visit: Visit, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         for person, name in ((anna, "Anna"), (bert, "Bert")):
             person.write(type="about", about=person.id, name=name)
         seal(anna, [site.own], text="hello")
@@ -112,7 +114,8 @@ def test_the_form_asks_if_a_name_matches_several_people(visit: Visit, writer: An
         await site.receive(*people)
         for person in people:
             await site.call("social.follow", {"id": person.id})
-        before, path = len(site.own_messages()), path_of(people[0].id)
+        before = len(site.own_messages())
+        path = path_of(people[0].id)
         asked = await site.post(path, {"text": "@Anna", "act": "send"})
         assert "Who is <bdi>@Anna</bdi>?" in asked.text
         options: Any = {"people": [people[0].id], "text": "@Anna"}
@@ -151,7 +154,8 @@ def test_a_picture_is_encrypted_shown_and_described_before_it_is_sent(
     visit: Visit, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        path, picture = path_of(writer(1).id), BytesIO()
+        path = path_of(writer(1).id)
+        picture = BytesIO()
         Image.new("RGB", (40, 30), "red").save(picture, "PNG")
         files = {"files": ("IMG_7.png", picture.getvalue())}
         shown = await site.post(path, {"text": "Look", "act": "send"}, files=files)

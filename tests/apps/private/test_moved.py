@@ -29,7 +29,9 @@ async def unread(site: Any) -> list[tuple[list[str], int, bool]]:
 
 def test_a_conversation_continues_over_two_moves(visit: Visit, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, first, path = writer(1), site.own, path_of([writer(1).id])
+        anna = writer(1)
+        first = site.own
+        path = path_of([writer(1).id])
         first_use_ms(site.service.peer_for("private"))  # else the identity counts as imported
         await write(site, anna.id, "First of mine")
         seal(anna, [first], text="Read before")
@@ -84,7 +86,9 @@ def test_nothing_is_encrypted_to_an_earlier_key(visit: Visit, writer: Any, seal:
 
 def test_an_accepted_move_leads_to_the_new_id(visit: Visit, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
-        old, new, bert = writer(1), writer(2), writer(3)
+        old = writer(1)
+        new = writer(2)
+        bert = writer(3)
         seal(old, [site.own, bert.id], text="Long ago")
         new.write(encode_move(old.identity, new.id))
         await site.receive(old, new)
@@ -104,7 +108,8 @@ def test_an_accepted_move_leads_to_the_new_id(visit: Visit, writer: Any, seal: A
 
 def test_a_thief_writes_nothing_that_is_shown(visit: Visit, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         mine = (await write(site, anna.id, "Truly mine"))["key"]
         thief = continue_feed(site, writer(3), await move(site))
         stolen = seal(thief, [anna.id], text="Send money")

@@ -28,7 +28,8 @@ async def page_of(site: Any, key: str) -> str:
 
 def test_a_message_to_three_people(visit: Any, writer: Any, seal: Any, follow: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         await follow(site, anna)
         three = [anna.id, site.own, bert.id]
         members = {"recps": None, "to": three, "from": bert.id, "private": True}
@@ -60,7 +61,8 @@ def test_a_message_to_three_people(visit: Any, writer: Any, seal: Any, follow: A
 
 def test_to_counts_only_when_decrypted_and_alone(visit: Any, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         anna.write(type="post", text="public", to=[site.own, bert.id], private=True)
         keys = [seal(anna, [site.own], text="both", to=[site.own, bert.id])]
         for odd in (bert.id, 7, [7, {}, f"%{'A' * 43}=.cloaked"]):
@@ -74,7 +76,9 @@ def test_to_counts_only_when_decrypted_and_alone(visit: Any, writer: Any, seal: 
 
 def test_whose_tombstone_counts(visit: Any, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert, cleo = writer(1), writer(2), writer(3)
+        anna = writer(1)
+        bert = writer(2)
+        cleo = writer(3)
         three = [anna.id, site.own, bert.id]
         key = seal(anna, three, recps=None, to=three, subject="heron", text="heron")
         answer = seal(anna, three, type="position", text="yes")
@@ -107,7 +111,8 @@ def test_whose_tombstone_counts(visit: Any, writer: Any, seal: Any) -> None:
 
 def test_what_oasis_needs_is_added_while_it_fits(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, log = writer(1), site.service.store.log
+        anna = writer(1)
+        log = site.service.store.log
         content = await write(site, [anna.id], "Hello")
         assert (content["private"], content["to"]) == (True, sorted([anna.id, site.own]))
 

@@ -42,7 +42,8 @@ def test_a_message_goes_to_the_people_of_the_page_and_to_nobody_named_in_it(
     visit: Visit, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         anna.write(type="about", about=anna.id, name="Anna")
         bert.write(type="about", about=bert.id, name="Bert")
         await site.receive(anna, bert)
@@ -68,7 +69,8 @@ def test_a_reply_shows_its_recipients_and_goes_to_the_same_people(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         root = seal(anna, [site.own, bert.id], text="Supper at eight?")
         await site.receive(anna)
         path = path_of(anna.id, bert.id)
@@ -89,7 +91,8 @@ def test_the_newest_conversation_comes_first_and_unread_ones_are_counted(
     visit: Visit, writer: Any, seal: Any, follow: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         await follow(site, anna, bert)
         seal(anna, [site.own], text="from anna")
         await site.receive(anna)
@@ -139,7 +142,8 @@ def test_undecryptable_messages_and_other_types_are_not_listed(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         seal(anna, [bert.id], text="for bert alone")
         seal(anna, [site.own], type="contact", contact=bert.id, following=True)
         anna.write("bm9ib2R5IGNhbiBvcGVuIHRoaXM=.box")
@@ -231,7 +235,8 @@ def test_private_text_is_stored_in_no_other_file(
 
 def test_messages_of_blocked_people_are_left_out(visit: Visit, writer: Any, seal: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         seal(anna, [site.own, bert.id], text="from anna")
         seal(bert, [site.own, anna.id], text="from bert")
         seal(bert, [site.own], text="alone from bert")
@@ -298,8 +303,10 @@ def test_feeds_that_arrive_one_after_another_are_shown_by_time(
         ]
 
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
-        people, path = [site.own, anna.id, bert.id], path_of(anna.id, bert.id)
+        anna = writer(1)
+        bert = writer(2)
+        people = [site.own, anna.id, bert.id]
+        path = path_of(anna.id, bert.id)
 
         def write(author: Any, number: int) -> None:
             seal(scribe := writer(9), people, text=f"No. {number}")

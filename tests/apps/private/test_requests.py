@@ -46,7 +46,8 @@ def test_a_request_fetches_nothing_until_it_is_answered(
     visit: Visit, writer: Any, seal: Any, follow: Any, wanted: set[str], act: str
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, eve = writer(1), writer(2)
+        anna = writer(1)
+        eve = writer(2)
         await follow(site, anna)
         anna.write(type="contact", contact=eve.id, following=True)
         eve.write(type="about", about=eve.id, name="Eve", image=FACE)
@@ -83,7 +84,8 @@ def test_naming_a_friend_or_a_root_lets_nobody_in(
     visit: Visit, writer: Any, seal: Any, follow: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, eve = writer(1), writer(2)
+        anna = writer(1)
+        eve = writer(2)
         await follow(site, anna)
         own = await site.call("private.write", {"people": [anna.id], "text": "Hello"})
         seal(eve, [site.own, anna.id], text="One", root=own["message"]["key"])

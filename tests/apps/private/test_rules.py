@@ -52,8 +52,10 @@ def test_members_of_the_wrong_type_count_as_absent() -> None:
 
 
 def test_a_reply_branches_from_the_heads_of_its_thread() -> None:
-    root, one = Placed(KEYS[0]), Placed(KEYS[1], KEYS[0], (KEYS[0],))
-    two, beside = Placed(KEYS[2], KEYS[0], (KEYS[0],)), Placed(KEYS[3])
+    root = Placed(KEYS[0])
+    one = Placed(KEYS[1], KEYS[0], (KEYS[0],))
+    two = Placed(KEYS[2], KEYS[0], (KEYS[0],))
+    beside = Placed(KEYS[3])
     found = [root, one, beside, two]
     assert place_of_answer(found, two) == (KEYS[0], (KEYS[2], KEYS[1]))
     assert place_of_answer(found, root) == (KEYS[0], (KEYS[0], KEYS[1], KEYS[2]))

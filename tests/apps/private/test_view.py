@@ -31,7 +31,8 @@ def row(number: int, feed: int, content: Any) -> FoldRow:
 
 
 def folded(batches: list[list[FoldRow]]) -> dict[str, list[Any]]:
-    view, db = ConversationsView(), apsw.Connection(":memory:")
+    view = ConversationsView()
+    db = apsw.Connection(":memory:")
     db.execute(view.schema)
     for batch in batches:
         view.fold(db, batch)

@@ -46,13 +46,15 @@ def test_only_the_current_text_shows_anywhere(
     visit: Any, writer: Any, edit_of: Any, deletion_of: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         key = anna.write(type="post", text="firstword", channel="moss", mentions=[site.own])
         bert.write(type="post", text="answer", root=key, branch=key)
         await site.receive(anna, bert)
         await site.call("social.follow", {"id": anna.id})
         await site.call("bookmarks.set", {"id": key})
-        thread, message = f"/thread/{segment_of(key)}", f"/message/{segment_of(key)}"
+        thread = f"/thread/{segment_of(key)}"
+        message = f"/message/{segment_of(key)}"
         paths = [
             "/", "/index.json", thread, f"{thread}.json", f"{thread}?answer={segment_of(key)}",
             "/channel/moss", f"/people/{segment_of(anna.id)}", "/search?q=answer", "/activity",
@@ -101,7 +103,8 @@ def test_only_the_current_text_shows_anywhere(
 
 def test_the_index_is_the_same_in_any_order(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, log = writer(1), site.service.store.log
+        anna = writer(1)
+        log = site.service.store.log
         keys = [anna.write(type="post", text="old") for _ in range(3)]
         anna.write(type=DROP, sequence=1, hash=keys[0])
         for text, claimed_ms in (("between", 9e12), ("new", 1)):
@@ -110,7 +113,9 @@ def test_the_index_is_the_same_in_any_order(visit: Any, writer: Any) -> None:
         await site.receive(anna)
         rows = log_rows(log, (1, log.last_no), None).result() * 2
         for dice in map(random.Random, range(40)):
-            db, view, step = apsw.Connection(":memory:"), SearchView(), dice.randint(1, 8)
+            db = apsw.Connection(":memory:")
+            view = SearchView()
+            step = dice.randint(1, 8)
             db.execute(view.schema)
             dice.shuffle(rows)
             for start in range(0, len(rows), step):
@@ -127,7 +132,8 @@ def test_a_deleted_post_leaves_its_channels(
     visit: Any, writer: Any, kind: str, member: str
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, log = writer(1), site.service.store.log
+        anna = writer(1)
+        log = site.service.store.log
         anna.write(type="post", text="stays #bread: so", mentions=[{"link": "#bread:"}])
         tags = [{"link": "#bread"}, {"link": "#lawyers"}]
         key = anna.write(type="post", text="gone", channel="divorce", mentions=tags)
@@ -147,7 +153,8 @@ def test_a_deleted_post_leaves_its_channels(
         assert len(await found(site, "#bread")) == 1
 
         for rows in permutations(log_rows(log, (1, log.last_no), None).result()):
-            db, view = apsw.Connection(":memory:"), ChannelsView()
+            db = apsw.Connection(":memory:")
+            view = ChannelsView()
             db.execute(view.schema)
             for row in rows * 2:
                 view.fold(db, [row])

@@ -17,7 +17,8 @@ from lichen.people import abouts
 from lichen.people.abouts import About
 
 FEED = feed_id_from_bytes(b"\1" * 32)
-ROOT, BRANCH = msg_id_from_bytes(b"\2" * 32), msg_id_from_bytes(b"\3" * 32)
+ROOT = msg_id_from_bytes(b"\2" * 32)
+BRANCH = msg_id_from_bytes(b"\3" * 32)
 BLOB = blob_id_from_bytes(b"\4" * 32)
 
 

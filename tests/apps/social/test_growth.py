@@ -25,7 +25,8 @@ from lichen.store.views import queries as views_of_all
 from lichen.store.views.queries import LogPage
 
 AUTHORS = 60
-SMALL, LARGE = 3_000, 15_000
+SMALL = 3_000
+LARGE = 15_000
 LIMIT = 3
 """The page size, small enough for a full page in the small log."""
 GROWTH_MAX = 1.5
@@ -108,7 +109,8 @@ def raw_of(value: Any) -> RawMessage:
 
 def questions(store: Store, own: FeedId, network: SocialNetwork) -> dict[str, Callable[[], object]]:
     """Return the queries, on subjects that have the same size in both logs."""
-    views, last = store.views, store.log.last_no
+    views = store.views
+    last = store.log.last_no
     root = next(root.key for root in threads.newest_roots(store) if replies(store, root.key) == 3)
     author = max((last, feed) for feed, last in store.log.clock().items() if feed != own)[1]
     told: dict[str, Any] = {"network": network, "limit": LIMIT}

@@ -86,7 +86,8 @@ def in_town(visit: Visit, writer: Any, scene: Any, **how: bool) -> None:
 
 def test_a_claim_is_shown_accepted_and_undone(visit: Visit, writer: Any) -> None:
     async def scene(town: Town, site: Any) -> None:
-        old, new = town.old.id, town.new.id
+        old = town.old.id
+        new = town.new.id
         await site.call("social.setPrivateName", {"id": old, "name": "beekeeper"})
         town.bo.write(encode_answer(old, new, is_accepted=True))
         await site.receive(town.bo)
@@ -239,7 +240,8 @@ def test_a_claim_in_a_feed_that_was_not_fetched(visit: Visit, writer: Any) -> No
 
 def test_a_thief_cannot_vouch_and_a_rival_is_shown(visit: Visit, writer: Any) -> None:
     async def scene(town: Town, site: Any) -> None:
-        old, thief = town.old, town.thief
+        old = town.old
+        thief = town.thief
         thief.write(encode_move(old.identity, thief.id))
         old.write(encode_follow(thief.id))
         old.write(encode_answer(old.id, thief.id, is_accepted=True))
@@ -261,7 +263,8 @@ def test_a_thief_cannot_vouch_and_a_rival_is_shown(visit: Visit, writer: Any) ->
 
 def test_a_thousand_strangers_neither_notify_nor_bury(visit: Visit, writer: Any) -> None:
     async def scene(town: Town, site: Any) -> None:
-        old, strangers = town.old, [writer(5) for _ in range(1000)]
+        old = town.old
+        strangers = [writer(5) for _ in range(1000)]
         for number, each in enumerate(strangers):
             each.identity = generate_identity(number.to_bytes(32, "big"))
             each.id = each.identity.id
@@ -280,7 +283,8 @@ def test_a_thousand_strangers_neither_notify_nor_bury(visit: Visit, writer: Any)
 
 def test_chains_and_loops_end(visit: Visit, writer: Any) -> None:
     async def scene(town: Town, site: Any) -> None:
-        old, new = town.old, town.new
+        old = town.old
+        new = town.new
         old.write(encode_move(new.identity, old.id))
         old.write(encode_move(old.identity, old.id))
         await site.receive(old)
@@ -305,7 +309,8 @@ def test_chains_and_loops_end(visit: Visit, writer: Any) -> None:
 
 def test_claims_about_the_owner(visit: Visit, writer: Any) -> None:
     async def scene(town: Town, site: Any) -> None:
-        thief, earlier = town.thief, writer(5)
+        thief = town.thief
+        earlier = writer(5)
         await town.answer("dismiss")
         thief.write(encode_move(site.own, thief.id))
         await site.receive(thief)

@@ -107,7 +107,8 @@ def test_a_tombstone_deletes_no_record(visit: Any, writer: Any) -> None:
 )
 def test_cards_on_home(visit: Any, writer: Any, content: Any, words: list[str]) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         await site.call("social.follow", {"id": anna.id})
 
         async def shown() -> list[str]:
@@ -138,7 +139,8 @@ def test_cards_on_home(visit: Any, writer: Any, content: Any, words: list[str]) 
 
 def test_mentions_and_hashtags_of_a_short_post(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, paths = writer(1), ["/activity", "/channel/garden", "/atom/channel/garden"]
+        anna = writer(1)
+        paths = ["/activity", "/channel/garden", "/atom/channel/garden"]
         await site.call("social.follow", {"id": anna.id})
         key = anna.write({**SHORT_POST, "mentions": [{"link": site.own}, {"link": "#garden"}]})
         for expected in (paths, []):
@@ -151,7 +153,8 @@ def test_mentions_and_hashtags_of_a_short_post(visit: Any, writer: Any) -> None:
 
 def test_cards_with_members_of_any_type(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, members = writer(1), ("text", "title", "authors", "description", "contentWarning")
+        anna = writer(1)
+        members = ("text", "title", "authors", "description", "contentWarning")
         await site.call("social.follow", {"id": anna.id})
         for odd in (None, 7, ["<blink>", 7], {"a": 1}, "<blink>"):
             for kind in ("feed", "bookclub"):

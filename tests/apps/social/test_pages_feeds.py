@@ -21,7 +21,8 @@ def test_a_thread_opens_at_what_is_unread(visit: Visit, writer: Any) -> None:
         root = anna.write(type="post", text="root")
         keys = [anna.write(type="post", text=f"{n}", root=root, branch=root) for n in range(277)]
         await site.receive(anna)
-        path, store = f"/thread/{segment_of(root)}", site.service.store
+        path = f"/thread/{segment_of(root)}"
+        store = site.service.store
 
         async def first(query: str = "") -> int:
             return numbers_in((await site.get(path + query)).text)[0]
@@ -44,7 +45,8 @@ def test_long_posts_make_more_pages_and_no_larger_ones(visit: Visit, writer: Any
                 anna.write(type="post", text=f"{number + reply}{' word' * 1400}", root=root)
         await site.receive(anna)
         await site.call("social.follow", {"id": anna.id})
-        paths, seen = ["/"], []
+        paths = ["/"]
+        seen = []
         while paths:
             page = await site.get(paths[0])
             assert len(page.content) < 100_000

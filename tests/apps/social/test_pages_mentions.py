@@ -39,7 +39,8 @@ def test_the_preview_says_who_is_named_and_who_is_not(visit: Visit, writer: Any)
 
 def test_an_ambiguous_name_prompts_and_loses_nothing(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, other = writer(1), writer(2)
+        anna = writer(1)
+        other = writer(2)
         await meet(site, (anna, 'Anna "A"'), (other, 'Anna "A"'))
         root = anna.write(type="post", text="root")
         await site.receive(anna)

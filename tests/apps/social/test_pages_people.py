@@ -207,7 +207,8 @@ def test_forms_of_the_network_lead_nowhere_else(visit: Visit) -> None:
 
 def test_blocked_people_are_shown_as_such(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         bert.write(type="about", about=bert.id, name="Bert", description="spiteful words")
         bert.write(type="post", text="spite")
         anna.write(type="contact", contact=bert.id, blocking=True)
@@ -231,7 +232,8 @@ def test_hostile_people(visit: Visit, writer: Any) -> None:
     evil = "\u202e<b>&quot;" + "".join(map(chr, range(1, 32))) + "\u2028\x7f\ud83d"
 
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         for person, subject in ((anna, anna), (bert, anna), (bert, bert)):
             person.write(type="about", about=subject.id, name=evil * 9, description=evil * 15)
             person.write(type="about", about=subject.id, image={"link": "&" + "x" * 5000})
@@ -413,7 +415,8 @@ def test_search_finds_or_says_that_nothing_fits(visit: Visit, writer: Any) -> No
 
 def test_a_picture_sent_with_an_invalid_name_is_not_stored(visit: Visit, blobs: Blobs) -> None:
     async def scene(site: Any) -> None:
-        path, files = path_of(site.own, "/edit"), {"picture": ("a.png", picture())}
+        path = path_of(site.own, "/edit")
+        files = {"picture": ("a.png", picture())}
         for fields in ({"name": "\x07"}, {"name": "me", "description": "x" * 9000}):
             assert (await site.post(path, fields, files=files)).status_code == 400
             assert blobs.added == []
@@ -427,7 +430,8 @@ def test_only_pictures_of_replicated_people_are_requested(visit: Visit, writer: 
     async def scene(site: Any) -> None:
         asked: list[str] = []
         site.service.shell.blobs.want = asked.append
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         pictures = {
             each.id: blob_id_from_bytes(bytes([number]) * 32)
             for number, each in enumerate((anna, bert))

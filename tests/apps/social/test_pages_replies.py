@@ -36,7 +36,8 @@ def test_the_answered_message_is_in_branch(
     answered: str, branch: str | list[str], visit: Visit, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         root = anna.write(type="post", text="root")
         early = anna.write(type="post", text="an *early* question", root=root, branch=root)
         late = bert.write(type="post", text="late", root=root, branch=early)

@@ -259,7 +259,8 @@ def test_private_and_public_matches_are_paged_in_one_order(
 
 def test_a_match_is_named_after_its_circle(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        client, outsider = OfflineClient(site.service), writer(1)
+        client = OfflineClient(site.service)
+        outsider = writer(1)
         circle = (await circles.Create("<Mill>", True).call(client)).id
         await circles.Ask("proposal", "A ladder?", circle=circle).call(client)
         outsider.write(type="post", text="ladder for sale", circle=circle)

@@ -19,7 +19,8 @@ from lichen.words import words_for
 
 Visit = Callable[[Any], None]
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)
-RTL, CONTROL = "\u202e", "".join(map(chr, [*range(1, 32), 127, 0x85, 0x2028, 0xFEFF]))
+RTL = "\u202e"
+CONTROL = "".join(map(chr, [*range(1, 32), 127, 0x85, 0x2028, 0xFEFF]))
 
 
 def texts_of(page: str) -> list[str]:
@@ -46,13 +47,15 @@ def test_a_new_peer_is_welcomed_once(visit: Visit) -> None:
 
 def test_home_pages_show_no_thread_twice(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, stranger = writer(1), writer(2)
+        anna = writer(1)
+        stranger = writer(2)
         for number in range(30):
             anna.write(type="post", text=f"post {number}")
             stranger.write(type="post", text="noise")
         await site.receive(anna, stranger)
         await be_at_home(site, anna)
-        path, seen = "/", []
+        path = "/"
+        seen = []
         while path:
             page = (await site.get(path)).text
             seen += texts_of(page)
@@ -122,7 +125,8 @@ def test_a_forged_text_is_not_confirmed_when_the_genuine_one_arrives(
     visit: Visit, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, store = writer(1), site.service.store
+        anna = writer(1)
+        store = site.service.store
         key = anna.write({"type": "post", "text": "Łook"})
         anna.write(type="post", text="the end")
         true = [RawMessage(each.author, each.sequence, each.data) for each in anna.messages]
@@ -192,7 +196,8 @@ def test_a_read_mark_only_moves_forward(visit: Visit, writer: Any) -> None:
         root = anna.write(type="post", text="root")
         replies = [anna.write(type="post", text=f"{n}", root=root, branch=root) for n in range(250)]
         await site.receive(anna)
-        path, local = f"/thread/{segment_of(root)}", site.service.store.local
+        path = f"/thread/{segment_of(root)}"
+        local = site.service.store.local
         await site.get(f"{path}?after=0")
         assert local.read_marks.read_to(root) == 0, "the end was not shown"
         await site.get(f"{path}?after=200")
@@ -282,7 +287,8 @@ def test_a_missing_message_explains_how_to_get_it(visit: Visit) -> None:
 
 def test_cycles_and_other_impossible_threads(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         first = anna.write(type="post", text="first")
         second = bert.write(type="post", text="second", root=first, branch=first)
         keys = [first, second]
@@ -395,7 +401,8 @@ def test_encrypted_and_unknown_messages_are_labelled(visit: Visit, writer: Any) 
 
 def test_what_blocked_people_wrote_is_hidden_with_words(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         root = anna.write(type="post", text="root")
         for number in range(150):
             bert.write(type="post", text="spite", root=root, branch=root)
@@ -494,7 +501,8 @@ def test_pages_report_indexing_progress(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, told = writer(1), "Some new messages are not shown here yet."
+        anna = writer(1)
+        told = "Some new messages are not shown here yet."
         await be_at_home(site, anna)
         root = anna.write(type="post", text="first", channel="garden")
         await site.receive(anna)
@@ -526,7 +534,8 @@ def test_home_reports_a_small_backlog_only_if_the_disk_fails(
 ) -> None:
     async def scene(site: Any) -> None:
         await be_at_home(site)
-        store, behind = site.service.store, ViewProgress("social_threads", 1, 3)
+        store = site.service.store
+        behind = ViewProgress("social_threads", 1, 3)
         monkeypatch.setattr(type(store.views), "progress", lambda _views: [behind])
         assert "1 of 3 messages" not in (await site.get("/")).text
         monkeypatch.setattr(type(store), "trouble", Trouble("the disk is full", 0))
@@ -556,7 +565,9 @@ def test_home_is_not_called_empty_while_indexing(
 
 def test_untrusted_text_cannot_reverse_a_sentence(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, turned, long = writer(1), "so\u202e\u2066\x07", "w" * 4000
+        anna = writer(1)
+        turned = "so\u202e\u2066\x07"
+        long = "w" * 4000
         anna.write(type="about", about=anna.id, name=turned + "anna")
         root = anna.write(type="post", text="so\u202e title\nx", channel=turned + "tree")
         anna.write(type=turned + "kind"[:2] + "x" * 30, root=root)

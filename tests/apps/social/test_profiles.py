@@ -14,7 +14,8 @@ from lichen.people.abouts import encode_block, encode_follow, encode_unfollow
 from lichen.people.faces import Face, Lookalike, faces, lookalikes
 from lichen.people.network import Relation, SocialNetwork, network_of
 
-BLOB, OTHER_BLOB = blob_id_from_bytes(b"\4" * 32), blob_id_from_bytes(b"\5" * 32)
+BLOB = blob_id_from_bytes(b"\4" * 32)
+OTHER_BLOB = blob_id_from_bytes(b"\5" * 32)
 
 
 def about(person: Any, subject: Any, **fields: Any) -> None:

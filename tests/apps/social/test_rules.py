@@ -59,7 +59,8 @@ def test_order_heads_and_roots_are_those_of_ssb_sort(case: Any) -> None:
 
 
 def test_cause_comes_first_whatever_the_clocks_say() -> None:
-    root, reply = message(1, received_ms=9, timestamp=9), message(2, 1, received_ms=1)
+    root = message(1, received_ms=9, timestamp=9)
+    reply = message(2, 1, received_ms=1)
     assert sort_thread([reply, root]) == [root, reply]
 
 
@@ -73,7 +74,8 @@ def test_cause_is_found_through_other_messages() -> None:
 def test_time_of_receipt_then_claimed_time_then_key_descending() -> None:
     late = message(1, received_ms=2, timestamp=0)
     claims_later = message(2, received_ms=1, timestamp=5)
-    low, high = message(3, received_ms=1, timestamp=1), message(4, received_ms=1, timestamp=1)
+    low = message(3, received_ms=1, timestamp=1)
+    high = message(4, received_ms=1, timestamp=1)
     assert sort_thread([late, low, claims_later, high]) == [high, low, claims_later, late]
 
 

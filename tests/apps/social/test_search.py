@@ -88,7 +88,8 @@ def logs(draw: st.DrawFn) -> list[FoldRow]:
     for number in range(1, draw(st.integers(1, 12)) + 1):
         content: Any = draw(contents | st.just("private.box"))
         kind = content["type"] if isinstance(content, dict) else None
-        feed, key = draw(st.sampled_from(FEEDS)), msg_id_from_bytes(number.to_bytes(32, "big"))
+        feed = draw(st.sampled_from(FEEDS))
+        key = msg_id_from_bytes(number.to_bytes(32, "big"))
         at_ms = draw(st.sampled_from([0.0, BEGAN_MS, -1.0, 1e300]))
         rows.append(FoldRow(number, key, feed, number, at_ms, BEGAN_MS + 5000, content, kind))
     return rows
@@ -389,7 +390,8 @@ def test_a_name_alone_is_found_among_people(viewer: Any, anna: Any) -> None:
 
 
 def test_stale_index_rows_are_not_found(viewer: Any, anna: Any) -> None:
-    gone, stays = say(anna, 1, "stone"), say(anna, 2, "stone")
+    gone = say(anna, 1, "stone")
+    stays = say(anna, 2, "stone")
     viewer.receive(anna)
     number = viewer.number(gone)
     with apsw.Connection(str(viewer.store.directory / "log.db")) as log:

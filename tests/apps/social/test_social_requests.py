@@ -16,7 +16,8 @@ from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.sdk import Request, StreamRequest
 
-FEED, KEY = feed_id_from_bytes(bytes(32)), msg_id_from_bytes(bytes(32))
+FEED = feed_id_from_bytes(bytes(32))
+KEY = msg_id_from_bytes(bytes(32))
 REFUSED = [
     ("social.post", {"text": ["a"]}, "`text`"),
     ("social.post", {"text": "a", "dryRun": "no"}, "`dryRun`"),
@@ -66,7 +67,8 @@ def test_a_lone_surrogate_in_a_post_reaches_the_caller_and_the_json_output(
     visit: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, text = writer(1), "heron \ud83d"
+        anna = writer(1)
+        text = "heron \ud83d"
         anna.write(type="post", text=text)
         await site.call("social.follow", anna.id)
         await site.receive(anna)

@@ -51,7 +51,8 @@ def test_people_channels_and_emoji_are_offered(visit: Visit, writer: Any) -> Non
         await site.call("social.follow", {"id": friend.id})
         await site.call("social.block", {"id": blocked.id})
         await site.receive(*people)
-        anna, anders = f"[@Anna Lee]({friend.id})", f"[@Anders]({stranger.id})"
+        anna = f"[@Anna Lee]({friend.id})"
+        anders = f"[@Anders]({stranger.id})"
         assert await offered(site, "@an") == [anna, anders]
         assert await offered(site, "@", f"x {segment_of(stranger.id)}") == [anders, anna]
         found = (await site.post("/suggest", {"typed": "@an"})).json()

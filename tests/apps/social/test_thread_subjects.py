@@ -26,7 +26,8 @@ async def thread_page(site: Any, root: str) -> str:
 
 def test_heading_and_quote_say_what_the_root_is(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         named = anna.write(type="about", about=anna.id, name="Anna")
         bert.write(type="about", about=bert.id, name="<b>Bert")
         short = f"{named[:8]}…"
@@ -58,7 +59,8 @@ def test_heading_and_quote_say_what_the_root_is(visit: Visit, writer: Any) -> No
 
 def test_a_card_names_whom_a_follow_is_about(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         bert.write(type="about", about=bert.id, name="Bert")
         root = anna.write(type="contact", contact=bert.id, following=False)
         await site.receive(anna, bert)
@@ -72,7 +74,8 @@ def test_a_card_names_whom_a_follow_is_about(visit: Visit, writer: Any) -> None:
 
 def test_a_gathering_has_the_title_that_its_host_gave_last(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert = writer(1), writer(2)
+        anna = writer(1)
+        bert = writer(2)
         root = anna.write(type="gathering")
         anna.write(type="about", about=root, title="Oven party")
         anna.write(type="about", about=root, title="Oven supper")

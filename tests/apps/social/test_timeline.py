@@ -30,7 +30,9 @@ def threads_on(page: Any) -> list[Any]:
 
 def test_home_has_what_i_and_those_i_follow_wrote(viewer: Any, anna: Any, bert: Any) -> None:
     viewer.relate("follow", anna)
-    followed, stranger, own = post(anna), post(bert), post(viewer.me)
+    followed = post(anna)
+    stranger = post(bert)
+    own = post(viewer.me)
     viewer.receive(anna, bert, viewer.me)
     page = home_page(viewer.store, viewer.id)
     assert threads_on(page) == [own, followed]
@@ -49,7 +51,8 @@ def test_empty_home(viewer: Any, anna: Any) -> None:
 
 def test_only_replies_by_followed_people_bump(viewer: Any, anna: Any, bert: Any, carl: Any) -> None:
     viewer.relate("follow", anna, carl)
-    old, new = post(anna, "old"), post(anna, "new")
+    old = post(anna, "old")
+    new = post(anna, "new")
     viewer.receive(anna)
     reply(bert, old)
     viewer.receive(bert)
@@ -80,7 +83,8 @@ def test_a_blocked_feed_neither_starts_nor_bumps_nor_shows(
 ) -> None:
     viewer.relate("follow", anna, carl)
     viewer.relate("block", bert)
-    hidden, shown = post(bert, "spite"), post(anna, "shown")
+    hidden = post(bert, "spite")
+    shown = post(anna, "shown")
     reply(carl, hidden)
     reply(bert, shown, "spite")
     last = reply(carl, shown, "kind")
@@ -108,7 +112,8 @@ def test_root_that_only_begins_like_another_means_that_one(
     viewer.relate("follow", anna)
     root = post(anna)
     alike = msg_id_from_bytes(msg_key_bytes(root)[:-1] + b"x")
-    answer, missing = reply(bert, alike), reply(anna, NOWHERE)
+    answer = reply(bert, alike)
+    missing = reply(anna, NOWHERE)
     viewer.receive(anna, bert)
     unknown, known = home_page(viewer.store, viewer.id).cards
     assert (unknown.root, unknown.thread) == (Gap(NOWHERE), NOWHERE)
@@ -172,7 +177,8 @@ def test_a_side_thread_is_separate_and_bumps_no_other(viewer: Any, anna: Any) ->
 
 def test_only_posts_bump(viewer: Any, anna: Any) -> None:
     viewer.relate("follow", anna)
-    root, newer = post(anna), post(anna)
+    root = post(anna)
+    newer = post(anna)
     anna.write(type="vote", vote={"link": root, "value": 1}, root=root, branch=root)
     anna.write(type="chess_move", root=root, branch=root)
     viewer.receive(anna)
@@ -185,7 +191,8 @@ def test_only_posts_bump(viewer: Any, anna: Any) -> None:
 def test_pages_hold_each_thread_once_in_order(viewer: Any, anna: Any, seed: int) -> None:
     rng = random.Random(seed)
     people = [type(anna)(number) for number in range(30, 36)]
-    followed, blocked = people[:3], people[3]
+    followed = people[:3]
+    blocked = people[3]
     viewer.relate("follow", *followed)
     viewer.relate("block", blocked)
     roots: list[Any] = []

@@ -181,7 +181,8 @@ def test_a_choice_that_the_file_cannot_take_gives_a_warning(
 
 
 def test_a_backup_is_restored_beside_a_config_file(lichen: Lichen, home: Path) -> None:
-    file, backup = write(home, b"port = 8010"), str(home.parent / "backup")
+    file = write(home, b"port = 8010")
+    backup = str(home.parent / "backup")
     lichen("whoami")
     assert str(file) in lichen("backup", backup).err
     other = write(home.parent / "other", b"port = 8011")

@@ -50,7 +50,8 @@ def test_what_is_no_time_is_refused(text: str) -> None:
 def test_posts_are_listed_from_a_time_on(
     lichen: Lichen, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    real, posts = time.time, [{"type": "post", "text": f"moss new{n}"} for n in range(3)]
+    real = time.time
+    posts = [{"type": "post", "text": f"moss new{n}"} for n in range(3)]
     with monkeypatch.context() as earlier:
         earlier.setattr(time, "time", lambda: real() - 3 * 86_400)
         assert lichen("post", "moss old").code == 0

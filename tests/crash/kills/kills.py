@@ -101,7 +101,8 @@ def go_on(story: Story) -> None:
         story.befriend(api)
         story.publish(api, [{"type": "post", "text": "well again"}])
         assert story.own is not None, "a running peer has said who it is"
-        own, last = story.own, max(story.told)
+        own = story.own
+        last = max(story.told)
         written = keys_of(api, own)
         for sequence, key in story.partner.holds(own, 0).items():
             claim(written.get(sequence) == key, f"own message {sequence} is a fork")

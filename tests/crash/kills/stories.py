@@ -143,7 +143,8 @@ class Story:
     def publish(self, api: LocalSocket, contents: list[Any]) -> None:
         """Publish, and record what the peer acknowledged."""
         for each in json.loads(api.call("lichen.publishMany", contents)):
-            sequence, key = each["sequence"], MsgId(each["key"])
+            sequence = each["sequence"]
+            key = MsgId(each["key"])
             for other in (self.told.get(sequence), self.held.get(sequence)):
                 claim(other in (None, key), f"own message {sequence} was written twice: a fork")
             self.told[sequence] = key

@@ -161,7 +161,8 @@ class Run(Recorder):
     def audit(self) -> None:
         """Check the signatures of a stretch or two."""
         for _ in range(self.rng.randint(1, 4)):
-            before, cuts = self.store.log.since(0, 10**6), self.store.log.cuts
+            before = self.store.log.since(0, 10**6)
+            cuts = self.store.log.cuts
             assert isinstance(self.store._auditor, AuditByTurns)
             self.store._auditor.check_some(1)
             if cuts != self.store.log.cuts:

@@ -56,7 +56,8 @@ def live(life: str, folder: Path, tally: Tally) -> None:
     rng = Random(f"cuts {life}")
     is_member = Random(f"member {life}").random() < MEMBER_SHARE
     name = MEMBER_FOLDER if is_member else "peer"
-    directory, image_directory = folder / "live" / name, folder / "image" / name
+    directory = folder / "live" / name
+    image_directory = folder / "image" / name
     Image({}).write(directory)
     memory = Memory()
     for number in range(rng.randint(1, RUNS_MAX)):

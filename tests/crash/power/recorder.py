@@ -124,14 +124,16 @@ class Recorder:
             self.removed(place)
 
     def _moved(self, old: Any, new: Any) -> None:
-        before, after = self.place_of(old), self.place_of(new)
+        before = self.place_of(old)
+        after = self.place_of(new)
         if before is not None and after is not None:
             self._look(before, Path(new))
             self._files[after] = self._files.pop(before)
             self.records.append(Named(after, self._files[after], moved_from=before))
 
     def _linked(self, old: Any, new: Any) -> None:
-        before, after = self.place_of(old), self.place_of(new)
+        before = self.place_of(old)
+        after = self.place_of(new)
         if before is not None and after is not None:
             self._look(before, Path(old))
             self._files[after] = self._files[before]

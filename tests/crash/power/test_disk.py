@@ -10,7 +10,8 @@ from disk import SECTOR_BYTES, Cut, FolderSynced, Image, Named, Platter, Record,
 from recorder import Recorder
 
 DRAWS = 300
-A, B = b"a" * SECTOR_BYTES, b"b" * SECTOR_BYTES
+A = b"a" * SECTOR_BYTES
+B = b"b" * SECTOR_BYTES
 
 
 def draws(*records: Record, start: Image | None = None) -> list[dict[str, bytes]]:

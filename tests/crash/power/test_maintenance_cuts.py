@@ -95,7 +95,8 @@ def cut(work: Callable[[], object], scene: Scene, look: Callable[[Scene, bool], 
     rng = Random(2)
     ends = [len(recorder.records)] * (CUTS // 2)
     instants = sorted(ends + [rng.randrange(len(recorder.records)) for _ in ends])
-    platter, found = Platter(start), Scene(scene.place / "found", scene.blobs, scene.home_name)
+    platter = Platter(start)
+    found = Scene(scene.place / "found", scene.blobs, scene.home_name)
     for before, instant in zip([0, *instants], instants, strict=False):
         apply(platter, recorder.records[before:instant])
         platter.draw(rng).write(found.place)

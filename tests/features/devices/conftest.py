@@ -15,7 +15,8 @@ class Phone:
     """A browser that has clicked through the warning. It opens a connection for each request."""
 
     def __init__(self, site: Any, origin: str) -> None:
-        self.site, self.origin = site, origin
+        self.site = site
+        self.origin = origin
         self.cookies = httpx.Cookies()
 
     def client(self) -> httpx.AsyncClient:

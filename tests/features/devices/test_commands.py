@@ -50,7 +50,8 @@ def enter(phone: httpx.Client, origin: str, code: str, name: str) -> str:
 
 @pytest.mark.unix("needs a pseudo-terminal")
 def test_a_terminal_asks_before_it_pairs(tmp_path: Path) -> None:
-    home, (keyboard, terminal) = tmp_path / "home", os.openpty()
+    home = tmp_path / "home"
+    (keyboard, terminal) = os.openpty()
     phone = httpx.Client(verify=False, follow_redirects=True)
     with phone, started(home, "start", *ON_LOOPBACK) as peer:
         read_until(peer, "Web app")
@@ -60,7 +61,8 @@ def test_a_terminal_asks_before_it_pairs(tmp_path: Path) -> None:
             shown = read_until(pairing, "Code")
             assert "▀" in shown
             assert "will warn" in warning
-            origin, code = re.findall(r"Address +(\S+)", shown)[0], shown.split()[-1]
+            origin = re.findall(r"Address +(\S+)", shown)[0]
+            code = shown.split()[-1]
             number = enter(phone, origin, code, "Pocket\x1b[2J")
             asked = read_terminal(keyboard, "[y/N]")
             assert number in asked

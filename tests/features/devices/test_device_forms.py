@@ -14,7 +14,9 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.invites import websites
 from lichen.node.invites.rooms import JoinedRoom
 
-OWN_HOST, NEARBY_HOST, PUBLIC_HOST = "192.168.7.2", "192.168.7.3", "93.184.216.34"
+OWN_HOST = "192.168.7.2"
+NEARBY_HOST = "192.168.7.3"
+PUBLIC_HOST = "93.184.216.34"
 
 
 def at(host: str, feed: Any, port: int = 8008) -> PeerAddress:
@@ -70,7 +72,8 @@ def test_no_kind_of_invite_leads_to_a_local_port(
 ) -> None:
     async def scene(site: Any) -> None:
         ben, room, phone = writer(1).id, writer(2).id, await phones.paired(site)
-        seed, tunnel = "A" * 43 + "=", PeerAddress(tunnel_address(room, ben), ben)
+        seed = "A" * 43 + "="
+        tunnel = PeerAddress(tunnel_address(room, ben), ben)
 
         async def open_link(*_args: Any) -> FriendLink:
             return FriendLink(at(OWN_HOST, ben), bytes(32))
@@ -103,7 +106,8 @@ def test_public_and_known_addresses_are_used(
 ) -> None:
     async def scene(site: Any) -> None:
         ben, room, phone = writer(1).id, at("127.0.0.1", writer(2).id), await phones.paired(site)
-        public, nearby = at(PUBLIC_HOST, ben), at(NEARBY_HOST, ben)
+        public = at(PUBLIC_HOST, ben)
+        nearby = at(NEARBY_HOST, ben)
         site.service.shell.deliver(events.PeerSeen(nearby.address, ben, True))
         site.service.rooms.joined[room.peer] = JoinedRoom(room.peer, f"127.0.0.1:8008:{room.peer}")
         for target in (public, nearby, room, PeerAddress(tunnel_address(room.peer, ben), ben)):

@@ -69,7 +69,8 @@ def test_own_files_are_checked_and_reloaded(
     visit: Any, phones: Any, later: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(server, "CHECK_S", 0.01)
-    authority, file = trustme.CA(), tmp_path / "own.pem"
+    authority = trustme.CA()
+    file = tmp_path / "own.pem"
 
     def issue(days: int) -> None:
         until = datetime.now(UTC) + timedelta(days=days)
@@ -188,7 +189,8 @@ def test_the_local_name_comes_first_if_it_resolves(
     monkeypatch.setattr(socket, "gethostname", lambda: "Kitchen.fritz.box")
     monkeypatch.setattr(socket, "getaddrinfo", look_up)
     monkeypatch.setattr(address, "own_networks", lambda: [Network("10.0.0.2", "10.0.0.255")])
-    names, settings = ["kitchen.local:8992", "10.0.0.2:8992"], Address(8992)
+    names = ["kitchen.local:8992", "10.0.0.2:8992"]
+    settings = Address(8992)
     origins = asyncio.run(settings.origins("", may_look_up=True))
     assert origins == [f"https://{name}" for name in names[:: 1 if resolves else -1]]
     assert settings.hosts("::ffff:10.0.0.2") == names

@@ -89,7 +89,8 @@ def test_strangers_and_revoked_devices_get_one_page_everywhere(visit: Any, phone
         await site.post("/settings", {"language": "de"})
         revoked = await phones.paired(site)
         await site.call("lichen.revokeDevice", "Pocket")
-        stranger, local = phones.beside(revoked), site.service.store.local
+        stranger = phones.beside(revoked)
+        local = site.service.store.local
         # What opens the listener on loopback means nothing here.
         token, _ = await create_token(local, "all", 0, ["admin"])
         session = "; ".join(f"{name}={value}" for name, value in site.browser.cookies.items())

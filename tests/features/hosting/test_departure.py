@@ -25,7 +25,9 @@ async def test_a_move_to_another_host(
     street: Street, open_peer: Any, until: Any, link_up: Any, tmp_path: Path
 ) -> None:
     bea = await street.join("Bea")
-    service, folder, feed = bea.service, bea.member.folder, bea.member.record.feed
+    service = bea.service
+    folder = bea.member.folder
+    feed = bea.member.record.feed
     publishing = asyncio.create_task(service.publish([POST]))
     while not service.gate._writes:  # noqa: ASYNC110 (the one turn in which it is being written)
         await asyncio.sleep(0)
@@ -95,7 +97,8 @@ async def test_removal_and_the_end_of_hosting(street: Street) -> None:
 
 async def test_a_damaged_folder_and_a_copied_one(street: Street, tmp_path: Path) -> None:
     bea, cy = await street.join("Bea"), await street.join("Cy")
-    damaged, copied = bea.member.folder, cy.member.folder
+    damaged = bea.member.folder
+    copied = cy.member.folder
     health = await street.ask(GetHealth())
     assert health.status == "ok"
     assert [each.check for each in health.hosting] == ["backups", "standby"]
@@ -131,7 +134,8 @@ async def test_words_that_are_used_elsewhere_stop_publishing_here(
     street: Street, open_peer: Any
 ) -> None:
     bea = await street.join("Bea")
-    feed, log = bea.member.record.feed, bea.service.store.log
+    feed = bea.member.record.feed
+    log = bea.service.store.log
     await bea.service.publish([POST])
     await street.until(lambda: street.service.store.log.received(feed) == log.received(feed))
     assert not bea.member.record.is_unconfirmed

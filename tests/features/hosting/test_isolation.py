@@ -74,7 +74,8 @@ async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
     attached = await bea.http.post("/files", files={"files": ("a.txt", MARK.encode())})
     ids["blob"] = re.findall(r"&\S+\.sha256", attached.json()["markdown"])[0]
     await bea.sends("/draft", text=MARK, draft="a" * 16)
-    feed, log = bea.member.record.feed, bea.service.store.log
+    feed = bea.member.record.feed
+    log = bea.service.store.log
     await street.until(lambda: cy.service.store.log.received(feed) == log.received(feed))
 
     own = await walk(street, bea, ids, "GET")
@@ -144,7 +145,8 @@ async def test_a_member_dials_nothing_here_and_uploads_within_limits(
             assert (await bea.http.post("/network/connect", data={"address": typed})).is_error
     assert not dialled
 
-    before, files = bea.service, {"files": ("a.bin", bytes(10**6))}
+    before = bea.service
+    files = {"files": ("a.bin", bytes(10**6))}
     await street.ask(api.StartHosting(quota_bytes=10**6))
     await street.until(lambda: bea.member.service not in (None, before))
     refused = await bea.http.post("/files", files=files, data={"in-public": "yes"})

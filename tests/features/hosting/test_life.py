@@ -73,7 +73,9 @@ class Life:
         """Run a step, and return whether it has ended."""
         step = Step(name, str(host), str(self._sticks[host]), without=self.without)
         if key := key or self._key:
-            step.seed, step.messages, step.newest = key.seed, self._spread, self.sequence
+            step.seed = key.seed
+            step.messages = self._spread
+            step.newest = self.sequence
         if may_kill and self._rng.random() < self._kills:
             step.kill_at = self._rng.randint(1, POINTS.get(name, 40))
         print(msgspec.json.encode(step).decode(), file=self._runner.stdin, flush=True)
@@ -98,11 +100,13 @@ class Life:
             return [data for (data,) in db.execute(f"{query} ORDER BY sequence", (self._key.id,))]
 
     def _check(self, host: Path) -> None:
-        held, folders = self._feed_in(host), records.member_folders(host)
+        held = self._feed_in(host)
+        folders = records.member_folders(host)
         self._spread = max(self._spread, held, key=len)
         assert len(folders) <= 1
         for folder in folders:
-            own, record = self._feed_in(folder), records.read_record(folder)
+            own = self._feed_in(folder)
+            record = records.read_record(folder)
             for sequence, data in [*enumerate(own, 1), *enumerate(held, 1)]:
                 if sequence not in self._signed and host != self.home:
                     self.faults.add("signed elsewhere")
@@ -162,14 +166,16 @@ class Life:
 
 @pytest.fixture(scope="module")
 def runner() -> Iterator[Any]:
-    command, pipe = [sys.executable, host_steps.__file__], subprocess.PIPE
+    command = [sys.executable, host_steps.__file__]
+    pipe = subprocess.PIPE
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, text=True) as process:
         yield process
 
 
 @pytest.mark.parametrize("seed", range(sized(1, 20)))
 def test_a_random_life(tmp_path: Path, runner: Any, seed: int) -> None:
-    life, rng = Life(tmp_path, runner, seed, kills=0.5), random.Random(seed)
+    life = Life(tmp_path, runner, seed, kills=0.5)
+    rng = random.Random(seed)
     names = [*WEIGHTS, *rng.choices([*WEIGHTS], [*WEIGHTS.values()], k=sized(0, 12))]
     for name in ["back_up", *rng.sample(names, len(names))]:
         getattr(life, name)()

@@ -87,7 +87,8 @@ async def test_a_full_disk_wastes_no_certificate(
 ) -> None:
     site = await sites.start()
     await site.configure(address)
-    file, refused = certificate_file(sites), []
+    file = certificate_file(sites)
+    refused = []
 
     def write(path: Path, data: bytes) -> None:
         if path == file:

@@ -325,7 +325,8 @@ def test_commands_and_pages_ask_first(monkeypatch: pytest.MonkeyPatch) -> None:
     with peers() as (ana, cy):
         group: Any = ana.call("groups.create", {"name": "Street"})
         circle = ana.publish({"type": "circle", "name": "<b>Mill", "recps": [group["id"]]}).key
-        form, segment = {"place": "local", "days": "7"}, segment_of(circle)
+        form = {"place": "local", "days": "7"}
+        segment = segment_of(circle)
         assert ana.get("/network/invite?circle=nonsense").status == 404
         assert "ever written" in ana.get(f"/network/invite?circle={segment}").text
         assert ana.post("/network/invite", form | {"circle": segment}).status == 400

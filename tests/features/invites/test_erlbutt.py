@@ -99,7 +99,8 @@ class Erlbutt:
         elif name == "ebt.replicate":
             self.say(peer, event.call, {IDENTITY.id: 2, peer: 0})
         elif name == "tunnel.connect":
-            target, call = orjson.loads(event.args)[0]["target"], next(self.numbers)
+            target = orjson.loads(event.args)[0]["target"]
+            call = next(self.numbers)
             if target not in self.lists:
                 self.hangups += 1
                 raise ConnectionError
@@ -148,7 +149,8 @@ def test_the_code_of_a_pub_makes_us_follow(open_peer: Any, metadata: Any, answer
 
 def test_the_code_of_a_room_signs_nothing_and_a_follow_fetches(visit: Any, until: Any) -> None:
     async def scene(site: Any) -> None:
-        room, peer = Erlbutt(), site.service
+        room = Erlbutt()
+        peer = site.service
         await peer.listen()
         async with room.inviting() as code:
             asked = await site.post("/network/connect", {"address": code})
@@ -190,7 +192,8 @@ def test_a_guest_becomes_a_member(open_peer: Any) -> None:
 
 def test_a_restored_identity_asks_the_room_for_its_feed(open_peer: Any, until: Any) -> None:
     async def scene() -> None:
-        room, identity = Erlbutt(), generate_identity(b"r" * 32)
+        room = Erlbutt()
+        identity = generate_identity(b"r" * 32)
         async with room.inviting() as code, open_peer(identity=identity) as peer:
             assert peer.shell.is_guarded
             assert (await join(peer, code))["kind"] == "room"
@@ -221,7 +224,8 @@ def test_the_handshake_decides_who_gets_in(open_peer: Any, until: Any, relation:
 
 def test_an_absent_friend_costs_the_connection_only_once(open_peer: Any) -> None:
     async def scene() -> None:
-        room, absent = Erlbutt(), tunnel_address(IDENTITY.id, generate_identity(b"a" * 32).id)
+        room = Erlbutt()
+        absent = tunnel_address(IDENTITY.id, generate_identity(b"a" * 32).id)
         async with room.inviting() as code, open_peer() as peer:
             await join(peer, code)
             with pytest.raises(ApiError):

@@ -22,7 +22,8 @@ def frame(flags: int, body: bytes) -> bytes:
 def test_a_number_that_is_reused_ends_the_connection(open_peer: Any, name: Any) -> None:
     async def scene() -> None:
         async with open_peer("room") as room, open_peer() as peer:
-            own, other = peer.keyring.id, room.keyring.id
+            own = peer.keyring.id
+            other = room.keyring.id
             peer.shell.deliver(events.RoomsChanged((other,), ()))
             await reach(room.context, events.Address(peer.listeners.addresses()[0], own, False))
             args = orjson.dumps([{"origin": other, "target": own}])

@@ -45,7 +45,9 @@ BEA, CY, DAN = (generate_identity(bytes([n]) * 32) for n in (1, 2, 3))
 
 class Person:
     def __init__(self, service: Service, browser: httpx.AsyncClient) -> None:
-        self.service, self.id, self.browser = service, service.keyring.id, browser
+        self.service = service
+        self.id = service.keyring.id
+        self.browser = browser
         self.peer = service.peer_for("circles")
         self.call: Any = OfflineClient(service).call
 
@@ -58,7 +60,10 @@ class Street:
     """Ana's private circle, and its poster without a room."""
 
     def __init__(self, ana: Person, key: Any, until: Any, link_up: Any) -> None:
-        self.ana, self.id, self.until, self.link_up = ana, key, until, link_up
+        self.ana = ana
+        self.id = key
+        self.until = until
+        self.link_up = link_up
         self.path = f"/circles/{segment_of(key)}"
 
     @property
@@ -137,8 +142,10 @@ async def street(person: Any, until: Any, link_up: Any) -> AsyncIterator[Street]
 
 
 async def test_a_poster_leads_to_the_host_who_agreed_to_it(street: Street) -> None:
-    ana, path = street.ana, f"{street.path}/poster"
-    early, late = street.request(BEA, "Bea"), street.request(CY, "Cy")
+    ana = street.ana
+    path = f"{street.path}/poster"
+    early = street.request(BEA, "Bea")
+    late = street.request(CY, "Cy")
     assert "until a host has agreed" in await ana.reads(path)
     await street.reaches(ana, early, "revoked")
     await ana.call("circles.create", {"name": "Square"})

@@ -13,7 +13,8 @@ PATH = f"/network/room/{segment_of(ROOM)}"
 
 def test_each_button_shows_its_result(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        rooms, link = site.service.rooms, "https://room.example/login"
+        rooms = site.service.rooms
+        link = "https://room.example/login"
         rooms.joined[ROOM] = JoinedRoom(ROOM, f"net:127.0.0.1:8008~shs:{ROOM[1:45]}")
         rooms.sign_in_link = AsyncMock(return_value=link)
         rooms.sign_out = AsyncMock()

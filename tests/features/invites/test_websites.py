@@ -11,8 +11,10 @@ from lichen.feed.rooms import alias_claim, encode_signature
 from lichen.node.errors import ApiError
 from lichen.node.invites.websites import claim, look_up
 
-MEMBER, ROOM = generate_identity(b"m" * 32), generate_identity(b"r" * 32).id
-SITE, ADDRESS = "https://room.example", f"net:room.example:8008~shs:{ROOM[1:45]}"
+MEMBER = generate_identity(b"m" * 32)
+ROOM = generate_identity(b"r" * 32).id
+SITE = "https://room.example"
+ADDRESS = f"net:room.example:8008~shs:{ROOM[1:45]}"
 ALIAS = {
     "status": "successful",
     "multiserverAddress": ADDRESS,

@@ -160,7 +160,8 @@ def test_damaged_backup(lichen: Lichen, home: str, tmp_path: Path) -> None:
 @pytest.fixture
 def backups(home: str, tmp_path: Path) -> list[Path]:
     """Two encrypted backups in ``stick``, the newer one last, and their words in ``words``."""
-    me, made = parse_secret_file((Path(home) / "secret").read_bytes()), []
+    me = parse_secret_file((Path(home) / "secret").read_bytes())
+    made = []
     (tmp_path / "words").write_text(" ".join(words_of(me)))
     (tmp_path / "stick").mkdir()
     for now_ms in (1e12, 1.5e12):
@@ -193,7 +194,8 @@ def test_the_backup_before_a_damaged_one_is_offered(
     lichen: Lichen, backups: list[Path], tmp_path: Path
 ) -> None:
     os.truncate(backups[1] / "part-0001.lichen", 1000)
-    again, words = tmp_path / "again", str(tmp_path / "words")
+    again = tmp_path / "again"
+    words = str(tmp_path / "words")
     restore = ("restore", str(tmp_path / "stick"), "--home", str(again), "--words", words)
     ended = lichen(*restore)
     assert ended.code == Exit.DAMAGED

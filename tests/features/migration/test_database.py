@@ -7,7 +7,8 @@ from typing import Any
 
 
 def test_tables_hold_what_was_said_last(lichen: Any, writer: Any, tmp_path: Path) -> None:
-    author, other = writer(1), writer(2).id
+    author = writer(1)
+    other = writer(2).id
     author.write(type="about", about=author.id, name="old", description="words")
     author.write(type="about", about=author.id, name="new")
     author.write(type="about", about=other, name="not theirs")
@@ -18,7 +19,8 @@ def test_tables_hold_what_was_said_last(lichen: Any, writer: Any, tmp_path: Path
     for kind in ("post", "vote", "contact", "about"):
         author.add({"type": kind, "text": [], "vote": 1, "contact": {}, "about": 1e300}, 1e300)
     author.write(type="post", text="never encrypted", recps=[other])
-    home, file = ("--home", str(tmp_path / "home")), tmp_path / "public.db"
+    home = ("--home", str(tmp_path / "home"))
+    file = tmp_path / "public.db"
     lines = b"\n".join(message.data for message in author.messages)
     assert lichen("import", "-", *home, stdin=lines).code == 0
     export = ("export", "--json", *home, "--sqlite")

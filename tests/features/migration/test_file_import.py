@@ -141,7 +141,8 @@ def test_a_file_in_a_code_page_is_refused_with_its_name(
 def test_a_bad_message_that_spans_lines_is_reported_by_its_first(
     open_calls: OpenCalls, author: MakeAuthor, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    alice, bob = author(2), author(3)
+    alice = author(2)
+    bob = author(3)
     alice.write(2)
     bob.write(1)
     damaged = printed(bob.messages).replace("message 1", "massage 1")
@@ -161,7 +162,8 @@ def test_a_bad_message_that_spans_lines_is_reported_by_its_first(
 def test_bad_lines_are_reported_with_their_number_and_reason(
     open_calls: OpenCalls, author: MakeAuthor, tmp_path: Path
 ) -> None:
-    alice, bob = author(2), author(3)
+    alice = author(2)
+    bob = author(3)
     alice.write(4)
     bob.write(4)
     damaged = json.loads(bob.messages[1].data)
@@ -282,7 +284,8 @@ def test_signatures_of_a_file_are_checked_behind_and_reported(
 def test_all_signatures_are_checked_at_once_or_waited_for(
     open_calls: OpenCalls, author: MakeAuthor, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    alice, bob = author(5), author(6)
+    alice = author(5)
+    bob = author(6)
     alice.write(40)
     bob.write(40)
 
@@ -373,7 +376,8 @@ def test_file_that_is_not_there(open_calls: OpenCalls, tmp_path: Path) -> None:
 def test_import_that_its_program_leaves_is_known_to_the_core(
     open_peer: OpenPeer, open_calls: OpenCalls, author: MakeAuthor, tmp_path: Path, until: Until
 ) -> None:
-    alice, carol = author(7), author(8)
+    alice = author(7)
+    carol = author(8)
     alice.write(1200)
     alice.write(1, {"type": "contact", "contact": carol.id, "following": True})
     alice.write(1799)

@@ -43,7 +43,8 @@ class OldFolder:
     """A folder as ssb-server leaves it."""
 
     def __init__(self, path: Path) -> None:
-        self.path, self.log = path, path / "flume" / "log.offset"
+        self.path = path
+        self.log = path / "flume" / "log.offset"
         self.log.parent.mkdir(parents=True)
         write_secret(Home(path), ME)
         self.state: FeedState | None = None
@@ -177,7 +178,8 @@ def test_programs_continue_after_the_times_of_receipt_that_they_know(
 
 @pytest.mark.unix("Wine shows no dangling link")
 def test_each_imported_folder_is_read_before_publishing(old: OldFolder, tmp_path: Path) -> None:
-    home, copy = tmp_path / "home", tmp_path / "copy"
+    home = tmp_path / "home"
+    copy = tmp_path / "copy"
     old.publish()
     shutil.copytree(old.path, copy)
     assert run_command(home, "import", str(old.path), str(copy)).returncode == 0
@@ -223,7 +225,9 @@ def test_linked_blobs_raise_the_quota_and_no_command_changes_the_original(
 
     small_quota = BLOB_QUOTA._replace(default=3)
     monkeypatch.setattr("lichen.features.migration.importer.BLOB_QUOTA", small_quota)
-    home, copy, secret = tmp_path / "peer", str(tmp_path / "copy"), old.path / "secret"
+    home = tmp_path / "peer"
+    copy = str(tmp_path / "copy")
+    secret = old.path / "secret"
     blob = old.add_blob(b"12345")
     secret.chmod(0o644)  # as from an archive
     before = state()
@@ -256,7 +260,9 @@ def test_the_blobs_of_another_program_are_read_and_never_changed(
     old: OldFolder, tmp_path: Path
 ) -> None:
     folder = old.path / "blobs"
-    kept, removed, damaged = old.add_blob(b"1"), old.add_blob(b"2"), old.add_blob(b"3", b"!")
+    kept = old.add_blob(b"1")
+    removed = old.add_blob(b"2")
+    damaged = old.add_blob(b"3", b"!")
     old.add_blob(b"4", b"!")
     (folder / "tmp").mkdir()
     (folder / "tmp" / "half").write_bytes(b"half")
@@ -278,7 +284,8 @@ def test_the_blobs_of_another_program_are_read_and_never_changed(
 
 
 def test_settings_and_addresses_come_along(old: OldFolder, tmp_path: Path, open_peer: Any) -> None:
-    home, address = tmp_path / "peer", f"net:127.0.0.1:{{}}~shs:{KEY}".format
+    home = tmp_path / "peer"
+    address = f"net:127.0.0.1:{{}}~shs:{KEY}".format
     config = {"port": 8011, "caps": {"shs": KEY}, "friends": {"hops": 1}, "master": [ME.id]}
     config |= {"local": False, "gossip": {"autoPopulate": False}, "plugins": [], "ws": {"port": ""}}
     config |= {"connections": {"outgoing": {"onion": [{"transform": "shs"}]}}}

@@ -26,8 +26,10 @@ class Trip:
     """A maker, a reader who follows them, and the files between them."""
 
     def __init__(self, maker: Any, reader: Any, folder: Path) -> None:
-        self.maker, self.reader = maker, reader
-        self.clock, self.bundle = folder / "clock", folder / "bundle"
+        self.maker = maker
+        self.reader = reader
+        self.clock = folder / "clock"
+        self.bundle = folder / "bundle"
 
     async def run(self, who: Any, method: str, **options: Any) -> Any:
         asked = {"path": str(self.bundle), **options}
@@ -91,7 +93,8 @@ def test_one_trip_brings_all_within_hops_and_blocks(travel: Any, author: Any) ->
 
 def test_private_files_go_only_to_their_readers(travel: Any, author: Any) -> None:
     async def scene(trip: Trip) -> None:
-        own, secretly = trip.maker.keyring.id, author(1).id
+        own = trip.maker.keyring.id
+        secretly = author(1).id
         shared = await trip.post(b"for both", recps=[own, trip.reader.keyring.id])
         await trip.post(b"for one", recps=[own])
         await trip.maker.publish([contact(secretly, "blocking") | {"recps": [own]}])

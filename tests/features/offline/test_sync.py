@@ -75,7 +75,8 @@ def test_a_room_is_no_replica_and_a_dial_after_it_is_waited_for(
             await follow(friend, me)
             await me.publish([POST])
             know(me, room)
-            dialling, begin = me.shell._dialer, type(me.shell._dialer).begin
+            dialling = me.shell._dialer
+            begin = type(me.shell._dialer).begin
             later = asyncio.get_running_loop().call_later
             monkeypatch.setattr(
                 type(dialling), "begin", lambda *arguments: later(0.8, begin, *arguments)

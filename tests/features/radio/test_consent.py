@@ -57,7 +57,8 @@ def test_a_withdrawal_counts_before_it_is_folded(open_peer: Any, author: Any) ->
         async with open_peer(listens=False) as peer:
             await peer.context.ingest(write(ada, "+."), verifies_all=True)
             await asyncio.wrap_future(peer.store.wait_folded("index"))
-            running, started = Consents(peer.store), Consents(peer.store)
+            running = Consents(peer.store)
+            started = Consents(peer.store)
             running.read()
             peer.store.hold_folding()
             await peer.context.ingest(write(ada, "-."), verifies_all=True)
@@ -71,7 +72,8 @@ def test_a_withdrawal_counts_before_it_is_folded(open_peer: Any, author: Any) ->
 
 @pytest.mark.usefixtures("paused_audit")
 def test_only_what_is_audited_counts_and_is_covered(open_peer: Any, author: Any) -> None:
-    ada, bea = author(1), author(2)
+    ada = author(1)
+    bea = author(2)
 
     async def run() -> None:
         async with open_peer(listens=False) as peer:

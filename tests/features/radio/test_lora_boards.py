@@ -137,7 +137,8 @@ def test_a_slow_board_loses_no_frame_and_sends_only_on_the_owners_frequency(
 
     async def run(board: ModelBoard) -> None:
         async with serving(board) as (device, lines), open_peer() as peer:
-            radios, setup = Radios.of(peer), setup_of(device=device)
+            radios = Radios.of(peer)
+            setup = setup_of(device=device)
 
             def has_sent(sequence: int) -> bool:
                 lines[-1].write(board.finish())
@@ -171,7 +172,8 @@ def test_a_slow_board_loses_no_frame_and_sends_only_on_the_owners_frequency(
 def test_a_board_that_sends_again_counts_as_connected_anew(
     open_peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    events, handle = [], Station.handle
+    events = []
+    handle = Station.handle
     monkeypatch.setattr(Station, "handle", lambda *args: events.append(args[1]) or handle(*args))
 
     async def run(board: ModelBoard) -> None:

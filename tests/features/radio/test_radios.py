@@ -153,12 +153,15 @@ def test_with_a_call_sign_a_feed_waits_at_what_is_encrypted(
 def test_bad_input_stores_nothing_and_blames_nobody(
     open_peer: Any, air: Air, plug: Any, until: Any, author: Any, caplog: Any
 ) -> None:
-    ada, stranger, rng = author(1), author(2), random.Random(1)
+    ada = author(1)
+    stranger = author(2)
+    rng = random.Random(1)
     ada.write(2)
     other_branch = ada.on_another_machine(0)
     other_branch.write(2, {"type": "post", "text": "another branch"})
     stranger.write(2)
-    good, whole = packed(ada, 2), pack(b"x", None)[:1]
+    good = packed(ada, 2)
+    whole = pack(b"x", None)[:1]
 
     def deflated(text: bytes) -> bytes:
         return whole + zlib.compress(text, wbits=-15)
@@ -200,7 +203,8 @@ def test_bad_input_stores_nothing_and_blames_nobody(
 def test_a_feed_that_is_no_longer_replicated_is_neither_sent_nor_taken(
     open_peer: Any, air: Air, plug: Any, until: Any, author: Any, end: str
 ) -> None:
-    ada, bea = author(1), author(2)
+    ada = author(1)
+    bea = author(2)
 
     async def run() -> None:
         async with open_peer() as peer:
@@ -311,7 +315,8 @@ def test_nothing_is_sent_while_the_airtime_cannot_be_saved(
 def test_the_budget_survives_a_kill_a_new_name_and_a_restore(
     start: Any, air: Air, until: Any, tmp_path: Path
 ) -> None:
-    home, channel = tmp_path / "peer", Channel(200_000, 0.01, 0.01)
+    home = tmp_path / "peer"
+    channel = Channel(200_000, 0.01, 0.01)
 
     def lichen(*arguments: str, home: Path = home) -> Any:
         done = run_command(home, *arguments, "--json")

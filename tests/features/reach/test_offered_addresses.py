@@ -22,7 +22,8 @@ from lichen.node.runtime.service import Service
 from lichen.sdk.testing import peers
 
 ONION = "a" * 56 + ".onion"
-INTRODUCER, FRIEND = lab_feed_id(1), lab_feed_id(2)
+INTRODUCER = lab_feed_id(1)
+FRIEND = lab_feed_id(2)
 
 
 @pytest.fixture
@@ -126,7 +127,8 @@ def test_a_proxy_leaves_only_the_onion(peer: Any) -> None:
 def test_the_guest_learns_what_a_link_needs(peer: Any) -> None:
     async def scene() -> None:
         async with peer("ana") as ana, peer("ben") as ben:
-            dead, tunnel = at(ana, "127.0.0.1", 1), tunnel_address(INTRODUCER, ana.keyring.id)
+            dead = at(ana, "127.0.0.1", 1)
+            tunnel = tunnel_address(INTRODUCER, ana.keyring.id)
             for offered, reason, hint in (
                 ([dead], "nothing is listening", "ask for a new link"),
                 ([dead, tunnel], "nothing is listening", "ask for a new link"),
@@ -178,7 +180,8 @@ def test_only_a_friend_from_outside_proves_a_way(open_peer: Any) -> None:
     async def scene() -> None:
         async with open_peer() as ana:
             await follow(ana, FRIEND)
-            offering, own = Reach.of(ana).addresses, "2a00:1::1"
+            offering = Reach.of(ana).addresses
+            own = "2a00:1::1"
             offering.offer(every_way(ana))
             for host in ("192.168.0.3", "127.0.0.1", "11.0.0.1", "fe80::2", "2a00:1::2"):
                 come_in(ana, host, own=own if ":" in host else "")

@@ -32,7 +32,8 @@ from lichen.store.maintenance.backup import Backup
 HERE = "127.0.0.1"
 OK = b"250 OK\r\n"
 PASSWORD = 'p"ä ss'
-Reader, Writer = asyncio.StreamReader, asyncio.StreamWriter
+Reader = asyncio.StreamReader
+Writer = asyncio.StreamWriter
 
 
 @pytest.fixture(autouse=True)
@@ -182,7 +183,8 @@ def test_what_is_no_control_port(text: str) -> None:
 def test_friends_connect_without_a_proxy_and_without_dns(
     open_peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    looked_up, look_up = [], socket.getaddrinfo
+    looked_up = []
+    look_up = socket.getaddrinfo
 
     def record(host: str, *more: Any, **options: Any) -> Any:
         looked_up.append(host)
@@ -406,7 +408,8 @@ def real_tor(folder: Path, *options: str) -> Iterator[None]:
 def test_the_address_outlasts_restarts_of_tor_and_of_the_peer(
     has_cookie: str, open_peer: Any, folder: Path
 ) -> None:
-    control, options = str(folder / "control"), ("CookieAuthentication", has_cookie)
+    control = str(folder / "control")
+    options = ("CookieAuthentication", has_cookie)
 
     async def run() -> None:
         async with open_peer(listens=False) as ada, kept(ada, control) as states:

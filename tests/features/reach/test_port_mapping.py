@@ -28,10 +28,13 @@ from lichen.node.runtime.home import Settings
 from lichen.system import local_network
 from lichen.wire import pcp, upnp
 
-OWN, GATEWAY, STRANGER = "127.0.0.1", "127.0.0.2", "127.0.0.3"
+OWN = "127.0.0.1"
+GATEWAY = "127.0.0.2"
+STRANGER = "127.0.0.3"
 if sys.platform == "win32":  # Wine sends every datagram on loopback from that address
     GATEWAY = OWN
-OUTER, PORT = "11.77.0.1", 8008
+OUTER = "11.77.0.1"
+PORT = 8008
 KEY = "A" * 43 + "="
 PROTOCOLS = ("pcp", "nat-pmp", "upnp")
 SHORT_S = 0.05
@@ -315,7 +318,8 @@ def test_a_taken_port_is_left_alone_and_the_other_one_is_kept_after_a_restart(
     router: Router, protocol: str
 ) -> None:
     router.protocols, router.taken, peer = (protocol,), {PORT}, Peer()
-    first, saved = peer.outcome(), dict(peer.saved)
+    first = peer.outcome()
+    saved = dict(peer.saved)
     assert first.addresses == at(OUTER, router.asked_ports[-1] + (protocol != "upnp")) != at(OUTER)
     assert router.taken == {PORT}
     router.taken = set()
@@ -382,7 +386,10 @@ def test_a_router_that_is_gone_is_reported_and_found_again_and_delays_no_exit(
 def test_the_renewal_is_due_at_half_of_a_sensible_lifetime(
     router: Router, granted_s: int, wait_s: int, monkeypatch: pytest.MonkeyPatch, until: Any
 ) -> None:
-    router.protocols, router.lifetime_s, waits, sleep = ("pcp",), granted_s, [], asyncio.sleep
+    router.protocols = ("pcp",)
+    router.lifetime_s = granted_s
+    waits = []
+    sleep = asyncio.sleep
     monkeypatch.setattr(mapping, "RETRY_S", 1000)
     monkeypatch.setattr(asyncio, "sleep", lambda s: (waits.append(s), sleep(s))[1])
 
@@ -432,7 +439,8 @@ def test_a_permanent_mapping_is_removed_after_a_crash_only_if_it_is_ours(
     router.protocols, router.errors, peer = ("upnp",), {"lease": 725, "renewal": 718}, Peer()
     peer.crash()
     if not is_ours:
-        router.mapped, router.entries = set(), {}
+        router.mapped = set()
+        router.entries = {}
         Peer().crash()
     peer.port += 1
     assert peer.outcome().addresses == at(OUTER, PORT if is_ours else peer.port)
@@ -441,7 +449,8 @@ def test_a_permanent_mapping_is_removed_after_a_crash_only_if_it_is_ours(
 
 @pytest.mark.parametrize("errors", [{"renewal": 718}, {"lease": 402}], ids=str)
 def test_a_port_that_the_owner_forwards_here_stays(router: Router, errors: dict[str, int]) -> None:
-    router.protocols, router.errors = ("upnp",), errors
+    router.protocols = ("upnp",)
+    router.errors = errors
     Peer().crash()
     router.entries[PORT]["PortMappingDescription"] = "by hand"
     assert (Peer().outcome().state, router.mapped) == ("ready", {PORT})
@@ -449,7 +458,8 @@ def test_a_port_that_the_owner_forwards_here_stays(router: Router, errors: dict[
 
 @pytest.mark.parametrize("kind", ["MediaServer", "InternetGatewayDevice"])
 def test_another_device_of_the_gateway_answers_first(router: Router, kind: str) -> None:
-    router.protocols, url = ("upnp",), f"http://{GATEWAY}:{router.http_port}/other"
+    router.protocols = ("upnp",)
+    url = f"http://{GATEWAY}:{router.http_port}/other"
     router.other_device = f"ST: urn:a:device:{kind}:1\r\nLOCATION: {url}\r\n".encode()
     assert Peer().outcome().cause == "upnp"
     assert any(b"/other" in data for data in router.heard) == (kind != "MediaServer")
@@ -487,7 +497,8 @@ def test_an_answer_after_five_seconds_counts(
         return answer
 
     monkeypatch.setattr(asyncio.BaseEventLoop, "time", lambda _self: time.monotonic() + late_s)
-    router.protocols, router.alter = (protocol,), delay
+    router.protocols = (protocol,)
+    router.alter = delay
     assert Peer().outcome().cause == protocol
 
 
@@ -500,7 +511,8 @@ def test_a_refusal_is_shown_while_a_slow_protocol_can_still_succeed(
     async def run() -> None:
         async with peer.running():
             await peer.reaches(cause="refused")
-            router.refusal, router.protocols = 0, ("upnp",)
+            router.refusal = 0
+            router.protocols = ("upnp",)
             await peer.reaches(cause="upnp")
 
     asyncio.run(run())
@@ -576,7 +588,8 @@ def test_an_unanswered_renewal_is_not_repeated_at_once(
         lease = mapping._Lease(Peer()._context, PORT, False, lambda _state: None)
         await lease._refresh()
         await lease._refresh()  # repetitions of the first request have arrived by now
-        router.asked_ports, router.alter = [], lambda data: data[:24]
+        router.asked_ports = []
+        router.alter = lambda data: data[:24]
         renewal = asyncio.create_task(lease._refresh())
         await until(lambda: router.asked_ports)
         await asyncio.wait([renewal], timeout=SHORT_S)
@@ -657,13 +670,15 @@ BAD_ANSWERS = {
 )
 def test_bad_answers_open_no_port(router: Router, name: str) -> None:
     if name == "trickle":
-        router.protocols, router.trickles = ("upnp",), True
+        router.protocols = ("upnp",)
+        router.trickles = True
     elif name == "stranger":
         router.answers_from = STRANGER
     else:
         protocol, router.alter = BAD_ANSWERS[name]
         router.protocols = (protocol,)
-    peer, is_unheard = Peer(), name in {"cut-off", "bomb", "stranger"}
+    peer = Peer()
+    is_unheard = name in {"cut-off", "bomb", "stranger"}
     peer.outcome(cause="no-answer" if is_unheard else "router-fault")
     assert not any(state.addresses for state in peer.states)
 

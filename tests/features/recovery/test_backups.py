@@ -23,7 +23,8 @@ from lichen.store.local import Local
 from lichen.store.maintenance import parts
 from lichen.store.maintenance.encrypted import EncryptedRestore, Verification, find_backups
 
-OWN, OTHER = generate_identity(b"\1" * 32), generate_identity(b"\2" * 32)
+OWN = generate_identity(b"\1" * 32)
+OTHER = generate_identity(b"\2" * 32)
 DAY_S = 86400
 NOON = time.mktime((2027, 6, 1, 12, 0, 0, 0, 0, -1))
 

@@ -22,7 +22,8 @@ from lichen.node.runtime.service import Service
 from lichen.node.runtime.shell import Shell
 from lichen.wire.events import CallReceived, ItemsReceived
 
-ME, WALLET = generate_identity(b"m" * 32), generate_identity(b"w" * 32)
+ME = generate_identity(b"m" * 32)
+WALLET = generate_identity(b"w" * 32)
 PUBLISHED = 4
 
 
@@ -177,7 +178,8 @@ def test_a_peer_whose_refusal_crosses_the_request_does_not_keep_the_feed(
 
     held: list[Any] = []
     answers: list[None] = []
-    receive, end = Shell.received, NewestOwn._ended
+    receive = Shell.received
+    end = NewestOwn._ended
     monkeypatch.setattr(Shell, "received", read_slowly)
     monkeypatch.setattr(NewestOwn, "_ended", lambda *args: answers.append(end(*args)))
     asyncio.run(scene())

@@ -34,7 +34,8 @@ async def notes(site: Any) -> list[str]:
 
 
 def test_each_move_keeps_all_keys_for_decryption_only() -> None:
-    second, third = Keyring(SECOND, bytes(32)), Keyring(THIRD, bytes(32))
+    second = Keyring(SECOND, bytes(32))
+    third = Keyring(THIRD, bytes(32))
     assert second.add_earlier(Keyring(FIRST, bytes(32)).seal_keys(SECOND, 7))
     assert third.add_earlier(second.seal_keys(THIRD, 9))
     assert [*third.earlier.items()] == [(SECOND.id, 9), (FIRST.id, 7)]
@@ -56,7 +57,9 @@ def test_damaged_keys_and_those_of_others_are_ignored(sealed: Any) -> None:
 def test_a_plain_backup_restores_the_old_key_but_does_not_reveal_it(
     visit: Any, tmp_path: Path
 ) -> None:
-    home, backup, secrets = Home(tmp_path / "site"), tmp_path / "backup", []
+    home = Home(tmp_path / "site")
+    backup = tmp_path / "backup"
+    secrets = []
 
     async def save(site: Any) -> None:
         await note(site, "Old note")

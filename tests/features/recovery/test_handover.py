@@ -110,7 +110,9 @@ class Killed(BaseException):
 def test_a_change_with_a_backup_finishes_after_an_interruption_at_any_step(
     visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    home, backup, told = Home(tmp_path / "site"), tmp_path / "backup", {}
+    home = Home(tmp_path / "site")
+    backup = tmp_path / "backup"
+    told = {}
 
     async def save(site: Any) -> None:
         await site.call("publish", POST)

@@ -192,7 +192,8 @@ class Life:
 
     async def kill(self) -> None:
         """Put back the files as they were in the middle of a sync."""
-        files, saved = [self.folders[-1].path / name for name in FILES], {}
+        files = [self.folders[-1].path / name for name in FILES]
+        saved = {}
         async with self._meet(()) as me:
             await asyncio.sleep(self._rng.uniform(0, 0.1))
             await asyncio.wrap_future(
@@ -224,7 +225,8 @@ class Life:
         self.folders[-1].is_confirmed = True
 
     async def back_up(self) -> None:
-        folder, to = self.folders[-1], self._path()
+        folder = self.folders[-1]
+        to = self._path()
         async with self._open():
             work = Backup(folder.path, to, has_secret=True, program="", now_ms=time.time() * 1000)
             list(work.run())
@@ -286,7 +288,8 @@ def live(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Life]
         monkeypatch.setattr(module, "GUARD_QUIET_S", 0.05)
 
     def run(steps: Iterable[Step], seed: int = 0) -> Life:
-        life, clock = Life(tmp_path, seed), time.time
+        life = Life(tmp_path, seed)
+        clock = time.time
         monkeypatch.setattr(time, "time", lambda: clock() + life.clock_error_s)
         asyncio.run(life.live(steps))
         return life

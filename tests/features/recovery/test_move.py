@@ -55,13 +55,15 @@ def test_everything_is_taken_over_and_private_things_stay_private(visit: Any) ->
         await site.call("bookmarks.set", {"id": posts[0].key})
         await site.call("groups.create", {"name": "Secret group"})
         await site.call("circles.create", {"name": "Choir"})
-        last, directory = site.service.store.log.received(old), site.service.home.directory
+        last = site.service.store.log.received(old)
+        directory = site.service.home.directory
 
         result = await move(site.call)
         staged = b"".join(each.read_bytes() for each in (directory / "next-identity").iterdir())
         await site.reopen()
 
-        new, peer = site.own, site.service.peer_for("")
+        new = site.own
+        peer = site.service.peer_for("")
         claim, *rest = public(site)
         assert parse_move(new, claim) == Move(old, result["new"], is_signed=True)
         assert rest == [
@@ -139,7 +141,8 @@ def test_a_date_undoes_what_a_thief_wrote_even_if_later_messages_are_backdated(v
 
 def test_an_old_message_with_a_future_date_does_not_end_the_feed(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        service, future_ms = site.service, time.time() * 1000 + 3e9
+        service = site.service
+        future_ms = time.time() * 1000 + 3e9
         block = {"type": "contact", "contact": CY, "blocking": True, "recps": [site.own]}
         written = (
             (follow(ANA), future_ms),
@@ -164,7 +167,8 @@ def test_an_old_message_with_a_future_date_does_not_end_the_feed(visit: Any) -> 
 
 def test_a_forked_and_guarded_feed_moves_and_its_settings_are_left_behind(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        service, local = site.service, site.service.store.local
+        service = site.service
+        local = site.service.store.local
         first, _ = await service.publish([follow(ANA), follow(BO)])
         await FriendLinks.of(service).add(bytes(32), "link", "", 7)
         service.shell.copies.save(ANA, 2)
@@ -173,7 +177,8 @@ def test_a_forked_and_guarded_feed_moves_and_its_settings_are_left_behind(visit:
         local.set_setting("mirror.choices", {"feeds": [DI], "is_daily": True})
         (service.home.directory / "onion.key").write_text("key")
         await asyncio.wrap_future(local.save_guard(is_guarded=True))
-        identity, place = service.keyring.identity, FeedState(1, first.key)
+        identity = service.keyring.identity
+        place = FeedState(1, first.key)
         await service.context.ingest(
             [service.format.create(b'{"type":"post"}', identity, place, 1)]
         )
@@ -268,7 +273,8 @@ def test_after_a_loss_the_old_feed_comes_from_a_friend_and_is_taken_over_once(
                 with pytest.raises(ApiError, match="No message of your old identity"):
                     await move(call, lost=f" {old} ")
             async with open_peer("new") as new:  # it follows nobody who follows the old feed
-                call, own = OfflineClient(new).call, new.keyring.id
+                call = OfflineClient(new).call
+                own = new.keyring.id
                 await link_up(new, friend)
                 await until(lambda: new.store.log.audited(old) == 4)
                 for _ in range(2):

@@ -248,7 +248,9 @@ def test_the_page_names_who_cannot_take_over_and_says_that_nothing_moved(
 @pytest.mark.parametrize("cause", ["guard", "fork"])
 def test_a_feed_in_doubt_signs_nothing(visit: Any, writer: Any, cause: str) -> None:
     async def scene(site: Any) -> None:
-        ben, old, service = writer(1), site.own, site.service
+        ben = writer(1)
+        old = site.own
+        service = site.service
         circle = await found_circle(site, ben, deputy=ben.id)
         if cause == "guard":
             await asyncio.wrap_future(service.store.local.save_guard(is_guarded=True))
@@ -272,7 +274,8 @@ def test_a_feed_in_doubt_signs_nothing(visit: Any, writer: Any, cause: str) -> N
 
 def test_the_circle_of_a_lost_key_names_its_deputy(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        lost, ben = writer(1), writer(2)
+        lost = writer(1)
+        ben = writer(2)
         lost.write(type="circle", name=NAME, add=[ben.id], deputy=ben.id)
         await site.receive(lost)
         (circle,) = (await move(site.service, {}, lost=lost.id)).circles
@@ -284,7 +287,8 @@ def test_the_circle_of_a_lost_key_names_its_deputy(visit: Any, writer: Any) -> N
 def test_the_command_offers_each_circle_and_resumes(
     visit: Any, writer: Any, lichen: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    ben, cy = writer(1), writer(2)
+    ben = writer(1)
+    cy = writer(2)
 
     async def scene(site: Any) -> None:
         await found_circle(site, ben, cy)

@@ -48,7 +48,8 @@ def test_a_request_survives_mail(own: RequestFile) -> None:
 
 
 def test_a_changed_or_false_request_is_refused_or_has_other_words(own: RequestFile) -> None:
-    text, false = own.open().text, ShareRequest(bytes([9]) + bytes(31))
+    text = own.open().text
+    false = ShareRequest(bytes([9]) + bytes(31))
     changed = text[:20] + "ab"[text[20] == "a"] + text[21:]
     keys = (bytes(32), b"short")
     for bad in ("", text[:-9], changed, *(ShareRequest(key).text for key in keys)):

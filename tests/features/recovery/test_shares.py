@@ -26,7 +26,8 @@ from lichen.node.runtime.apps import due_duties
 from lichen.node.runtime.automatic import automatic
 
 Play = Callable[[Callable[..., Awaitable[None]]], None]
-ADA, BEN = FRIENDS[0].id, FRIENDS[1].id
+ADA = FRIENDS[0].id
+BEN = FRIENDS[1].id
 
 
 @pytest.fixture

@@ -40,7 +40,8 @@ def refusal(typed: str | bytes) -> ApiError:
 
 @pytest.mark.parametrize("case", VECTORS["cases"], ids=lambda case: case["entropy"])
 def test_the_vectors_of_bip39(case: dict[str, str]) -> None:
-    seed, words = bytes.fromhex(case["entropy"]), case["mnemonic"].split()
+    seed = bytes.fromhex(case["entropy"])
+    words = case["mnemonic"].split()
     if len(seed) == 32:
         assert words_of(generate_identity(seed)) == words
         assert read_words(case["mnemonic"]).seed == seed
@@ -142,7 +143,8 @@ def test_at_most_three_words_get_suggestions() -> None:
 
 
 def test_a_check_needs_three_right_words() -> None:
-    identity, right = read_words(TEXT), {1: "body", 13: " DINO", 24: "24. Goddess"}
+    identity = read_words(TEXT)
+    right = {1: "body", 13: " DINO", 24: "24. Goddess"}
     check_answers(identity, right)
     for wrong in ({}, {1: "body"}, right | {1: ""}, right | {1: "hair"}, right | {1: TEXT}):
         with pytest.raises(ApiError):

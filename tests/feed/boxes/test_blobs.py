@@ -32,7 +32,8 @@ FILE = bytes(range(256)) * 40
 
 def test_blobs_and_links_are_those_of_javascript_peers(vectors: Vectors) -> None:
     for case in vectors("blobs/blobs.json"):
-        plain, boxed = bytes.fromhex(case["data_hex"]), bytes.fromhex(case["encrypted_hex"])
+        plain = bytes.fromhex(case["data_hex"])
+        boxed = bytes.fromhex(case["encrypted_hex"])
         link = UnboxLink(blob_id_from_bytes(sha256(boxed).digest()), a2b_base64(case["key_b64"]))
         assert box_blob(plain, link.key) == boxed
         assert unbox_blob(boxed, link.key) == plain

@@ -38,7 +38,8 @@ def test_envelopes_are_those_of_envelope_js(vectors: Vectors) -> None:
     for case in vectors("envelope/envelopes.json"):
         place = case["author"], case["previous"]
         recipients = [recipient_of(each) for each in case["recipients"]]
-        plain, data = case["plain"].encode(), a2b_base64(case["data"])
+        plain = case["plain"].encode()
+        data = a2b_base64(case["data"])
         message_key = a2b_base64(case["message_key"])
         assert box2(plain, *place, recipients, message_key=message_key) == data
         for recipient in recipients:

@@ -25,7 +25,8 @@ def envelope(author: FeedId, *slots: Recipient) -> bytes:
 
 
 def test_whose_key_opened_a_message_is_known() -> None:
-    mine, yours = Opener(ME), Opener(YOU)
+    mine = Opener(ME)
+    yours = Opener(YOU)
     invitation = envelope(YOU.id, GROUP.recipient, *yours.slots([ME.id]))
     post = envelope(YOU.id, GROUP.recipient)
     found = mine.open(invitation, YOU.id, ROOT)

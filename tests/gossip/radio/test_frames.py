@@ -64,7 +64,9 @@ def test_airtime_counts_header_and_stuffed_bits() -> None:
 
 @given(st.lists(st.tuples(st.floats(0, 900), st.floats(0.5, 9), st.booleans()), max_size=60))
 def test_no_hour_has_more_than_the_budget(steps: list[tuple[float, float, bool]]) -> None:
-    budget, now, sent = Budget(1, ()), 0.0, []
+    budget = Budget(1, ())
+    now = 0.0
+    sent = []
     for wait_s, airtime_s, restarts in steps:
         budget = Budget(1, budget.spent) if restarts else budget
         now = budget.allows_at(airtime_s, 1, now + wait_s)

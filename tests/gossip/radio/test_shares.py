@@ -45,7 +45,9 @@ def test_a_backlog_completes_with_a_budget_of_few_frames(channel: Channel) -> No
 
 def test_a_restart_gives_the_backlog_no_more_airtime() -> None:
     street = Street(1, loss=0)
-    town, site, feed = street.town, street.author, street.town.feeds[0]
+    town = street.town
+    site = street.author
+    feed = street.town.feeds[0]
     held = street.newcomer.feeds.held(feed)
     site.core = Station(feed, site.feeds, town.channel, town.rng, station_of(site).budget.spent)
     town.air.deliver(site, FeedsChanged(town.feeds))
@@ -76,7 +78,8 @@ def test_heads_and_short_answers_cannot_starve_a_backlog() -> None:
 
 def test_the_status_says_when_the_backlog_goes_on() -> None:
     street = Street(1, loss=0)
-    air, site = street.town.air, street.author
+    air = street.town.air
+    site = street.author
     street.neighbour.in_range.clear()
     status = station_of(site).status(air.now)
     assert [each.reason for each in status.outgoing] == ["budget"]

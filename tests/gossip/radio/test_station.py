@@ -80,9 +80,11 @@ def test_heads_slow_down_and_a_new_station_is_greeted() -> None:
 
 def test_without_consent_a_station_asks_but_does_not_send() -> None:
     town = row(1)
-    feed, author = town.feeds[0], town.air.sites[0]
+    feed = town.feeds[0]
+    author = town.air.sites[0]
     lengths = {feed: len(town.written[feed]) - 3}
-    middle, far = town.add([author], dict(lengths)), town.add([], dict(lengths))
+    middle = town.add([author], dict(lengths))
+    far = town.add([], dict(lengths))
     middle.feeds.sendable = lambda _feed: 0
     town.air.deliver(middle, FeedsChanged([feed]))
     middle.in_range.append(far)
@@ -106,8 +108,10 @@ def test_a_listener_keeps_what_it_overhears_and_never_sends() -> None:
 
 def test_a_feed_waits_at_a_withheld_message_and_both_ends_say_so() -> None:
     town = row(2)
-    (first, second), feed = town.air.sites, town.feeds[0]
-    secret, packed = len(town.written[feed]) + 2, first.feeds.packed
+    (first, second) = town.air.sites
+    feed = town.feeds[0]
+    secret = len(town.written[feed]) + 2
+    packed = first.feeds.packed
     first.feeds.packed = lambda feed, sequence: (
         None if sequence == secret else packed(feed, sequence)
     )
@@ -129,7 +133,8 @@ def test_a_feed_waits_at_a_withheld_message_and_both_ends_say_so() -> None:
 
 def test_a_long_backlog_is_reported_and_not_sent() -> None:
     town = row(2)
-    (first, second), began = town.air.sites, town.air.now
+    (first, second) = town.air.sites
+    began = town.air.now
     write_unheard(town, first, town.feeds[2], [100] * 201)
     town.air.run(HOUR_S)
     waiting = status_of(town, first).outgoing + status_of(town, second).incoming
@@ -151,7 +156,8 @@ def test_a_post_waits_for_the_modem() -> None:
 
 def test_forged_requests_stay_within_the_budget_and_leave_room_for_own_posts() -> None:
     town = row(2, duty=1)
-    (first, second), own = town.air.sites, town.feeds[0]
+    (first, second) = town.air.sites
+    own = town.feeds[0]
     town.written[own][-50:] = [bytes(900)] * 50
     forge(town, first, 7200, lambda at: Head(tag_of(own), len(town.written[own]) - 1 - at % 50))
     for start, _ in first.sent:
@@ -192,7 +198,8 @@ def test_a_station_that_never_stops_delays_an_answer_only_for_a_while() -> None:
 
 def test_feeds_with_one_tag_both_spread_and_then_cost_little() -> None:
     town = row(2)
-    (first, second), (one, other, _) = town.air.sites, town.feeds
+    (first, second) = town.air.sites
+    (one, other, _) = town.feeds
     for site in (first, second):
         site.feeds.tags[tag_of(one)] = site.feeds.tags[tag_of(other)] = [one, other]
     town.publish(first)
@@ -207,7 +214,8 @@ def test_feeds_with_one_tag_both_spread_and_then_cost_little() -> None:
 
 def test_a_feed_that_is_mistaken_for_another_is_asked_for_rarely() -> None:
     town = row(2)
-    (first, second), feed = town.air.sites, town.feeds[2]
+    (first, second) = town.air.sites
+    feed = town.feeds[2]
     second.feeds.add = lambda _message: False
     write_unheard(town, first, feed, [100] * 20)
     town.air.run(2 * HOUR_S)

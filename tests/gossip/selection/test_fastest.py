@@ -13,7 +13,8 @@ class Scene:
     """A core that has message 1 of a feed from neighbour 1. The neighbours count from 1."""
 
     def __init__(self, probe: Any, neighbours: int) -> None:
-        self.probe, self.feed = probe, probe.ids[1]
+        self.probe = probe
+        self.feed = probe.ids[1]
         for number in range(neighbours):
             probe.connect_ebt(number + 2, {1: 1})
         self.deliver(1, 1)

@@ -81,7 +81,8 @@ def test_the_watch_counts_only_while_a_friend_would_answer_and_has_no_link() -> 
 
 def test_random_neighbours_keeps_eight_links_and_the_meter_sees_them() -> None:
     first, *_ = among(20, RandomNeighbours)
-    world, meter = first.world, Meter(first)
+    world = first.world
+    meter = Meter(first)
     first.start()
     world.run(10.0)
     assert meter.dials.total() == 8
@@ -96,7 +97,8 @@ def test_ssb_conn_keeps_two_links_and_tries_three_dead_addresses_in_five_minutes
     first, *others = among(60, SsbConn)
     for other in others[10:]:
         other.vanish()
-    world, meter = first.world, Meter(first)
+    world = first.world
+    meter = Meter(first)
     first.start()
     world.run(1_500.0)
     assert sum(meter.dials[other.address] for other in others[10:]) == 15

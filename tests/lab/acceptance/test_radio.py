@@ -19,7 +19,8 @@ class Talker:
 
 def test_hidden_stations_collide_and_neighbours_take_turns() -> None:
     def heard(*, is_hidden: bool) -> int:
-        air, listener = Air(1, 0), Talker()
+        air = Air(1, 0)
+        listener = Talker()
         left, middle, right = (
             Site(MemoryFeeds({}, {}), each) for each in (Talker(), listener, Talker())
         )

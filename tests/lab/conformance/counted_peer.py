@@ -19,7 +19,8 @@ from lichen.wire.events import BodyType, ItemsReceived
 
 def count(counts: Counter[str]) -> None:
     """Count what is received from peers, but not from local clients."""
-    received, data_received = Shell.received, Link.data_received
+    received = Shell.received
+    data_received = Link.data_received
 
     def receive(shell: Shell, link: Link, event: Any) -> None:
         if isinstance(event, ItemsReceived) and event.body_type is BodyType.JSON:

@@ -51,8 +51,10 @@ def test_a_changed_letter_breaks_the_seal() -> None:
 
 
 def test_sealed_and_signed_differ_in_the_signature_alone() -> None:
-    sealed, signed = SealedFormat(), SealedFormat(is_sealed=False)
-    first, second = make(sealed, 2, is_sealed=True), make(signed, 2, is_sealed=False)
+    sealed = SealedFormat()
+    signed = SealedFormat(is_sealed=False)
+    first = make(sealed, 2, is_sealed=True)
+    second = make(signed, 2, is_sealed=False)
     assert [len(each.data) for each in first] == [len(each.data) for each in second]
     assert [sealed.stamp(each.data) for each in first] == [signed.stamp(x.data) for x in second]
     assert first[0].data != second[0].data

@@ -19,7 +19,8 @@ def linked(**options: float) -> tuple[World, End]:
     world.jitter = 0.0
     for name, value in options.items():
         setattr(world, name, value)
-    first, second = world.add_peer(), world.add_peer()
+    first = world.add_peer()
+    second = world.add_peer()
     world.connect(first, second)
     world.run(10.0)
     (end,) = first.ends.values()
@@ -136,7 +137,8 @@ def test_a_stuck_pipe_loses_everything_and_its_queue_stays() -> None:
 
 def test_one_way_cuts_stop_one_direction_and_every_dial() -> None:
     world = World(1)
-    first, second = world.add_peer(), world.add_peer()
+    first = world.add_peer()
+    second = world.add_peer()
     first.follow(second)
     second.follow(first)
     world.connect(first, second)
@@ -159,10 +161,12 @@ def test_one_way_cuts_stop_one_direction_and_every_dial() -> None:
 def test_latency_models_keep_their_shape() -> None:
     rng = Rng(1, "latency")
     square = Square(1)
-    there, back = square.draw_s(rng, 1, 2), square.draw_s(rng, 2, 1)
+    there = square.draw_s(rng, 1, 2)
+    back = square.draw_s(rng, 2, 1)
     assert there == back
     assert 0.005 <= there <= 0.005 + 0.1 * 2**0.5
-    (x, y), (u, v) = square.place(1), square.place(2)
+    (x, y) = square.place(1)
+    (u, v) = square.place(2)
     assert there == pytest.approx(0.005 + 0.1 * ((x - u) ** 2 + (y - v) ** 2) ** 0.5, abs=1e-12)
     assert square.draw_s(rng, 3, 3) == 0.005
     drawn = sorted(Lognormal(0.08).draw_s(rng, 1, 2) for _ in range(5_000))

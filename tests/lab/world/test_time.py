@@ -10,7 +10,8 @@ from lichen.lab.world.world import SILENCE_S, World
 
 def pair(offset_s: float = 0.0) -> tuple[World, LabPeer, LabPeer]:
     world = World(1, latency=Steady(0.1))
-    world.jitter, world.steps_max = 0.0, 20_000
+    world.jitter = 0.0
+    world.steps_max = 20_000
     first = LabPeer(world, 0)
     first.clock_offset_s = offset_s
     world.admit(first)
@@ -73,7 +74,8 @@ def test_a_sleeper_hears_nothing_and_its_clock_stands_still(is_reset: bool) -> N
 
 def test_offered_addresses_are_offered_again_in_the_next_run() -> None:
     world = World(1)
-    first, second = world.add_peer(), world.add_peer()
+    first = world.add_peer()
+    second = world.add_peer()
     first.follow(second)
     first.offer(second)
     first.crash()

@@ -59,8 +59,10 @@ def test_what_is_made_meanwhile_is_collected_when_the_world_ends() -> None:
     with rare_collections():
         with no_collections():
             assert not gc.isenabled()
-            one, two = Node(), Node()
-            one.other, two.other = two, one
+            one = Node()
+            two = Node()
+            one.other = two
+            two.other = one
         assert gc.isenabled()
         assert gc.get_freeze_count() > before
     assert gc.get_freeze_count() == 0

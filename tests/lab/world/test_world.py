@@ -39,7 +39,8 @@ def test_the_same_seed_gives_the_same_trace_and_another_one_another() -> None:
 
 
 def test_real_signatures_change_nothing_but_themselves() -> None:
-    sealed, signed = play(3), play(3, is_sealed=False)
+    sealed = play(3)
+    signed = play(3, is_sealed=False)
     assert sealed.trace_hash == signed.trace_hash
     assert sealed.byte_count == signed.byte_count
 

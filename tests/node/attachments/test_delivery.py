@@ -31,11 +31,13 @@ def test_a_public_and_an_encrypted_picture_arrive(
                 follow = {"type": "contact", "contact": other.keyring.id, "following": True}
                 await one.publish([follow])
             await link_up(anna, bert)
-            peer, reader = anna.peer_for(""), bert.peer_for("")
+            peer = anna.peer_for("")
+            reader = bert.peer_for("")
 
             shown = await attach(peer, Upload("a.png", picture()), is_private=False)
             hidden = await attach(peer, Upload("a.png", picture()), is_private=True)
-            text, secret = shown.markdown("red"), hidden.markdown("red")
+            text = shown.markdown("red")
+            secret = hidden.markdown("red")
             assert bert.store.blobs.count == 0
             mentions = file_mentions(peer.blobs, text)
             await peer.publish([{"type": "post", "text": text, "mentions": mentions}])

@@ -86,7 +86,8 @@ def test_a_picture_is_square_small_and_upright() -> None:
     exif[ORIENTATION] = 6  # to be turned a quarter clockwise
     face = opened(face_of(saved(halves(2000, 1000), "JPEG", exif=exif)))
     assert face.size == (SIDE_PIXELS_MAX, SIDE_PIXELS_MAX)
-    top, bottom = face.getpixel((256, 100)), face.getpixel((256, 400))
+    top = face.getpixel((256, 100))
+    bottom = face.getpixel((256, 400))
     assert isinstance(top, tuple)
     assert isinstance(bottom, tuple)
     assert top[0] > 200 > bottom[0]

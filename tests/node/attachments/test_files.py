@@ -124,7 +124,8 @@ def test_a_voice_note_is_sound_although_only_its_end_says_so(
     open_peer: OpenPeer, is_private: bool
 ) -> None:
     async def scene(service: Service) -> None:
-        peer, note = service.peer_for(""), mp4(b"soun")
+        peer = service.peer_for("")
+        note = mp4(b"soun")
         made = await attach(peer, Upload("note.m4a", note), is_private=is_private)
         assert made.markdown().startswith("![audio:note.m4a](")
         (mention,) = file_mentions(peer.blobs, made.markdown())

@@ -42,7 +42,9 @@ def display_p3() -> bytes:
     text = b"mluc\0\0\0\0" + struct.pack(">II2s2sII", 1, 12, b"en", b"US", 4, 28) + b"\0P\x003"
     tags = {name: b"XYZ \0\0\0\0" + fixed(*values) for name, values in P3_D50.items()}
     tags |= dict.fromkeys((b"rTRC", b"gTRC", b"bTRC"), curve) | {b"desc": text, b"cprt": text}
-    table, body, start = b"", b"", 128 + 4 + 12 * len(tags)
+    table = b""
+    body = b""
+    start = 128 + 4 + 12 * len(tags)
     for name, data in tags.items():
         table += struct.pack(">4sII", name, start + len(body), len(data))
         body += data + b"\0" * (-len(data) % 4)
@@ -114,7 +116,8 @@ def test_memory_is_bounded_by_what_has_to_be_unpacked(monkeypatch: pytest.Monkey
 
 def test_the_first_of_several_pictures_in_one_file() -> None:
     """Phones append a second picture for depth or brightness."""
-    first, second = Image.new("RGB", (60, 40), "red"), Image.new("RGB", (30, 20), "blue")
+    first = Image.new("RGB", (60, 40), "red")
+    second = Image.new("RGB", (30, 20), "blue")
     data = saved(first, "MPO", save_all=True, append_images=[second])
     assert near(opened(shrink(data)).getpixel((20, 20)), (255, 0, 0))
 

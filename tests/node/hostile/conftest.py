@@ -237,7 +237,8 @@ class Siege:
 
     async def exchange(self, count: int = 1) -> None:
         """Let both honest sides publish, and wait until each has the other's messages."""
-        own, other = self.honest.keyring.id, self.victim.id
+        own = self.honest.keyring.id
+        other = self.victim.id
         for _ in range(count):
             made = await self.calls.call("publish", {"type": "post", "text": "from inside"})
             (message,) = await self.honest.publish([{"type": "post", "text": "from outside"}])

@@ -8,7 +8,8 @@ from typing import Any
 from lichen.node.runtime import limits
 
 BeginSiege = Callable[..., Any]
-CHALLENGE_BYTES, HELLO_BYTES = 64, 112
+CHALLENGE_BYTES = 64
+HELLO_BYTES = 112
 
 
 def test_garbage_at_each_step(siege: BeginSiege) -> None:

@@ -35,7 +35,8 @@ def texts(author: Any) -> list[bytes]:
 def test_invalid_message_between_valid_ones(siege: BeginSiege, author: MakeAuthor) -> None:
     async def run() -> None:
         async with siege() as under:
-            alice, bob = author(1), author(2)
+            alice = author(1)
+            bob = author(2)
             alice.write(10)
             bob.write(10)
             attacker = await ready_to_give(under, alice, bob)

@@ -26,7 +26,8 @@ from lichen.node.runtime.service import Service
 from lichen.system.sockets import share_port
 from lichen.wire.beeps import BEEP_BYTES, Beeper
 
-HERE, THERE = "127.0.0.1", "127.0.0.2"
+HERE = "127.0.0.1"
+THERE = "127.0.0.2"
 BEN = Keyring(generate_identity(b"b" * 32), network_key_default())
 NO_KEY = FeedId("@" + "A" * 43 + "=.ed25519")
 

@@ -17,7 +17,8 @@ TCP = f"net:10.0.0.2:8008{KEY}"
 
 
 def test_each_part_goes_to_the_transport_that_dials_it() -> None:
-    address, route = f"{WEB};{ONION};{RADIO};{TCP};{TCP}", Route()
+    address = f"{WEB};{ONION};{RADIO};{TCP};{TCP}"
+    route = Route()
     net, web = table = transports_over(route)
     assert [each for each, _part in find_parts(address, PEER, table)] == [web, net]
     route.change(Proxy("127.0.0.1", 1))

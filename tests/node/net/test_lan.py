@@ -29,7 +29,8 @@ from lichen.wire.discovery import encode_plain, encode_signed, parse_plain, pars
 
 ANNA = generate_identity(b"a" * 32)
 PLACE = encode_address(NetAddress("10.9.8.7", 8008, ANNA.id))
-HERE, THERE = "127.0.0.1", "127.0.0.2"
+HERE = "127.0.0.1"
+THERE = "127.0.0.2"
 
 
 class Ports(NamedTuple):

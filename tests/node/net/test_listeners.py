@@ -21,7 +21,8 @@ from lichen.wire.events import AnswerReceived, CallEnded, CallKind, OpenCall
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]
 Until = Callable[..., Any]
-ASYNC, SOURCE = CallKind.ASYNC, CallKind.SOURCE
+ASYNC = CallKind.ASYNC
+SOURCE = CallKind.SOURCE
 
 
 def connect(peer: Any, identity: Identity) -> Connection:

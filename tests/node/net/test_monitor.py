@@ -65,7 +65,8 @@ def look_after(machine: Machine, **passed: float) -> list[events.Event]:
     seen = watch_over(machine)
     machine.pass_time(**passed)
     seen.check()
-    reported, machine.reported[:] = list(machine.reported), []
+    reported = list(machine.reported)
+    machine.reported[:] = []
     seen.check()
     assert machine.reported == [], "it is told once"
     return reported
@@ -171,7 +172,8 @@ def test_a_clock_that_is_set_changes_no_time_of_a_running_peer(
 ) -> None:
     async def run() -> None:
         async with open_peer() as peer:
-            started_at, now = peer.started_at, time.time
+            started_at = peer.started_at
+            now = time.time
             monkeypatch.setattr(monitor.time, "time", lambda: now() + 1e6)
             peer._monitor.check()
             assert peer.started_at == pytest.approx(started_at + 1e6, abs=1.0)

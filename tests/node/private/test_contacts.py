@@ -20,7 +20,8 @@ Visit = Callable[[Any], None]
 @pytest.fixture
 def decrypted(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     """List the sequences that are searched for contacts. The private views stay empty."""
-    sequences, unseal = [], contacts.unseal
+    sequences = []
+    unseal = contacts.unseal
 
     def note(keyring: Any, stored: Any) -> Any:
         sequences.append(stored.sequence)
@@ -34,7 +35,8 @@ def decrypted(monkeypatch: pytest.MonkeyPatch) -> list[int]:
 
 async def write_feed(site: Any) -> None:
     """Publish seven messages, of which the second and the last are private blocks."""
-    post, block = {"type": "post", "text": "Hi"}, {"type": "contact", "blocking": True}
+    post = {"type": "post", "text": "Hi"}
+    block = {"type": "contact", "blocking": True}
     note, early, late = (
         {**each, "recps": [site.own]}
         for each in (post, block | {"contact": EARLY}, block | {"contact": LATE})

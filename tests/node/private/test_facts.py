@@ -102,7 +102,8 @@ def test_the_last_of_the_feed_counts_in_any_order(
     ]
     again = [*rows, *rng.sample(rows, len(rows) // 2)]
     rng.shuffle(again)
-    view, db = FactsView(), apsw.Connection(":memory:")
+    view = FactsView()
+    db = apsw.Connection(":memory:")
     db.execute(view.schema)
     for row in again:
         view.fold(db, [row])

@@ -43,7 +43,8 @@ async def settle(peer: Service) -> None:
 
 async def copy(reader: Service, *authors: Service) -> None:
     for author in authors:
-        feed, log = author.keyring.id, author.store.log
+        feed = author.keyring.id
+        log = author.store.log
         run = log.run(feed, reader.store.log.received(feed) + 1, log.received(feed), 1 << 24)
         parsed = (reader.format.parse(each.data) for each in run)
         await reader.context.ingest([each for each in parsed if isinstance(each, RawMessage)])
@@ -62,7 +63,8 @@ class Street:
     """Ana's group and its circle."""
 
     def __init__(self, open_peer: Any, stack: AsyncExitStack) -> None:
-        self.open_peer, self._stack = open_peer, stack
+        self.open_peer = open_peer
+        self._stack = stack
 
     async def open(self, name: str, **more: Any) -> Service:
         opening = self.open_peer(name, listens=False, **more)
@@ -112,7 +114,8 @@ class Street:
         return peer
 
     async def remove(self, peer: Service) -> None:
-        people, groups = [peer.keyring.id], self.ana.groups
+        people = [peer.keyring.id]
+        groups = self.ana.groups
         await self.enter(remove=people, until=groups.keys.until(self.group, people))
         assert await groups.exclude(self.group, people)
         assert await groups.keys.change(self.group)
@@ -279,7 +282,8 @@ async def test_many_people_and_keys_fit_into_messages(street: Street) -> None:
 async def test_what_a_removed_person_writes_makes_nobody_read_again(street: Street) -> None:
     ana, mal = street.ana, await street.member("mal")
     await street.remove(mal)
-    views, circles = ana.store.extra_views[PRIVATE_FILE], ana.peer_for("").circles
+    views = ana.store.extra_views[PRIVATE_FILE]
+    circles = ana.peer_for("").circles
     circle, count = await circles.find(street.circle), len(records_of(views.read, street.group))
     rewinds = views.rewinds("groups_said")
     group = mal.groups.memberships.joined()[street.group].group
@@ -313,7 +317,8 @@ async def test_a_correction_is_repeated_after_a_full_disk(street: Street) -> Non
     await street.remove(mal)
     await street.write(mal, text="late")
     await copy(ben, mal)
-    commit, errors = FoldEngine._show_visibilities, [apsw.FullError("full")]
+    commit = FoldEngine._show_visibilities
+    errors = [apsw.FullError("full")]
 
     def fail_once(folding: FoldEngine) -> None:
         if errors:

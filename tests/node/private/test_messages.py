@@ -223,7 +223,8 @@ async def test_public_pages_do_not_wait_for_private_rows(open_letters: OpenLette
 
 @in_loop
 async def test_another_identity_opens_what_is_for_it(open_letters: OpenLetters) -> None:
-    friend, late = Writer(), generate_identity(b"\4" * 32)
+    friend = Writer()
+    late = generate_identity(b"\4" * 32)
     async with open_letters() as service:
         service.store.ingest([friend.box1([late.id], type="post", text=TEXT)]).result(10)
         private = service.peer_for("mail").private
@@ -246,7 +247,8 @@ async def collect(service: Service, name: str, *args: Any) -> list[Any]:
 @in_loop
 async def test_programs_write_and_read_as_with_ssb_private(open_letters: OpenLetters) -> None:
     async with open_letters() as service:
-        own, calls = service.keyring.id, OfflineClient(service)
+        own = service.keyring.id
+        calls = OfflineClient(service)
         content = {"type": "post", "text": TEXT, "recps": [FRIEND.id, own]}
         sent = await calls.call("private.publish", {"type": "post", "text": TEXT}, [FRIEND.id])
         text = sent["value"]["content"]

@@ -26,7 +26,8 @@ SITE_PORT = 18993
 
 
 def shift_clock() -> None:
-    real, shift_s = time.time, float(os.environ["RELEASED_SHIFT_S"])
+    real = time.time
+    shift_s = float(os.environ["RELEASED_SHIFT_S"])
     time.time = lambda: real() + shift_s
     if access := sys.modules.get("lichen.web.access"):  # imported before a fork, with the real one
         access.Access.__init__.__defaults__ = (time.time,)

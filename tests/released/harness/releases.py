@@ -84,7 +84,8 @@ def mark_as_original(home: Path) -> None:
 
 def public_names(file: Path) -> dict[str, set[str]]:
     """Return the members of each name in a ``public.txt``; the empty one stands for a call."""
-    names, members = {}, set()
+    names = {}
+    members = set()
     for line in file.read_text("utf-8").splitlines():
         name, bracket, _ = line.partition("(")
         if name.startswith(" "):

@@ -139,7 +139,8 @@ def radio(t: Transcript) -> None:
     """A listener gets a feed from the saved frames alone."""
     t.run("anna", "radio status")
     t.run("anna", "radio remove")
-    air, listener = t.machine.enter_context(closing(Air())), t.start("listener")
+    air = t.machine.enter_context(closing(Air()))
+    listener = t.start("listener")
     t.run("station", "radio add {device} --bitrate 1200 --duty 1", device=air.device)
     t.run("station", "radio status")
     t.call(listener, "lichen.addRadio", air.setup(duty=None, listenOnly=True))
@@ -158,7 +159,8 @@ def radio(t: Transcript) -> None:
 
 @story
 def methods_with_files(t: Transcript) -> None:
-    anna, new = t.start("anna"), t.start("new")
+    anna = t.start("anna")
+    new = t.start("new")
     t.note("anna", "lichen start", anna.started)
     t.call(anna, "lichen.makeClock", {"path": t.path("my-clock")})
     t.call(anna, "lichen.makeBundle", {"path": t.path("mine"), "clock": t.path("clock")})
@@ -207,7 +209,8 @@ async def ping(client: Client) -> Any:
 
 @story
 def connections(t: Transcript) -> None:
-    one, other = t.start("listener"), t.start("station")
+    one = t.start("listener")
+    other = t.start("station")
     address = other.started["addresses"][0]
 
     def wait_for_peers(count: int) -> None:
@@ -252,7 +255,8 @@ def start_room(t: Transcript) -> Server:
 def rooms_and_invites(t: Transcript) -> None:
     t.machine.environment["LICHEN_ALLOW_LOOPBACK"] = "1"
     room = start_room(t)
-    host, guest = t.start("station"), t.start("listener")
+    host = t.start("station")
+    guest = t.start("listener")
     t.run("station", "join {url}", url=t.run("hall", "room invite")["url"])
     t.call(host, "rooms.registerAlias", room.started["id"], "hill", True)
     code = t.call(host, "invite.create", {"uses": 1})

@@ -45,7 +45,8 @@ class Neighbour(ExitStack):
         until(lambda: "\n" in output.read_text() or process.poll() is not None)
         assert process.returncode is None
         started = json.loads(output.read_text().splitlines()[0])
-        self.id, self.address = started["id"], started["addresses"][0]
+        self.id = started["id"]
+        self.address = started["addresses"][0]
         if has_web:
             events = until(lambda: re.findall(r'"origin":"([^"]+)"', output.read_text()))
             self.origin = events[0]
@@ -56,7 +57,8 @@ class Neighbour(ExitStack):
 
     def call(self, request: Any) -> Any:
         """Send a request of the current code, and read the result as a command would."""
-        kind, args = result_type(type(request)), request.to_args()
+        kind = result_type(type(request))
+        args = request.to_args()
         if isinstance(request, StreamRequest):
             return msgspec.convert([*self.client.source(request.METHOD, *args)], list[kind])
         return msgspec.convert(self.client.call(request.METHOD, *args), kind)

@@ -28,7 +28,8 @@ def signature_of(function: Any) -> inspect.Signature:
     try:
         return inspect.signature(function)
     except NameError:  # a struct with a type that is imported for type checkers only
-        fields, defaults = function.__struct_fields__, function.__struct_defaults__
+        fields = function.__struct_fields__
+        defaults = function.__struct_defaults__
         optional = {
             name
             for name, default in zip(reversed(fields), reversed(defaults), strict=False)
@@ -90,7 +91,8 @@ def check_parameters(function: Any, saved: list[tuple[str, str, bool]]) -> None:
             if kind in wanted and (is_required or not only_required)
         ]
 
-    by_position, by_keyword = Parameter.POSITIONAL_ONLY, Parameter.KEYWORD_ONLY
+    by_position = Parameter.POSITIONAL_ONLY
+    by_keyword = Parameter.KEYWORD_ONLY
     for only_required in (False, True):
         for positional, named in (
             ((by_position, EITHER), (by_keyword,)),
@@ -150,7 +152,8 @@ def synonyms() -> dict[str, str]:
 
 
 def describe_command(command: click.Command) -> dict[str, Any]:
-    options, arguments = {}, []
+    options = {}
+    arguments = []
     for each in command.params:
         choices = dict.fromkeys(getattr(each.type, "choices", ()), True)
         form = {"required": each.required, "count": each.nargs, "choices": choices}

@@ -74,7 +74,11 @@ def fresh_machine(later_s: float = 3600) -> Iterator[Machine]:
 
 def record_data() -> None:
     def neutral(entry: tarfile.TarInfo) -> tarfile.TarInfo:
-        entry.mtime, entry.uid, entry.gid, entry.uname, entry.gname = WRITTEN_S, 0, 0, "", ""
+        entry.mtime = WRITTEN_S
+        entry.uid = 0
+        entry.gid = 0
+        entry.uname = ""
+        entry.gname = ""
         return entry
 
     folder = Path("/tmp/lichen")  # the data contains its path
@@ -125,7 +129,8 @@ def record_answers() -> None:
             ]
             for group, asked in questions.items()
         }
-    runs, saved = [ask(questions, *run) for run in RUNS], defaultdict(list)
+    runs = [ask(questions, *run) for run in RUNS]
+    saved = defaultdict(list)
     for group, asked in questions.items():
         for question, *answers in zip(asked, *(run[group] for run in runs), strict=True):
             saved[group].append([question, stable(answers, f"{RELEASE.label(question)} -> ")])
@@ -155,7 +160,8 @@ def record_stories() -> None:
 def record_servers() -> None:
     saved = {}
     for kind in ("room", "pub"):
-        questions, runs = defaultdict(list), []
+        questions = defaultdict(list)
+        runs = []
         for module in modules_of("questions"):
             for group, asked in module.server_questions(kind, RELEASE.ids).items():
                 questions[group] += asked

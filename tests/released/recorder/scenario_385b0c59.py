@@ -44,7 +44,8 @@ class Scenario:
     def start(self, home: str) -> Peer:
         stack = self.machine.enter_context(ExitStack())
         peer = stack.enter_context(self.machine.peer(home))
-        self._running[peer], self.ids[home] = stack, peer.id
+        self._running[peer] = stack
+        self.ids[home] = peer.id
         self.peers.append(peer)
         return peer
 
@@ -148,7 +149,10 @@ class Scenario:
         do(cleo, "gatherings.create", title="Sowing", start="2026-03-01T09:00", zone="UTC")
 
     def private(self) -> None:
-        anna, ben, cleo, do = self.anna, self.ben, self.cleo, self.do
+        anna = self.anna
+        ben = self.ben
+        cleo = self.cleo
+        do = self.do
         do(anna, "private.write", "letter", people=[ben.id], text="The key is under the pot")
         do(ben, "private.write", people=[anna.id], text="Found it", root="$letter")
         self.run(anna, "post 'My beans' --to {cleo} --attach picture.png --describe Beans")
@@ -165,7 +169,9 @@ class Scenario:
             self.ids[f"{name}_root"] = group["root"]
 
     def git(self) -> None:
-        anna, ben, do = self.anna, self.ben, self.do
+        anna = self.anna
+        ben = self.ben
+        do = self.do
         work = self.machine.folder / "notes"
         work.mkdir()
 
@@ -207,7 +213,10 @@ class Scenario:
         do(anna, "git.sync", repo="$fork")
 
     def market(self) -> None:
-        anna, ben, cleo, do = self.anna, self.ben, self.cleo, self.do
+        anna = self.anna
+        ben = self.ben
+        cleo = self.cleo
+        do = self.do
         have = {"side": "have", "area": "Harbour"}
         do(ben, "market.add", "bicycle", title="Bicycle", way="sell", price="80 EUR", **have)
         do(ben, "market.add", "jam", title="Jam", price="3 EUR", quantity="50", **have)
@@ -229,7 +238,10 @@ class Scenario:
             do(ben, "market.accounts.charge", name, id="$account", amount="5 EUR", note="Eggs")
 
     def moderation_and_mirror(self) -> None:
-        anna, ben, cleo, do = self.anna, self.ben, self.cleo, self.do
+        anna = self.anna
+        ben = self.ben
+        cleo = self.cleo
+        do = self.do
         do(anna, "mirror.add", ids=[ben.id])
         do(anna, "mirror.publish")
         do(ben, "mirror.add", ids=[anna.id])

@@ -74,7 +74,9 @@ class Scenario(earlier.Scenario):
         shutil.copytree(self.machine.folder / home, self.machine.folder / to)
 
     def chats(self) -> None:
-        anna, cleo, do = self.anna, self.cleo, self.do
+        anna = self.anna
+        cleo = self.cleo
+        do = self.do
         do(anna, "private.write", "chat", people=[cleo.id], text="Tea at tree?")
         self.run(anna, "edit {chat} 'Tea at three?'")
         self.run(cleo, "react {chat} 👍")
@@ -91,7 +93,10 @@ class Scenario(earlier.Scenario):
             self.do(steward, "circles.admit", circle=f"${name}", people=[member.id])
 
     def circles(self) -> None:
-        anna, ben, cleo, do = self.anna, self.ben, self.cleo, self.do
+        anna = self.anna
+        ben = self.ben
+        cleo = self.cleo
+        do = self.do
         self.found("lane", anna, ben, cleo)
         do(anna, "circles.change", circle="$lane", name="Mill Lane", quorum=30)
         for peer in (self.fay, self.gus):
@@ -109,7 +114,10 @@ class Scenario(earlier.Scenario):
         self.run(anna, "market account new '50 EUR' --circle {house} --name Kitchen")
 
     def questions(self) -> None:
-        anna, ben, cleo, do = self.anna, self.ben, self.cleo, self.do
+        anna = self.anna
+        ben = self.ben
+        cleo = self.cleo
+        do = self.do
         for kind, (options, bens, cleos) in QUESTIONS.items():
             for state in ("open", "closed"):
                 name = f"{state}_{kind.replace('-', '_')}"
@@ -137,7 +145,10 @@ class Scenario(earlier.Scenario):
             do(anna, "polls.answer", id=f"${name}_poll", choices=["agree"])
 
     def circles_of_circles(self) -> None:
-        anna, ben, cleo, do = self.anna, self.ben, self.cleo, self.do
+        anna = self.anna
+        ben = self.ben
+        cleo = self.cleo
+        do = self.do
         for name, steward in (("orchard", cleo), ("village", ben), ("valley", anna)):
             self.found(name, steward)
         for delegate, seat, steward, circle in (

@@ -44,7 +44,8 @@ _is_simulated = re.compile(r"^lab: lichen lab (?!list.*\.(name|kind)$).* -> \.ou
 
 def stable(values: Sequence[Any], path: str) -> Any:
     """Return what the answers of several runs have in common, with placeholders for the rest."""
-    first, kind = values[0], TYPES[type(values[0])]
+    first = values[0]
+    kind = TYPES[type(values[0])]
     if any(TYPES[type(each)] != kind for each in values):
         return ANY
     if path.rpartition(".")[2] in MACHINE_KEYS or _is_type_only(path):

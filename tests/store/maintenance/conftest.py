@@ -40,7 +40,8 @@ class Peer:
         self.me, self.ada, self.bob = author(1), author(2), author(3)
         store = self.open()
         store.bind_own(self.me.id)
-        ada, bob = self.ada.posts(60), self.bob.posts(60)
+        ada = self.ada.posts(60)
+        bob = self.bob.posts(60)
         for start in range(0, 60, 10):
             # Turn by turn, so that every page of the log has messages of several feeds.
             mixed = [*ada[start : start + 10], *bob[start : start + 10], *self.me.posts(10)]
@@ -60,7 +61,8 @@ class Peer:
     def copy_to(self, directory: Path, open_store: OpenStore) -> Peer:
         """Return an equal peer, whose store takes its directory for the original."""
         other = copy.copy(self)
-        other.directory, other._open_store = directory, open_store
+        other.directory = directory
+        other._open_store = open_store
         other.me, other.ada, other.bob = (
             who.again_from(len(who.messages)) for who in (self.me, self.ada, self.bob)
         )

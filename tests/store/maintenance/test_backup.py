@@ -310,7 +310,8 @@ def test_restoring_broken_off_is_refused_until_it_is_repeated(
     home = peer.directory = tmp_path / "home"
     for survived in range({"note_changed_log": 1}.get(step, 3)):
         target: Any = Restore if step == "_copy_file" else restoring
-        real, count = getattr(target, step), 0
+        real = getattr(target, step)
+        count = 0
 
         def fail_late(*args: Any, _real: Any = real, _most: int = survived, **kwargs: Any) -> Any:
             nonlocal count

@@ -48,7 +48,8 @@ def rows(store: Any) -> list[Any]:
 @pytest.fixture
 def kept(peer: Any, author: Any) -> list[Any]:
     """Remove a large feed from the middle and the end of the log; return what is left."""
-    store, large = peer.open(), author(9)
+    store = peer.open()
+    large = author(9)
     for _ in range(2):
         store.ingest(peer.ada.posts(1)).result(30)
         store.ingest(large.write(*[{"type": "post", "text": "x" * 7000}] * 50)).result(30)
@@ -59,7 +60,8 @@ def kept(peer: Any, author: Any) -> list[Any]:
 
 
 def test_numbers_are_kept_and_not_given_again(peer: Any, kept: list[Any]) -> None:
-    before, store = peer.log.stat().st_size, peer.open()
+    before = peer.log.stat().st_size
+    store = peer.open()
     last_no = store.log.last_no
     store.compact().result(30)
     assert compaction.disk_bytes(peer.directory) < before / 2

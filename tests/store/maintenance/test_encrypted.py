@@ -128,7 +128,8 @@ def test_restored_it_has_everything_and_waits_for_peers(
 
 
 def test_no_canary_is_in_it(peer: Peer, stick: Path, tmp_path: Path) -> None:
-    me, store = peer.me.identity, peer.open()
+    me = peer.me.identity
+    store = peer.open()
     store.local.drafts.save("other", "canary of a draft", 2.0).result(10)
     store.local.set_setting("name", "canary of a setting").result(10)
     store.close()
@@ -156,7 +157,8 @@ def test_no_canary_is_in_it(peer: Peer, stick: Path, tmp_path: Path) -> None:
 
 
 def test_a_reader_written_from_the_documentation_gets_the_files() -> None:
-    text, tag = b"", 1
+    text = b""
+    tag = 1
     for number, path in enumerate(sorted(KEPT.iterdir()), 1):
         data = path.read_bytes()
         header, start, data = data[:110], data[110:134], data[134:]
@@ -176,7 +178,8 @@ def test_a_reader_written_from_the_documentation_gets_the_files() -> None:
     assert tag == 3
     files = {}
     while text:
-        at, size = 9 + text[0], int.from_bytes(text[1:9])
+        at = 9 + text[0]
+        size = int.from_bytes(text[1:9])
         files[text[9:at].decode()], text = text[at : at + size], text[at + size :]
     digits = hashlib.sha256(b"picture").hexdigest()
     assert files.pop(f"blobs/sha256/{digits[:2]}/{digits[2:]}") == b"picture"
@@ -214,7 +217,8 @@ def test_every_altered_or_cut_byte_is_refused_as_damage(
 
 
 def test_parts_are_valid_in_one_place_only(peer: Peer, stick: Path, home: Path) -> None:
-    backup, other = back_up(peer, stick), back_up(peer, stick)
+    backup = back_up(peer, stick)
+    other = back_up(peer, stick)
 
     def refused(cause: str) -> None:
         with pytest.raises(BackupDamaged, match=cause):
@@ -411,7 +415,8 @@ def test_a_stick_that_loses_data_gets_no_backup(
 def test_it_is_on_the_disk_before_it_gets_its_name(
     peer: Peer, stick: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    flushed, work = list[Path](), begin(peer, stick)
+    flushed = list[Path]()
+    work = begin(peer, stick)
     monkeypatch.setattr(
         disk, "flush", lambda file: flushed.append(Path(f"/proc/self/fd/{file}").readlink())
     )
@@ -425,7 +430,8 @@ def test_it_is_on_the_disk_before_it_gets_its_name(
 def test_blobs_cost_no_files_flushes_or_memory(
     peer: Peer, stick: Path, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    rng, flushes = random.Random(1), list[int]()
+    rng = random.Random(1)
+    flushes = list[int]()
     for size in [100] * 300 + [16 << 20]:
         data = rng.randbytes(size)
         digits = hashlib.sha256(data).hexdigest()

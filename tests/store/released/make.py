@@ -26,7 +26,8 @@ ADDRESS = "net:127.0.0.1:8008~shs:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
 
 def tell(store: Any, peers: list[str]) -> dict[str, Any]:
     """Return everything that a store holds, as JSON has it."""
-    local, log = store.local, store.log
+    local = store.local
+    log = store.log
     stored = log.since(0, 10**6)
     # This runs with the release and with the current code, which has separate objects for these.
     marks = getattr(local, "read_marks", local)

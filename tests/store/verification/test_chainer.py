@@ -64,7 +64,8 @@ def pass_through(chainer: Chainer, batch: Sequence[Candidate]) -> Future[list[Ca
 def test_texts_come_to_the_same_there_and_here(
     author: MakeAuthor, make_chainer: MakeChainer
 ) -> None:
-    alice, bob = author(1), author(2)
+    alice = author(1)
+    bob = author(2)
     alice.posts(70)
     alice.write({"type": "contact", "contact": bob.id, "following": True})
     alice.write({"type": "post", "text": "h\u00e9llo"})

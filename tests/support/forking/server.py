@@ -159,7 +159,8 @@ def enter(request: Request, streams: list[int]) -> None:
         signal.signal(number, signal.SIG_IGN if is_ignored else usual)
     for number, name in enumerate(("stdin", "stdout", "stderr")):
         os.dup2(streams[number], number)
-        old, binary = getattr(sys, name), os.fdopen(number, "wb" if number else "rb", closefd=False)
+        old = getattr(sys, name)
+        binary = os.fdopen(number, "wb" if number else "rb", closefd=False)
         new = io.TextIOWrapper(
             binary, old.encoding, old.errors, "\n", number == 2 or binary.isatty()
         )
@@ -186,7 +187,8 @@ def execute(arguments: list[str]) -> None:
             sys.modules.pop(module, None)
             runpy.run_module(module, run_name="__main__", alter_sys=True)
         case ["-c", program, *rest]:
-            sys.argv, sys.path[:0] = ["-c", *rest], [""]
+            sys.argv = ["-c", *rest]
+            sys.path[:0] = [""]
             main = sys.modules["__main__"] = ModuleType("__main__")
             exec(program, vars(main))
         case [script, *_]:

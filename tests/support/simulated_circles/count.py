@@ -165,12 +165,14 @@ class Record:
 
     def due(self, poll: Message) -> list[Message]:
         """Return the answers and reports that a close would have to list: one for each voter."""
-        roll, latest = self.roll(poll["circle"]), self.latest(poll, self.deadline_ms(poll))
+        roll = self.roll(poll["circle"])
+        latest = self.latest(poll, self.deadline_ms(poll))
         by_voter: dict[str, Message] = {}
         for feed in self._left_in_time(poll):
             latest.pop(feed, None)
         for feed in (*roll.seats, *sorted(roll.members)):
-            answer, voter = latest.get(feed), voter_of(poll, roll, feed)
+            answer = latest.get(feed)
+            voter = voter_of(poll, roll, feed)
             must_report = poll["count"] and voter != feed
             if answer and (_reports_for(answer, voter) if must_report else answer.is_vote):
                 by_voter.setdefault(voter, answer)
@@ -245,7 +247,8 @@ class Record:
             willing = satisfied
 
     def verdict(self, poll: Message, answers: Collection[Message]) -> Verdict:
-        totals, count = self.totals(poll, self.flat(answers)), len(poll.options)
+        totals = self.totals(poll, self.flat(answers))
+        count = len(poll.options)
         if poll.kind == "proposal":
             return self._decision(poll, answers, totals), ()
         if poll.kind == "pledge":

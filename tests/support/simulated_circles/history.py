@@ -21,7 +21,9 @@ from simulated_circles.judge import Judge, codes
 from simulated_circles.peers import MemoryPeer, Network
 
 NAMES = ("Ana", "Ben", "Cy", "Dee", "Eve", "Flo", "Gus")
-MILL, OAK, VILLAGE = "Mill Lane", "Oak Row", "Village"
+MILL = "Mill Lane"
+OAK = "Oak Row"
+VILLAGE = "Village"
 MEMBERS = {MILL: ("Ana", "Cy", "Eve"), OAK: ("Ben", "Dee", "Cy"), VILLAGE: ("Flo", "Eve")}
 """The first is the steward. The stewards of the streets are also their delegates in the village."""
 PRIVATE = ((), (), (MILL, OAK, VILLAGE), (MILL, OAK, VILLAGE), (MILL, VILLAGE))
@@ -95,7 +97,9 @@ class History:
             raise
 
     def _found(self) -> None:
-        private, rule, quorum = self._setting.private, self._setting.rule, self._setting.quorum
+        private = self._setting.private
+        rule = self._setting.rule
+        quorum = self._setting.quorum
         for name, people in MEMBERS.items():
             steward, *others = map(self._people.get, people)
             request = api.Create(name, name in private, rule=rule, quorum=quorum)
@@ -196,7 +200,8 @@ class History:
     def answer(self, rng: Random) -> None:
         """Let somebody answer most of their questions, for the first time or again."""
         peer = self._awake(rng.choice(NAMES))
-        polls, seed = peer.call(api.ListPolls()), rng.random()
+        polls = peer.call(api.ListPolls())
+        seed = rng.random()
         for each in polls[:: rng.choice([1, -1])]:
             own = Random(f"{seed} {each.title} {each.circle_name}")  # whatever else was asked
             if own.random() < (0.8 if each.duty == "answer" else 0.3):
@@ -259,7 +264,8 @@ class History:
         self._change(rng, "deadline", partial(api.ChangePoll, until="7d", zone="UTC"))
 
     def change_dates(self, rng: Random) -> None:
-        added, dropped = [f"2031-05-{rng.randint(15, 20)} 18:00"], rng.choice([[], [0]])
+        added = [f"2031-05-{rng.randint(15, 20)} 18:00"]
+        dropped = rng.choice([[], [0]])
         self._change(rng, "dates", partial(api.ChangePoll, add_dates=added, drop_dates=dropped))
 
     def withdraw(self, rng: Random) -> None:
@@ -329,7 +335,8 @@ class History:
 
     def _join(self, peer: MemoryPeer, circle: str, seat: str | None = None) -> None:
         """Join with the steward's link, which brings the key and makes both follow each other."""
-        steward, root = self._steward(circle), self.network.messages[circle]
+        steward = self._steward(circle)
+        root = self.network.messages[circle]
         if steward.side != peer.side:
             return
         peer.follows.add(steward.id)
@@ -494,7 +501,8 @@ def events_of(seed: int) -> list[Event]:
 
 def shortest_story(seed: int, fault: str) -> str:
     """Return the story of a fault, without the events that it does not need."""
-    events, count = events_of(seed), 0
+    events = events_of(seed)
+    count = 0
     while len(events) != count:
         count = len(events)
         for event in reversed(events):

@@ -42,14 +42,17 @@ class Judge:
             self._check_omission(message)
 
     def _check_omission(self, message: Message) -> None:
-        record, poll = self._all.within(message.known), self._all.messages[message["root"]]
+        record = self._all.within(message.known)
+        poll = self._all.messages[message["root"]]
         self.seen["omissions"] += 1
         if any(each.is_vote and each.author in message["answers"] for each in record.due(poll)):
             self.find("an answer that should count is omitted", self._peers[message.author], poll)
 
     def _check_close(self, message: Message) -> None:
-        closer, record = self._peers[message.author], self._all.within(message.known)
-        poll, listed = record.messages[message["root"]], record.listed(message)
+        closer = self._peers[message.author]
+        record = self._all.within(message.known)
+        poll = record.messages[message["root"]]
+        listed = record.listed(message)
         votes = record.flat(listed)
         if wrong := {*votes} ^ {*record.flat(record.due(poll))}:
             self.find("a close lists the wrong answers", closer, poll, self._names(wrong))
@@ -123,7 +126,8 @@ class Judge:
                 self.find("an early close is not marked", peer, poll)
 
     def _check_verdict(self, peer: MemoryPeer, poll: Message, shown: api.PollDetails) -> None:
-        verdict, status = self._verdict(self._all.top(poll)), SAY.status(shown, peer.now_ms)
+        verdict = self._verdict(self._all.top(poll))
+        status = SAY.status(shown, peer.now_ms)
         if _named(shown.verdict) != verdict:
             self.find(f"the verdict should be {verdict[0]}", peer, poll, status)
         self.seen[f"verdicts {verdict[0]}"] += 1
@@ -164,7 +168,9 @@ class Judge:
         if found := re.search(
             r"With (.*?)(?: and (\d+) \w+ more,)? it would reach (\d+)", sentence
         ):
-            named, more, needed = re.findall(r"@\S+25519", found[1]), found[2] or 0, int(found[3])
+            named = re.findall(r"@\S+25519", found[1])
+            more = found[2] or 0
+            needed = int(found[3])
             total = _total_with(record, poll, poll.options.index(needed), named)
             self.seen["people named as needed"] += 1
             if int(more) != max(0, needed - total):
@@ -172,7 +178,8 @@ class Judge:
 
     def _fewest(self, record: Record, poll: Message, step: int) -> int:
         """Return how few further pledges reach a step, by trying all who are waited for."""
-        due, roll = record.due(poll), record.roll(poll["circle"])
+        due = record.due(poll)
+        roll = record.roll(poll["circle"])
         votes = [each for each in due if each.is_vote]
         willing = {each.author for each in votes if each["details"]["choice"] <= step}
         named = {feed for each in votes for feed in each["details"].get("with", ())}
@@ -185,7 +192,8 @@ class Judge:
 
     def check_forecast(self, peer: MemoryPeer, before: api.PollDetails, step: int) -> None:
         """Compare what a pledge was said to change with what it has just changed."""
-        record, poll = self._known(peer), self._all.messages[before.id]
+        record = self._known(peer)
+        poll = self._all.messages[before.id]
         met = next(iter(record.verdict(poll, record.due(poll))[1]), None)
         self.seen["forecasts"] += 1
         if before.if_chosen[step] != met:
@@ -194,7 +202,8 @@ class Judge:
 
     def check_refusal(self, peer: MemoryPeer, key: str) -> None:
         """While all are in touch, only an answer that counts elsewhere may keep a member out."""
-        record, poll = self._all, self._all.messages[key]
+        record = self._all
+        poll = self._all.messages[key]
         roll = record.roll(poll["circle"])
         is_asked = peer.id in roll.present and not (poll["count"] and peer.id in roll.seats)
         if is_asked and not record.close(poll) and peer.now_ms < record.deadline_ms(poll):
@@ -230,7 +239,8 @@ class Judge:
     def check_streets_count(self) -> None:
         """Without bad luck, each answer that a street has counted is counted in the village."""
         for copy in self._all.find("poll"):
-            top, close = self._all.top(copy), self._all.close(copy)
+            top = self._all.top(copy)
+            close = self._all.close(copy)
             if not copy["origin"] or not close or not (final := self._all.close(top)):
                 continue
             seats = self._all.within(final.known).roll(top["circle"]).seats
@@ -247,7 +257,8 @@ class Judge:
                 yield peer, shown
 
     def _check_own_answer(self, peer: MemoryPeer, poll: Message, shown: api.PollDetails) -> None:
-        answer, top = self._known(peer).latest(poll).get(peer.id), self._all.top(poll)
+        answer = self._known(peer).latest(poll).get(peer.id)
+        top = self._all.top(poll)
         if not (answer and answer.is_vote and self._all.close(top)):
             return
         if shown.replaced_by and answer["root"] != poll.key:

@@ -76,7 +76,8 @@ class MemoryStatements:
     """A stand-in for ``Statements``, in which everything is indexed at once."""
 
     def __init__(self, index: StatementIndex) -> None:
-        self._view, self._count = index.public, 0
+        self._view = index.public
+        self._count = 0
         self._changed: list[str] = []
         self._filed: defaultdict[str, list[Statement]] = defaultdict(list)
         self._parsed: defaultdict[str, dict[object, Any]] = defaultdict(dict)
@@ -261,7 +262,8 @@ class MemoryPeer:
             mark_of=lambda data: sha256(data).hexdigest(),
         )
         marks: Counter[str] = Counter()
-        self.read_to, self.mark_read = marks.__getitem__, marks.__setitem__
+        self.read_to = marks.__getitem__
+        self.mark_read = marks.__setitem__
         context = SimpleNamespace(
             keyring=self,
             unsigned_name="",
@@ -379,10 +381,12 @@ class MemoryPeer:
     async def publish(
         self, contents: Iterable[dict[str, Any]], *, as_given: bool = False
     ) -> list[Statement]:
-        network, made = self.network, []
+        network = self.network
+        made = []
         for content in contents:
             network.now_ms += 1
-            key, readers = message_id(len(network.messages)), "".join(content.get("recps", ()))
+            key = message_id(len(network.messages))
+            readers = "".join(content.get("recps", ()))
             made.append(
                 Statement(key, self.id, self.held[self.id] + 1, content, readers, self.now_ms)
             )

@@ -35,7 +35,8 @@ def _audit_proactor() -> None:
     proactor = getattr(sys.modules.get("asyncio.windows_events"), "IocpProactor", None)
     if proactor is None or hasattr(proactor, "is_audited"):
         return
-    real_connect, real_sendto = proactor.connect, proactor.sendto
+    real_connect = proactor.connect
+    real_sendto = proactor.sendto
 
     def connect(self: object, sock: object, address: object) -> object:
         sys.audit("socket.connect", sock, address)
@@ -47,7 +48,9 @@ def _audit_proactor() -> None:
         sys.audit("socket.sendto", sock, addr)
         return real_sendto(self, sock, data, flags, addr)
 
-    proactor.connect, proactor.sendto, proactor.is_audited = connect, sendto, True
+    proactor.connect = connect
+    proactor.sendto = sendto
+    proactor.is_audited = True
 
 
 def _refuse(event: str, arguments: tuple[object, ...]) -> None:

@@ -31,7 +31,9 @@ async def entries(site: Any, path: str, part: str = "title") -> list[str]:
 
 def test_person_channel_and_thread(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        first, second, blocked = writer(1), writer(2), writer(3)
+        first = writer(1)
+        second = writer(2)
+        blocked = writer(3)
         root = first.write(type="post", text="root", channel="Käse%41&")
         first.write(type="post", text="own reply", root=root)
         first.write(type="post", text="the ending", contentWarning="spoiler")
@@ -57,7 +59,8 @@ def test_person_channel_and_thread(visit: Any, writer: Any) -> None:
 
 def test_hostile_text_stays_text_and_pictures_load(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        stranger, missing = writer(1), blob_id_from_bytes(bytes(32))
+        stranger = writer(1)
+        missing = blob_id_from_bytes(bytes(32))
         blob = await site.service.blobs.add(b"GIF89a")
         stranger.write(type="about", about=stranger.id, name=HOSTILE)
         stranger.write(type="post", text=f"{HOSTILE} ![]({blob}) ![]({missing})", channel=HOSTILE)

@@ -59,7 +59,8 @@ def test_own_feed_in_three_forms(visit: Any) -> None:
 
 def test_an_archive_is_made_in_pieces(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        service, size = site.service, 100_000
+        service = site.service
+        size = 100_000
         blobs = [await service.blobs.add(os.urandom(size)) for _ in range(8)]
         await service.publish([{"type": "album", "pictures": blobs}])
         asked = OwnVisit(service.peer_for(""), words_for("en"), 0.0, service=service)

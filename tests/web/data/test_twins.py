@@ -28,7 +28,8 @@ def bearing(token: str) -> dict[str, str]:
 
 def test_a_twin_has_the_data_and_marks_nothing_as_read(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        author, marks = writer(1), site.service.store.local.read_marks
+        author = writer(1)
+        marks = site.service.store.local.read_marks
         key = author.write(type="post", text="moss \ud800")
         await site.receive(author)
         path, headers = f"/thread/{segment_of(key)}", bearing(await make_token(site))
@@ -49,7 +50,8 @@ def test_a_twin_has_the_data_and_marks_nothing_as_read(visit: Any, writer: Any) 
 def test_a_token_only_reads_twins_until_it_is_revoked(visit: Any) -> None:
     async def scene(site: Any) -> None:
         token, other = await make_token(site), await make_token(site, name="other")
-        local, headers = site.service.store.local, bearing(token)
+        local = site.service.store.local
+        headers = bearing(token)
         assert token not in str(local.settings())
         moved = await site.get(f"/index.json?token={token}", {"cookie": ""})
         assert moved.headers["location"] == f"/welcome.json?token={token}"
@@ -74,7 +76,8 @@ def test_no_token_gets_drafts_links_or_keys(visit: Any, writer: Any) -> None:
         FriendLinks.of(site.service).given[friend] = IssuedLink(
             friend, "ssb:unsaid", "", 0, 1e12, short=ShortForm(friend, "ssb:unsaid", "ssb:unsaid")
         )
-        private, link = f"/private/{segment_of(friend)}", f"/network/invite/{segment_of(friend)}"
+        private = f"/private/{segment_of(friend)}"
+        link = f"/network/invite/{segment_of(friend)}"
         for path in ("/write", private):
             await site.post(path, {"text": "unsaid", "act": "preview", "draft": "new"})
         hidden = dict.fromkeys(("/write", private, link), "unsaid")
@@ -95,7 +98,8 @@ def test_only_a_private_token_reads_a_private_circle(visit: Any) -> None:
         asked = await site.call("polls.ask", {"kind": "proposal", "title": "unsaid", "circle": key})
         public = bearing(await make_token(site))
         private = bearing(await make_token(site, name="other", private="1"))
-        circle, question = f"/circles/{segment_of(key)}", f"/questions/{segment_of(asked['id'])}"
+        circle = f"/circles/{segment_of(key)}"
+        question = f"/questions/{segment_of(asked['id'])}"
         pages = [f"{circle}/{page}" for page in ("minutes", "questions", "settings", "invite")]
         for path in ("/circles", "/questions", circle, question, f"{question}/close", *pages):
             assert "unsaid" in (await site.get(f"{path}.json", private)).text, path

@@ -25,7 +25,8 @@ def interrupt(pid: str) -> None:
 
 
 def answer(prompt: str, *command: str) -> None:
-    keys, shown = os.open("CONIN$", os.O_RDWR), os.open("CONOUT$", os.O_RDWR)
+    keys = os.open("CONIN$", os.O_RDWR)
+    shown = os.open("CONOUT$", os.O_RDWR)
     keyboard, screen = (
         win32console.PyConsoleScreenBufferType(win32file._get_osfhandle(each))
         for each in (keys, shown)
@@ -40,7 +41,9 @@ def answer(prompt: str, *command: str) -> None:
             time.sleep(0.1)
         for letter in sys.stdin.buffer.read().decode():
             key = win32console.PyINPUT_RECORDType(win32console.KEY_EVENT)
-            key.Char, key.KeyDown, key.RepeatCount = letter, True, 1
+            key.Char = letter
+            key.KeyDown = True
+            key.RepeatCount = 1
             key.VirtualKeyCode = 13 if letter == "\r" else 0
             keyboard.WriteConsoleInput([key])
     sys.stdout.buffer.write(" ".join(read_screen().split()).encode())

@@ -37,7 +37,8 @@ def wait_for(file: Path) -> str:
 
 def open_link(link: str) -> None:
     """Open a link. Unlike Windows, Wine does not merge the user's classes into the root key."""
-    key, line = r"ssb\shell\open\command", windows.read_value(COMMAND_KEY)
+    key = r"ssb\shell\open\command"
+    line = windows.read_value(COMMAND_KEY)
     assert len(line) < 256, "Wine 8 reads no longer command for links"
     winreg.SetValue(winreg.HKEY_CLASSES_ROOT, key, winreg.REG_SZ, line)
     try:
@@ -69,7 +70,8 @@ def lichen(data: Path) -> Iterator[Lichen]:
 def test_the_shortcut_starts_the_peer_and_is_removed(
     lichen: Lichen, data: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    browser, shown = tmp_path / "browser.py", tmp_path / "browser.py.json"
+    browser = tmp_path / "browser.py"
+    shown = tmp_path / "browser.py.json"
     browser.write_text(RECORDER)
     monkeypatch.setenv("BROWSER", f"'{sys.executable}' '{browser}' %s")
     installed = lichen("desktop", "install", "--at-login", *LOCAL)

@@ -17,7 +17,9 @@ from lichen.system import files
 from lichen.system.permissions import user_id
 
 SCANNER = "import sys; file = open(sys.argv[1]); print(flush=True); sys.stdin.read()"
-EVERYONE, SYSTEM, ADMINISTRATORS = "S-1-1-0", "S-1-5-18", "S-1-5-32-544"
+EVERYONE = "S-1-1-0"
+SYSTEM = "S-1-5-18"
+ADMINISTRATORS = "S-1-5-32-544"
 CHANGES = pytest.mark.parametrize(
     ("change", "left"),
     [
@@ -79,7 +81,8 @@ def share(path: Path) -> None:
 
 
 def test_access_lists_admit_only_the_owner(user: User, capsys: pytest.CaptureFixture[str]) -> None:
-    folder, secret = user.home.directory, user.home.secret
+    folder = user.home.directory
+    secret = user.home.secret
     folder.mkdir()
     share(folder)
     assert user.do("post", "Hello") == 0

@@ -83,7 +83,8 @@ def answer_to_plain_call(port: int) -> bytes:
 def test_only_the_owner_is_admitted(user: User) -> None:
     user.program = ("-c", REPORTS_PORTS)
     user.start("--web-port", "0")
-    origin, local = web_origin(user), int(user.home.socket.read_text())
+    origin = web_origin(user)
+    local = int(user.home.socket.read_text())
     public = int(user.call("getAddress").split("~")[0].rpartition(":")[2])
     user.peer.stdin.write(b"\n")
     user.peer.stdin.flush()
@@ -112,7 +113,8 @@ def test_listeners_outlive_clients_that_reset(user: User) -> None:
 def test_a_lost_connection_frees_its_buffer() -> None:
     async def scene() -> int:
         async with await asyncio.start_server(lambda _, it: it.close(), HOST, 0) as server:
-            loop, address = asyncio.get_running_loop(), server.sockets[0].getsockname()
+            loop = asyncio.get_running_loop()
+            address = server.sockets[0].getsockname()
             clients = [SocketClient() for _ in range(50)]
             before, _ = tracemalloc.get_traced_memory()
             for client in clients:

@@ -17,7 +17,8 @@ pytestmark = pytest.mark.campaign
 def test_links_show_nothing_that_was_deleted_or_removed(
     windows: WinePeer, start: Start, folder: Path
 ) -> None:
-    linux, notes = start(LichenPeer(folder / "linux")), folder / "notes.txt"
+    linux = start(LichenPeer(folder / "linux"))
+    notes = folder / "notes.txt"
     notes.write_text("Seeds to swap")
     linux.follow(windows.start().feed)
     kept = linux.command("post", "--attach", str(notes), "Still here")[0]["message"]

@@ -68,7 +68,8 @@ def copy(home: Path, to: Path) -> None:
 
 def fill(old: WinePeer, folder: Path) -> dict[str, Any]:
     """Give a data folder a post with a file, a setting and automatic backups."""
-    notes, backups = folder / "notes.bin", folder / "Sauvegardes"
+    notes = folder / "notes.bin"
+    backups = folder / "Sauvegardes"
     notes.write_bytes(NOTES)
     backups.mkdir()
     old.command("post", "--attach", notes, "Avant le déménagement")

@@ -69,7 +69,8 @@ def test_the_first_day(windows: WinePeer, start: Start, browser: Browser, folder
         sent = {key for key, _text in neighbour.messages(neighbour.feed)}
         wait_until(lambda sent=sent: sent <= windows.messages().keys())
 
-    here, there = Window(browser, windows), Window(browser, linux)
+    here = Window(browser, windows)
+    there = Window(browser, linux)
     for window in (here, there):
         window.context.set_default_timeout(PATIENCE_MS)
         window.come_in()
@@ -106,7 +107,8 @@ def wait_for_countdown(window: Window) -> None:
 
 
 def reply_in_the_browser(here: Window, javascript: JsPeer) -> None:
-    page, own = here.page, here.peer.feed
+    page = here.page
+    own = here.peer.feed
     here.go("/")
     for text in (GREETING, "Hello from lichen"):
         expect(page.get_by_role("article").filter(has_text=text)).to_be_visible()
@@ -117,13 +119,15 @@ def reply_in_the_browser(here: Window, javascript: JsPeer) -> None:
     expect(page.get_by_role("article").filter(has_text="Ça arrive, entier.")).to_be_visible()
     javascript.wait_for({own: 4})
     wait_for_countdown(here)
-    reply, root = contents(javascript, own)[3], javascript.messages(javascript.feed)[-1][0]
+    reply = contents(javascript, own)[3]
+    root = javascript.messages(javascript.feed)[-1][0]
     assert (reply["text"], reply["root"]) == ("Ça arrive, **entier**.", root)
 
 
 def show_a_picture(here: Window, there: Window) -> str:
     """Publish a large photo, see it scaled on the other peer, and return its id."""
-    photo, camera = BytesIO(), Image.Exif()
+    photo = BytesIO()
+    camera = Image.Exif()
     camera[CAMERA_MAKE] = "Obscura"
     Image.radial_gradient("L").resize((3200, 2400)).convert("RGB").save(photo, "JPEG", exif=camera)
     chosen = FilePayload(name="Four à pain.jpg", mimeType="image/jpeg", buffer=photo.getvalue())
@@ -158,7 +162,8 @@ def write_privately(here: Window, there: Window, bystander: JsPeer) -> None:
 
 def survive_a_kill(windows: WinePeer, linux: LichenPeer) -> dict[str, object]:
     """Kill the peer right after it has confirmed a post; return its messages after the restart."""
-    before, own = windows.messages(), windows.feed
+    before = windows.messages()
+    own = windows.feed
     last = windows.command("post", "Just before the end")[0]["message"]["key"]
     windows.kill()
     windows.start()

@@ -60,12 +60,14 @@ def books_of(peer: Any) -> Any:
 
 def trade(rng: Random) -> tuple[Log, dict[Any, Decimal]]:
     """Return a log with every kind of answer by everybody, and its expected balances."""
-    log, balances = Log(), dict.fromkeys(PEOPLE, Decimal(0))
+    log = Log()
+    balances = dict.fromkeys(PEOPLE, Decimal(0))
     for _ in range(20):
         payer, payee = rng.sample(PEOPLE, 2)
         author, asked = rng.sample([payer, payee], 2)
         amount = Decimal(rng.choice(["0.001", "0.1", "7", "999999999"]))
-        at_ms, corrects = rng.choice([-1, 0, 5, 1e300]), rng.choice([None, log.rows[-1].key])
+        at_ms = rng.choice([-1, 0, 5, 1e300])
+        corrects = rng.choice([None, log.rows[-1].key])
         entry = log.claim(
             author, at_ms, payer=payer, payee=payee, amount=str(amount), corrects=corrects
         )
@@ -124,7 +126,8 @@ def test_the_running_balance_holds_across_pages_and_periods() -> None:
     log = Log()
     for number in range(25):
         log.answer(BO, log.claim(ADA, (number // 2) << (PERIOD_BITS - 2)))
-    peer, after = peer_with(log.rows), None
+    peer = peer_with(log.rows)
+    after = None
     account, _entries = books_of(peer)
     balances: list[Decimal] = []
     for _ in range(9):

@@ -35,9 +35,11 @@ class Member:
     """An in-memory peer on which the real view, queries and actions of accounts run."""
 
     def __init__(self, number: int, rng: Random) -> None:
-        self.id, self._rng = feed_id_from_bytes(bytes([number]) * 32), rng
+        self.id = feed_id_from_bytes(bytes([number]) * 32)
+        self._rng = rng
         self.feed: list[FoldRow] = []
-        self.log, self._heard = SimpleNamespace(last_no=0), 0
+        self.log = SimpleNamespace(last_no=0)
+        self._heard = 0
         self.peer: Any = self
         self._db = connect(":memory:", apsw.SQLITE_OPEN_READWRITE)
         self._db.execute(AccountsView.schema)
@@ -78,7 +80,8 @@ class Pair:
         self.account: Any = None
 
     async def begin(self) -> None:
-        people, limit = [each.id for each in self.both], Decimal(20)
+        people = [each.id for each in self.both]
+        limit = Decimal(20)
         self.account = (await self.ada.publish(content.encode_account("h", limit), people)).key
         await self.bo.publish(content.encode_limit(self.account, "h", limit), people)
         self.meet()

@@ -29,7 +29,8 @@ class Neighbour:
     """A peer without a network."""
 
     def __init__(self, service: Any) -> None:
-        self.service, self.id = service, service.keyring.id
+        self.service = service
+        self.id = service.keyring.id
 
     async def ask(self, act: str, key: Any = None, **options: Any) -> Any:
         client = OfflineClient(self.service)
@@ -52,7 +53,8 @@ async def meet(*people: Neighbour) -> None:
     for taker in people:
         store = taker.service.store
         for giver in people:
-            log, feed = giver.service.store.log, giver.id
+            log = giver.service.store.log
+            feed = giver.id
             new = range(store.log.received(feed) + 1, log.received(feed) + 1)
             if raw := [RawMessage(feed, number, log.at(feed, number).data) for number in new]:
                 result = await asyncio.wrap_future(store.ingest(raw, verifies_all=True))

@@ -67,7 +67,8 @@ class Ledger:
 
     def proposed(self) -> dict[tuple[Any, Any], Decimal]:
         """Return what each peer tells its owner to pay, which the recipient must expect."""
-        to_pay, to_get = {}, {}
+        to_pay = {}
+        to_get = {}
         for person in self.people:
             payments = debts.own_payments(*self.seen_by(person))
             to_pay |= {(person, other): amount for other, amount in payments.to_pay.items()}

@@ -84,7 +84,8 @@ def test_any_order_gives_the_same_rows(data: st.DataObject) -> None:
         rows.append(FoldRow(n, KEYS[n], feed, n, -n, 0, content, f"market/{act}"))
     tables = []
     for order in (rows, data.draw(st.permutations(rows * 2))):
-        view, db = DealsView(is_public=True), apsw.Connection(":memory:")
+        view = DealsView(is_public=True)
+        db = apsw.Connection(":memory:")
         db.execute(view.schema)
         view.fold(db, order)
         tables.append([*db.execute("SELECT * FROM market_deals; SELECT * FROM market_deal_steps")])

@@ -189,7 +189,8 @@ def test_requests_that_fit_no_own_offer_bind_nobody(visit: Visit, writer: Any) -
 
 def test_an_invalid_request_shows_the_form_again(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        one, price = writer(1), {"value": "4", "unit": "EUR"}
+        one = writer(1)
+        price = {"value": "4", "unit": "EUR"}
         offer = await offers(site, one, way="sell", quantity=kilos("2"), price=price)
         path = f"/market/deals/new/{segment_of(offer)}"
         for name, typed, reason in (
@@ -238,7 +239,8 @@ def test_a_need_is_met_in_public(visit: Visit, writer: Any) -> None:
 
 def test_a_witness_only_adds_evidence(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        giver, taker = writer(1), writer(2)
+        giver = writer(1)
+        taker = writer(2)
         await site.call("social.follow", {"id": giver.id})
         offer = await offers(site, giver)
         deal = await asks(site, taker, offer, giver=giver.id, witnesses=[site.own])
@@ -420,7 +422,9 @@ def test_the_export_of_a_mistyped_account_is_not_found(visit: Visit) -> None:
 
 def test_what_answers_no_own_offer_is_a_request(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        anna, bert, eve = writer(1), writer(2), writer(3)
+        anna = writer(1)
+        bert = writer(2)
+        eve = writer(3)
         peer = site.service.peer_for("market")
 
         async def requests() -> set[str]:

@@ -72,7 +72,9 @@ def quantity_of(measure: Any) -> tuple[str, Decimal]:
 
 def assert_sums(peer: RunningPeer, circle: str, expected: dict[tuple[str, str], int]) -> None:
     """Add up the rows and the events, and read the resources: each must give these balances."""
-    from_rows, from_events, stated = Counter[Any](), Counter[Any](), Counter[Any]()
+    from_rows = Counter[Any]()
+    from_events = Counter[Any]()
+    stated = Counter[Any]()
     for row in rows_of(peer, circle):
         from_rows[row["unit"], row["person_id"]] += Decimal(row["change"])
     resources = {node["@id"]: node for node in nodes_of(peer, circle, "EconomicResource")}

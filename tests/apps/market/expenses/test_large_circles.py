@@ -25,8 +25,10 @@ from lichen.feed.identity import generate_identity
 def test_one_more_bill_is_the_only_one_that_is_read_and_counted(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    read_ids, counted_ids = set(), set()
-    parse_message, count_bill = books.parse_message, ledger.count_bill
+    read_ids = set()
+    counted_ids = set()
+    parse_message = books.parse_message
+    count_bill = ledger.count_bill
 
     def note_reading(content: Any, envelope: Any) -> Any:
         read_ids.add(content["id"])

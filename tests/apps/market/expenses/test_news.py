@@ -101,7 +101,8 @@ def test_each_change_to_a_bill_is_told_to_those_it_concerns(street: Friends, tri
 
 def test_repayments_and_forgiving(street: Friends, trip: str) -> None:
     ana, bea, _cy = street
-    creditor, debtor = Reader(ana), Reader(bea)
+    creditor = Reader(ana)
+    debtor = Reader(bea)
     enter(bea, trip, "60 EUR", payer=ana.id, people=[bea.id])
     bea.call(PayBack(trip, payee=ana.id, amount="10"))
     ana.call(PayBack(trip, payer=bea.id, amount="20"))

@@ -48,12 +48,14 @@ def test_kind_area_and_date_decide(change: dict[str, Any], fits: bool) -> None:
 
 
 def test_a_shared_word_comes_before_a_shared_kind() -> None:
-    saw, ladder = offer(title="Saw", kind="tools"), offer(kind="tools")
+    saw = offer(title="Saw", kind="tools")
+    ladder = offer(kind="tools")
     assert [each.found for each in match([NEED], [saw, ladder], 100)] == [ladder, saw]
 
 
 def tables(rows: list[FoldRow]) -> list[Any]:
-    db, view = apsw.Connection(":memory:"), OffersView()
+    db = apsw.Connection(":memory:")
+    view = OffersView()
     db.execute(view.schema)
     view.fold(db, rows)
     return [db.execute(f"SELECT * FROM market_{n}").fetchall() for n in ("offers", "promises")]

@@ -33,7 +33,8 @@ def fields_in(page: Any) -> dict[str, str]:
 
 async def listed(site: Any, query: str = "") -> list[str]:
     """Return the titles on all pages of a list."""
-    titles, paths = [], [f"/market?{query}"]
+    titles = []
+    paths = [f"/market?{query}"]
     while paths:
         page = (await site.get(html.unescape(paths[0]))).text
         titles += re.findall(r"<h3>.*?<bdi>(.*?)</bdi>", page)
@@ -45,7 +46,8 @@ def test_nearby_lists_the_current_offers_of_the_network(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, stranger = writer(1), writer(2)
+        anna = writer(1)
+        stranger = writer(2)
         await site.call("social.follow", {"id": anna.id})
         for n in range(30):
             anna.write(**content(f"Jar {n}"))

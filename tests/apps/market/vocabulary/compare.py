@@ -57,7 +57,8 @@ def differences(graph: Graph, uses: list[list[str]]) -> Iterator[str]:
         yield f"only one side has the action {name}"
     for name, action in ACTIONS.items():
         for field, (term, codes) in EFFECTS.items():
-            ours, theirs = getattr(action, field), graph.value(VF[name], VF[term])
+            ours = getattr(action, field)
+            theirs = graph.value(VF[name], VF[term])
             if VF[codes.get(ours, ours) or "notApplicable"] != theirs:
                 yield f"{term} of {name} is {theirs}"
 

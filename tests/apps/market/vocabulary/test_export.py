@@ -39,11 +39,13 @@ from lichen.words import words_for
 VF = Namespace("https://w3id.org/valueflows/ont/vf#")
 TERMS = Path(__file__).with_name("terms.txt")
 FILES = ("entries.csv", "deals.csv", "expenses.csv", "due.ics", "market.jsonld")
-TITLE, PRICE = "=Ladder; groß, " + "ü" * 60, Amount(Decimal("2.5"), "h")
+TITLE = "=Ladder; groß, " + "ü" * 60
+PRICE = Amount(Decimal("2.5"), "h")
 
 
 async def trade(site: Any, other: Any, *, has_bills: bool = False) -> None:
-    peer, pair = site.service.peer_for("market"), [site.own, other.id]
+    peer = site.service.peer_for("market")
+    pair = [site.own, other.id]
 
     async def mine(content: Any) -> Any:
         return (await peer.private.publish(content, pair)).key
@@ -183,7 +185,8 @@ def test_a_terminal_gets_no_direction_characters(visit: Any, writer: Any, tmp_pa
 
 
 def test_text_stays_text_and_numbers_stay_numbers() -> None:
-    english, german = words_for("en"), words_for("de")
+    english = words_for("en")
+    german = words_for("de")
     for text in ("=A1", "+49 30", "-x", "@SUM(1)", " =1", "\uff1d1", "007", "3/4", "May 1", "true"):
         assert encode_row([text], english) == f'"\'{text}"\r\n'
     cells = ['a "b"\r\nc;=1', Decimal("-1.50"), None, date(2031, 5, 17)]

@@ -144,7 +144,8 @@ def test_a_history_leads_through_processes_and_transfers() -> None:
 @settings(max_examples=30)
 @given(st.lists(st.decimals(0, 1000, places=3), min_size=1, max_size=6))
 def test_corrections_of_corrections_give_the_last_amount(values: list[Decimal]) -> None:
-    events, before = [GIVEN], Decimal(3)
+    events = [GIVEN]
+    before = Decimal(3)
     for n, value in enumerate(values):
         change = {"quantity": Amount(value - before, "kg"), "author": "AB"[value < before]}
         events.append(replace(GIVEN, id=f"{9 - n}", corrects=events[-1].id, **change))
@@ -156,9 +157,11 @@ def test_corrections_of_corrections_give_the_last_amount(values: list[Decimal]) 
 def drawn(rng: Random, actions: list[str]) -> list[Event]:
     events = list(RAISED)
     for _ in range(60):
-        action, (source, target) = rng.choice(actions), rng.choices("abcd", k=2)
+        action = rng.choice(actions)
+        (source, target) = rng.choices("abcd", k=2)
         names = (source, target if ACTIONS[action].creates == "to" else "")
-        quantity, after = kg(f"{rng.uniform(-1, 9):.3f}"), (*"abc", rng.choice(events).id)
+        quantity = kg(f"{rng.uniform(-1, 9):.3f}")
+        after = (*"abc", rng.choice(events).id)
         people = (source.upper(), target.upper())
         events.append(Event(str(rng.random()), action, *people, quantity, *names, after=after))
     return events

@@ -22,7 +22,8 @@ def check_words(run: Any) -> None:
 
 def test_backups_are_set_made_and_ended(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(backup_folder, "find_drives", list)
-    run, stick = partial(run_command, tmp_path / "home"), tmp_path / "stick"
+    run = partial(run_command, tmp_path / "home")
+    stick = tmp_path / "stick"
     backups = partial(run, "identity", "backups")
     stick.mkdir()
     refused = backups("set", str(stick))
@@ -45,7 +46,8 @@ def test_backups_are_set_made_and_ended(tmp_path: Path, monkeypatch: pytest.Monk
 
 
 def test_sync_makes_a_backup_that_is_due(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    run, stick = partial(run_command, tmp_path / "home"), tmp_path / "stick"
+    run = partial(run_command, tmp_path / "home")
+    stick = tmp_path / "stick"
     monkeypatch.setattr(backup_folder, "find_drives", list)
     stick.mkdir()
     run("lan", "off")

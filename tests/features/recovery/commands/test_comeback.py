@@ -13,7 +13,8 @@ from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.store.maintenance.encrypted import EncryptedBackup, EncryptedRestore
 
-ME, WALLET = generate_identity(b"m" * 32), generate_identity(b"w" * 32)
+ME = generate_identity(b"m" * 32)
+WALLET = generate_identity(b"w" * 32)
 WORDS = " ".join(words_of(ME)).encode()
 
 
@@ -37,7 +38,8 @@ def stick(at_home: Any, tmp_path: Path) -> Path:
 
 
 def test_a_path_is_read_like_the_option_for_words(at_home: Any, tmp_path: Path) -> None:
-    first, file = words_of(ME)[0], tmp_path / "words"
+    first = words_of(ME)[0]
+    file = tmp_path / "words"
     file.write_bytes(WORDS.replace(first.encode(), f"{first}x".encode(), 1))
     assert f"perhaps {first}" in at_home("identity", "import", file).err
     given = at_home("identity", "import", WORDS.decode())
@@ -45,7 +47,8 @@ def test_a_path_is_read_like_the_option_for_words(at_home: Any, tmp_path: Path) 
 
 
 def test_words_need_a_yes_and_can_be_given_up(at_home: Any, tmp_path: Path) -> None:
-    file, secret = tmp_path / "words", tmp_path / "secret"
+    file = tmp_path / "words"
+    secret = tmp_path / "secret"
     file.write_text("\n".join(f"{n}. {word}" for n, word in enumerate(words_of(WALLET), 1)))
     refused = at_home("identity", "import", file)
     assert refused.code == Exit.REFUSED

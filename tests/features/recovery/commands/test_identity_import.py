@@ -17,7 +17,8 @@ ME = generate_identity(b"s" * 32)
 def test_a_secret_that_others_can_read_is_imported_with_a_warning(
     lichen: Callable[..., Any], tmp_path: Path, mode: int, is_exposed: bool
 ) -> None:
-    secret, home = tmp_path / "secret", tmp_path / "home"
+    secret = tmp_path / "secret"
+    home = tmp_path / "home"
     secret.write_text(encode_secret_file(ME))
     secret.chmod(mode)
     if is_exposed:

@@ -52,7 +52,8 @@ def backups(tmp_path: Path) -> list[Path]:
         finally:
             await peer.close()
 
-    home, stick = Home(tmp_path / "old"), tmp_path / "stick"
+    home = Home(tmp_path / "old")
+    stick = tmp_path / "stick"
     home.directory.mkdir()
     write_secret(home, ME)
     stick.mkdir()
@@ -151,7 +152,8 @@ def test_a_new_identity_is_reported_once(
 @pytest.mark.unix("has such names")
 @pytest.mark.usefixtures("backups")
 def test_commands_take_quotes_and_names_that_are_not_utf8(at: Any) -> None:
-    home, stick = "h\udcff?%41", Path("caf\udce9 Joneses'")
+    home = "h\udcff?%41"
+    stick = Path("caf\udce9 Joneses'")
     stick.mkdir()
     with closing(apsw.Connection("old/log.db")) as db:  # with free pages, it is copied by rows
         db.execute("CREATE TABLE gone AS SELECT zeroblob(99999); DROP TABLE gone")

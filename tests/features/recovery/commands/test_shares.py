@@ -52,7 +52,8 @@ def test_two_friends_bring_the_owner_back(open_peer: Any, tmp_path: Path) -> Non
     assert run_command(tmp_path / "ben", "publish", stdin=json.dumps(follow)).returncode == 0
 
     asked = run("new", "ask")
-    request, words = asked.stdout, json.loads(run("new", "ask", "--json").stdout)["words"]
+    request = asked.stdout
+    words = json.loads(run("new", "ask", "--json").stdout)["words"]
     refused = run("ada", "answer", OWNER.id, stdin=request, code=6)
     assert refused.stdout == ""
     assert all(" ".join(words) in each.stderr for each in (asked, refused))

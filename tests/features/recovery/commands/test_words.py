@@ -13,7 +13,8 @@ from lichen.features.recovery.words import words_of
 from lichen.feed.identity import generate_identity
 from lichen.node.runtime.home import Home, make_private_directory, write_secret
 
-OWN, OTHER = generate_identity(bytes(range(32))), generate_identity(bytes(32))
+OWN = generate_identity(bytes(range(32)))
+OTHER = generate_identity(bytes(32))
 WORDS = words_of(OWN)
 MISTYPED = [*WORDS[:6], f"{WORDS[6]}x", *WORDS[7:]]
 

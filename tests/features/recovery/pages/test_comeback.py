@@ -21,8 +21,10 @@ from lichen.store.maintenance.encrypted import EncryptedBackup
 from lichen.store.maintenance.report import Progress
 from lichen.store.maintenance.restore import Restore
 
-ME, WALLET = generate_identity(b"\5" * 32), generate_identity(b"w" * 32)
-WORDS, WALLET_WORDS = " ".join(words_of(ME)), " ".join(words_of(WALLET))
+ME = generate_identity(b"\5" * 32)
+WALLET = generate_identity(b"w" * 32)
+WORDS = " ".join(words_of(ME))
+WALLET_WORDS = " ".join(words_of(WALLET))
 PROGRESS = "/recovery/progress"
 
 
@@ -36,7 +38,8 @@ async def take(site: Any, feed: str, **fields: str) -> None:
 @pytest.fixture
 def stick(visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return a folder with backups after one, two and three posts: with secret, without, sealed."""
-    folder, home = tmp_path / "stick", tmp_path / "site"
+    folder = tmp_path / "stick"
+    home = tmp_path / "site"
     folder.mkdir()
 
     async def scene(site: Any) -> None:
@@ -60,7 +63,8 @@ def test_words_are_used_only_after_the_owner_has_seen_whose_they_are(
     visit: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
-        anna, unused = writer(5), site.own
+        anna = writer(5)
+        unused = site.own
         anna.write(type="about", about=anna.id, name="Anna")
         anna.write(type="contact", contact=WALLET.id, following=True)
         anna.write(type="pub", address={"host": "pub.example", "port": 8008, "key": WALLET.id})
@@ -152,7 +156,9 @@ def test_a_backup_that_does_not_fit_changes_nothing(visit: Any, stick: Path) -> 
 def test_a_long_restore_shows_its_progress_and_can_be_cancelled(
     visit: Any, stick: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    run, is_copied, may_end = Restore.run, threading.Event(), threading.Event()
+    run = Restore.run
+    is_copied = threading.Event()
+    may_end = threading.Event()
 
     def slow_run(work: Restore) -> Iterator[Progress]:
         yield from run(work)
@@ -193,7 +199,9 @@ def test_a_long_restore_shows_its_progress_and_can_be_cancelled(
 def test_the_fullest_backup_is_taken_and_its_friend_links_are_closed(
     visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    folder, home, made = tmp_path / "The Joneses'", tmp_path / "site", []
+    folder = tmp_path / "The Joneses'"
+    home = tmp_path / "site"
+    made = []
 
     async def before(site: Any) -> None:
         await take(site, ME.id, words=WORDS)

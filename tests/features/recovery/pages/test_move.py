@@ -24,7 +24,9 @@ def hidden_fields(page: str) -> dict[str, str]:
 
 def test_the_form_moves_once_without_the_ticked_entries(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
-        ana, bo, old = writer(1), writer(2), site.own
+        ana = writer(1)
+        bo = writer(2)
+        old = site.own
         ana.write(type="about", about=ana.id, name="<b>Ana")
         await site.receive(ana)
         await site.call("social.follow", {"id": ana.id})
@@ -81,7 +83,9 @@ def test_a_lost_identity_is_awaited_and_then_taken_over(visit: Any, writer: Any)
 def test_the_preview_has_words_for_lichens_own_facts(
     visit: Any, writer: Any, lichen: Any, tmp_path: Path
 ) -> None:
-    old, new, rival = writer(1), writer(2), writer(3)
+    old = writer(1)
+    new = writer(2)
+    rival = writer(3)
     kinds = [mutes.THREAD_FACT, mutes.LIST_FACT, mutes.SHOWN_FACT, mutes.SETTING_FACT]
     kinds += notify_levels.FACT, rooms.FACT, public_network.SETTING
 

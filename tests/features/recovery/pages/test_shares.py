@@ -48,7 +48,8 @@ def test_giving_checking_and_helping() -> None:
 
 def test_coming_back_publishes_nothing_and_erases_the_request(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        path, use = f"{PATH}/recover", {"act": "use", "owner": OWNER.id}
+        path = f"{PATH}/recover"
+        use = {"act": "use", "owner": OWNER.id}
         assert "at least two friends" in (await site.get(PATH)).text
         assert "You keep no shares" in (await site.get(f"{PATH}/help")).text
         await site.post(path, {"act": "ask"})

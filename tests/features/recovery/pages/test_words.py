@@ -10,7 +10,8 @@ from lichen.features.recovery.words import read_words, words_of
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 
-WORDS, CHECK = "/recovery/words", "/recovery/words/check"
+WORDS = "/recovery/words"
+CHECK = "/recovery/words/check"
 OFFER = "I already have an identity"
 REMINDER = "Words not checked"
 

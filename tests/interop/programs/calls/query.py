@@ -6,10 +6,14 @@ from typing import Any
 from comparison import Call, received
 from same_log import BEGAN_MS, BLOB, FAR, FRIEND, GAME, ME, REPLY, ROOT, VOTE, blob_of, boxed
 
-AUTHOR, SEQUENCE, CLAIMED = ["value", "author"], ["value", "sequence"], ["value", "timestamp"]
+AUTHOR = ["value", "author"]
+SEQUENCE = ["value", "sequence"]
+CLAIMED = ["value", "timestamp"]
 CONTENT = ["value", "content"]
-TYPE, TEXT = [*CONTENT, "type"], [*CONTENT, "text"]
-KEY, COUNT = {"$map": "key"}, {"$count": True}
+TYPE = [*CONTENT, "type"]
+TEXT = [*CONTENT, "text"]
+KEY = {"$map": "key"}
+COUNT = {"$count": True}
 LATER = {"$gt": BEGAN_MS + 20_000}
 TARGETS = [blob_of(f"target {number}") for number in range(2)]
 

@@ -16,7 +16,8 @@ from lichen.feed.addresses import is_ip
 from lichen.node.net.transports.route import SocketAddress
 
 HERE = "127.0.0.1"
-Reader, Writer = asyncio.StreamReader, asyncio.StreamWriter
+Reader = asyncio.StreamReader
+Writer = asyncio.StreamWriter
 
 
 class World:
@@ -40,7 +41,8 @@ class World:
     async def serve(
         self, talk: Callable[[Reader, Writer], Awaitable[None]], tls: ssl.SSLContext | None = None
     ) -> AsyncIterator[int]:
-        tasks, writers = [], []
+        tasks = []
+        writers = []
 
         async def run(reader: Reader, writer: Writer) -> None:
             with suppress(OSError, EOFError):
@@ -93,7 +95,8 @@ class World:
 
 @pytest.fixture(autouse=True)
 def world(monkeypatch: pytest.MonkeyPatch) -> World:
-    made, really_open = World(), SocketAddress.open
+    made = World()
+    really_open = SocketAddress.open
 
     async def open_here(endpoint: SocketAddress) -> socket.socket:
         made.dialled.append(endpoint.sockaddr)
@@ -109,7 +112,8 @@ def world(monkeypatch: pytest.MonkeyPatch) -> World:
 @pytest.fixture
 def tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ssl.SSLContext:
     """Return the context of a server that is trusted as room.example."""
-    authority, context = trustme.CA(), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    authority = trustme.CA()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     authority.issue_cert("room.example").configure_cert(context)
     authority.cert_pem.write_to_path(tmp_path / "ca.pem")
     monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))

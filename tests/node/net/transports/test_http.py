@@ -15,7 +15,8 @@ from lichen.node.net.transports.socks import Proxy
 from lichen.node.runtime.home import Settings
 
 KEY = "~shs:izoMgEFmjBZ0VJkaRQ3nSBYYUv5wdBpuUFdVPTgRDaI="
-PUBLIC, OWN = "11.0.0.1", "11.0.0.2"
+PUBLIC = "11.0.0.1"
+OWN = "11.0.0.2"
 OK = b"HTTP/1.1 200 OK\r\n\r\n"
 Ask = Callable[..., Any]
 

@@ -56,7 +56,8 @@ def test_a_change_ends_direct_connections_and_nothing_falls_back(
 ) -> None:
     async def run() -> None:
         async with open_peer() as ada, open_peer("bob", ws_port=0) as bob:
-            calls, address = OfflineClient(ada), bob.listeners.addresses()[entrance]
+            calls = OfflineClient(ada)
+            address = bob.listeners.addresses()[entrance]
             await calls.call("conn.connect", address)
             world.dialled.clear()
             async with world.serve(world.socks) as port:

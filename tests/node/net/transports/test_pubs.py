@@ -21,7 +21,8 @@ from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
 from lichen.people.abouts import encode_follow
 
-PUBLIC, NAME = "11.0.0.1", "pub.lichen.alt"
+PUBLIC = "11.0.0.1"
+NAME = "pub.lichen.alt"
 
 
 def announce(host: str, key: str, port: int = 8008) -> Any:
@@ -51,7 +52,8 @@ async def offered(service: Service, *authors: Any) -> list[str]:
 
 
 def test_hosts_as_they_are_written(author: Any, world: Any) -> None:
-    route, key = Route(), author(1).id
+    route = Route()
+    key = author(1).id
     public = PublicRoute(route, Settings(allows_loopback=False))
     hosts = f"""{PUBLIC} {NAME} a.onion 127.0.0.1 ::1 LocalHost a.localhost 0.0.0.0 10.0.0.1 fe80::1
         ::ffff:127.0.0.1 router nas.local pub3.invalid a.test Example.COM. a.example.org""".split()
@@ -120,7 +122,9 @@ def test_peers_that_use_no_outside_pub(
 
 
 def test_whose_messages_count(tmp_path: Path, author: Any) -> None:
-    friend, stranger, pub = author(1), author(2), author(3).id
+    friend = author(1)
+    stranger = author(2)
+    pub = author(3).id
     stranger.write(1, announce("11.0.2.1", pub))
     for number in range(20):
         friend.write(1, announce(f"11.0.1.{number}", author(10 + number).id))

@@ -33,7 +33,8 @@ def test_messages_travel_both_ways_behind_tls(
             for one, other in ((ada, bob), (bob, ada)):
                 follow = {"type": "contact", "contact": other.keyring.id, "following": True}
                 await one.publish([follow, *[{"type": "filler", "text": "x" * 7000}] * 99])
-            calls, rest = OfflineClient(ada), f"{port}/ssb~shs:{bob.keyring.id[1:45]}"
+            calls = OfflineClient(ada)
+            rest = f"{port}/ssb~shs:{bob.keyring.id[1:45]}"
             with pytest.raises(ApiError, match="certificate"):
                 await calls.call("conn.connect", f"wss://other.example:{rest}")
             await calls.call("conn.connect", f"wss://room.example:{rest}")
@@ -82,11 +83,13 @@ def test_clients_that_are_no_peers_are_closed(
 
     async def run() -> None:
         async with open_peer(ws_port=0) as bob:
-            port, closed = web_port(bob), b"\x88\2\3\xe8"
+            port = web_port(bob)
+            closed = b"\x88\2\3\xe8"
             monkeypatch.setattr(limits, "HANDSHAKE_S_MAX", 1000.0)
             for head in (b"GET / HTTP/1.0\r\n\r\n", b"\0", UPGRADE.replace(b"here", b"\xff")):
                 assert b"426" in await say(port, head)
-            ping, text = b"\x89\x81" + MASK + b"p", b"\x81\x81" + MASK + b"t"
+            ping = b"\x89\x81" + MASK + b"p"
+            text = b"\x81\x81" + MASK + b"t"
             assert await say(port, UPGRADE, ping + text) == b"\x8a\1p" + closed
             endless = b"\x82\xff" + (1 << 60).to_bytes(8) + MASK + bytes(64)
             for frames in (endless, b"\x82\1x", b"\xff\xff", b"\x88\x80" + MASK + ping):
