@@ -1,7 +1,12 @@
 """The board: tasks sorted by traces that fade, so that nobody has to tidy it. Pure functions.
 
-Each member's latest answer is a trace, and asking is the first. Ages are measured on the reader's
-clock, so peers may order tasks differently; no verdict depends on that.
+A *task* is a poll that is never closed, and whose answers say "needed", "taken" or "done". The
+*board* lists a circle's tasks, beginning with those that most people have recently cared about.
+
+Each member's latest answer is a *trace*, and asking is the asker's first. A trace weighs 1, and
+halves every 14 days. Answering again renews it, but gives nobody a second one. A task whose traces
+weigh too little has *faded*, and leaves the board. Ages are measured on the reader's clock, so
+peers may order tasks differently; no verdict depends on that.
 """
 
 from itertools import pairwise
@@ -18,7 +23,7 @@ from lichen.feed.statements import Statement
 DAY_MS: Final = 86_400_000
 HALF_LIFE_MS: Final = 14 * DAY_MS
 CLAIM_MS: Final = 7 * DAY_MS
-"""How long "I'll do it" holds unless it is renewed."""
+"""How long "I'll do it" holds unless it is renewed. Then the task is free again."""
 WEIGHT_MIN: Final = 1 / 8
 """A lighter task has faded: a lone trace after 42 days."""
 NEEDED = "needed"
@@ -37,11 +42,13 @@ class Task(msgspec.Struct, frozen=True, rename="camel"):
     weight: float
     """The sum of its traces. Each weighs 1 and halves every 14 days."""
     people: int
+    """How many people have a trace on it, including the asker."""
     last_ms: float
+    """The time of the latest trace."""
     by: tuple[FeedId, ...]
     """Who has taken it, or done it."""
     lapses_ms: dict[FeedId, float]
-    """When the claim of each of them ends."""
+    """When the claim of each person who has taken it ends. Empty once it is done."""
 
     def rank(self) -> tuple[bool, float]:
         """Return the key that sorts the board: the heaviest first, and done tasks last."""
@@ -49,22 +56,31 @@ class Task(msgspec.Struct, frozen=True, rename="camel"):
 
 
 def time_of(statement: Statement) -> float:
-    """Return the claimed time of a message or the time of its receipt, whichever is earlier."""
+    """Return the claimed time of a message or the time of its receipt, whichever is earlier.
+
+    So a date in the future gains nothing, and an old message that arrives late is still old. A date
+    before 1970 counts as 0.
+    """
     return max(0, min(statement.claimed_ms, statement.received_ms))
 
 
 def task_of(tally: Tally, now_ms: float) -> Task:
-    """Return the status and the weight of a task at a time."""
+    """Return the status and the weight of a task at a time.
+
+    It is done while anybody's latest answer says so. Several people can hold a claim, as when they
+    took it while out of touch.
+    """
     traces = {tally.poll.asker: (NEEDED, time_of(tally.poll.statement))}
-    for each in (*tally.latest.answers, *_done_by_former_members(tally)):
-        if each.vote is not None:
-            traces[each.author] = STATUSES[each.vote.choices[0]], time_of(each.statement)
+    for answer in (*tally.latest.answers, *_done_by_former_members(tally)):
+        if answer.vote is not None:
+            traces[answer.author] = STATUSES[answer.vote.choices[0]], time_of(answer.statement)
+    # An age is at least 0, so that a trace weighs at most 1 if the reader's clock goes back.
     weight = sum(0.5 ** (max(0, now_ms - at_ms) / HALF_LIFE_MS) for _, at_ms in traces.values())
-    done = tuple(feed for feed, (said, _) in traces.items() if said == DONE)
+    done = tuple(feed for feed, (choice, _) in traces.items() if choice == DONE)
     lapses_ms = {
         feed: at_ms + CLAIM_MS
-        for feed, (said, at_ms) in traces.items()
-        if said == TAKEN and now_ms < at_ms + CLAIM_MS and not done
+        for feed, (choice, at_ms) in traces.items()
+        if choice == TAKEN and now_ms < at_ms + CLAIM_MS and not done
     }
     if done:
         status = DONE
@@ -75,23 +91,40 @@ def task_of(tally: Tally, now_ms: float) -> Task:
     else:
         status = NEEDED
     last_ms = max(at_ms for _, at_ms in traces.values())
-    return Task(status, weight, len(traces), last_ms, done or tuple(lapses_ms), lapses_ms)
+    return Task(
+        status=status,
+        weight=weight,
+        people=len(traces),
+        last_ms=last_ms,
+        by=done or tuple(lapses_ms),
+        lapses_ms=lapses_ms,
+    )
 
 
 def _done_by_former_members(tally: Tally) -> list[SignedAnswer]:
-    """Return the answers "done" that people gave before they left the circle."""
+    """Return the answers "done" that people gave before they left the circle.
+
+    The tally has only the answers of present members, but a task stays done when somebody leaves.
+    """
     if (circle := tally.circle) is None:
         return []
     present = {*circle.remaining()}
-    former = [each for each in tally.messages.answers if each.author not in present]
-    latest = latest_answers(each for each in former if _was_member(circle, each.statement))
-    return [each for each in latest if each.vote and each.vote.choices == (STATUSES.index(DONE),)]
+    former = [answer for answer in tally.messages.answers if answer.author not in present]
+    latest = latest_answers(answer for answer in former if _was_member(circle, answer.statement))
+    return [
+        answer
+        for answer in latest
+        if answer.vote and answer.vote.choices == (STATUSES.index(DONE),)
+    ]
 
 
 def _was_member(circle: Circle, answer: Statement) -> bool:
     """Return whether a former member wrote a message before leaving or being removed."""
+    # A silenced message is one that its private group does not show, as after a removal for good.
     if answer.is_silenced or answer.author not in circle.ever_members:
         return False
+    # A notice of leaving is in the same feed as the answer, so their order is certain. A removal is
+    # an entry of the steward's minutes, so only dates can be compared.
     request = circle.requests.get(answer.author)
     if request and not request.is_joined and answer.author not in circle.refused:
         return answer.sequence < request.statement.sequence

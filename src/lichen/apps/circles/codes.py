@@ -1,4 +1,12 @@
-"""The codes of refusals and notes, so that mypy finds a misspelt one. Each has a sentence."""
+"""The codes of refusals and notes, so that mypy finds a misspelt one.
+
+Results of the API carry these codes, and ``wording.py`` and ``membership/wording.py`` have the
+sentence that people see for each. ``tests/apps/circles/test_kinds.py`` fails if a code has none.
+One code can be in several lists, with a sentence for each use.
+
+The types serve only mypy. A client decodes any text as a code, since its peer may be of another
+version.
+"""
 
 from typing import Literal
 
@@ -20,10 +28,14 @@ Refusal = Literal[
     "undone",
     "withdrawn",
 ]
-"""Why the owner cannot answer a poll."""
+"""Why the owner cannot answer a poll. ``polls/seats.py`` chooses among them.
+
+A "seat" code is for a delegate, who represents their circle in a wider one. An "elsewhere" code
+says that the owner's answer to the same question may count in another circle.
+"""
 
 CloseProblem = Literal["malformed", "not-an-answer", "not-a-member", "twice", "wrong-totals"]
-"""Why a close is invalid."""
+"""Why a close, the message that ends a poll and lists the counted answers, is invalid."""
 
 Caution = Literal[
     "asked-again",
@@ -82,6 +94,7 @@ PollNote = Literal[
     "withdrawn",
     "would-change",
 ]
+"""A remark that is shown with a poll."""
 
 CircleNote = Literal[
     "ask-above",
@@ -143,5 +156,7 @@ CircleNote = Literal[
     "unreached",
     "you-block-steward",
 ]
+"""A remark about a circle or its members, or about what an action would do to them."""
 
 NoteCode = Literal[CloseProblem, Caution, PollNote, CircleNote]
+"""Any code of an ``api.Note``."""

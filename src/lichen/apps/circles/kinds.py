@@ -1,9 +1,21 @@
 """The kinds of poll, and the table of their traits.
 
+A *poll* is a question that is asked in a circle (people who decide together) or outside one. Its
+*close* is the message that ends it and lists the counted answers. A circle's *steward* keeps its
+record of members. A circle can have a *seat* in a wider circle, which one or two *delegates* hold.
+A poll of the wider circle is *passed down* by asking a copy of it in the seated circle.
+
+    proposal   agree, disagree, abstain or veto ("block")
+    choice     pick one of the asker's options
+    date       say which of some dates suit
+    pledge     promise to act if enough others do; each option, or *step*, is such a total
+    sign-up    take *slots*, such as jobs or shifts
+    task       a job on the circle's *board*, a list from which forgotten tasks fade
+
 No code or template compares a kind with a particular one. It reads a trait, or has a ``match`` that
 ends in ``assert_never``. So mypy names every place that has to decide about a new kind.
 
-All readers must count alike, so a trait that parsing or counting reads is part of the protocol.
+All peers must count alike, so a trait that parsing or counting reads is part of the protocol.
 """
 
 from enum import StrEnum
@@ -17,11 +29,11 @@ class Traits(msgspec.Struct, frozen=True, kw_only=True):
     """What holds for all polls of a kind. There are no defaults, so a new kind states each."""
 
     details_type: str
-    """The ``details.type`` of its messages."""
+    """The ``details.type`` of the kind's polls and answers. Patchbay's schema has some of them."""
 
     # Options
     fixed_options: tuple[str, ...]
-    """Empty if the asker writes the options."""
+    """The options of every poll of the kind; empty if the asker writes them."""
     has_dates: bool
     """The options are dates to choose from. ``Poll.numbers`` has their times."""
     has_steps: bool
@@ -31,7 +43,7 @@ class Traits(msgspec.Struct, frozen=True, kw_only=True):
 
     # Answers
     is_vote: bool
-    """An answer is a vote, of which the delegates of a seat have one between them."""
+    """An answer is a vote, so a seat's delegates have one between them instead of one each."""
     is_promise: bool
     """An answer can commit its author to act, so it does not matter how many have answered."""
     takes_several: bool
@@ -39,36 +51,48 @@ class Traits(msgspec.Struct, frozen=True, kw_only=True):
     takes_maybe: bool
     """An answer can accept options "if need be"."""
     takes_guests: bool
-    """A person can also answer for people who have no peer."""
+    """A person can also answer for named guests, who need no identity of their own."""
     takes_companions: bool
     """An answer can depend on certain people taking part."""
     asks_reason: bool
-    """Its page has a field for the reason of an answer."""
+    """The poll's page has a field for the reason of an answer."""
     keeps_reason: bool
     """A reason is a remark on taking part, so it stays when a tap changes the options."""
 
     # Its end
     has_deadline: bool
     closer: Literal["steward", "asker"] | None
-    """Who closes it in a circle; outside, the asker does. None if it is never closed."""
+    """Who closes the poll in a circle; outside one, the asker does. None if nobody does.
+
+    A passed-down copy is closed by its circle's steward, whatever this says.
+    """
     has_pass_rule: bool
-    """It passes or fails by a rule and a quorum, and an answer can be a veto."""
+    """The poll passes or fails by a rule and a quorum, and an answer can be a veto."""
     can_join_late: bool
-    """It takes answers after its deadline and its close."""
+    """The poll takes answers after its deadline and its close. They do not alter the verdict."""
     is_on_board: bool
-    """It is listed on the board by its weight, instead of among the open and closed polls."""
+    """The poll is listed on the board, instead of among the open and closed polls."""
 
     # Changes and copies
     keeps_original: bool
-    """The original wording is what is decided, unless every answer has seen the correction."""
+    """What is decided is the original wording, even if the asker corrects it.
+
+    The correction is shown in its place only while every answer was given to the corrected wording.
+    """
     can_be_replaced: bool
-    """A new version can carry its answers over, as when the steward takes it over."""
+    """A new version of the poll can carry its answers over.
+
+    The steward needs that to take over the poll of an asker who has left.
+    """
     can_change_options: bool
-    """Its asker can replace it by a version with other options."""
+    """The asker can publish a version with other options. It needs ``can_be_replaced``."""
     can_pass_down: bool
-    """Circles with a seat can answer a copy of it, and report their totals."""
+    """Circles with a seat can answer a copy of the poll, and report their totals.
+
+    It needs a ``closer``, since a report names the close of the copy.
+    """
     is_asked_again: bool
-    """A deputy who continues its circle repeats it there."""
+    """A deputy who takes the steward's place by starting a new circle repeats the poll there."""
 
     @property
     def has_targets(self) -> bool:
@@ -93,7 +117,7 @@ class Kind(StrEnum):
 
     @cached_property
     def traits(self) -> Traits:
-        """Return its row of the table."""
+        """Return the traits of this kind."""
         return _traits_of(self)
 
 

@@ -1,7 +1,13 @@
 """The dates of a poll as they were understood, to be confirmed before they are signed.
 
+Typed dates are easily misread, and a signed poll cannot be altered. So the forms and the
+terminal first show the dates of a date poll, or the slots of a sign-up, as ``Line``s in the
+reader's language. ``words`` is the translator for that language.
+
 "Tomorrow" means another day after midnight. So what is confirmed is not the typed text, but an
-exact one, together with a fingerprint of the times that were shown.
+exact one (``exact_options``, ``exact_deadline``), together with a fingerprint of the times that
+were shown. The caller parses the exact texts again, and ``check_unchanged`` refuses the poll if its
+times differ from those in the preview.
 """
 
 import datetime as dt
@@ -25,10 +31,14 @@ class Line(Hidden, frozen=True):
     day: str = ""
     time: str = ""
     needed: str = ""
+    """How many people a slot needs, such as "2 people"."""
 
     @property
     def slot(self) -> tuple[str, str, str]:
-        """Return what stays the same when a slot needs another number of people."""
+        """Return what stays the same when a slot needs another number of people.
+
+        The preview of a change compares it, to show such a slot as changed instead of removed.
+        """
         return self.name, self.day, self.time
 
     def __str__(self) -> str:
@@ -38,18 +48,25 @@ class Line(Hidden, frozen=True):
 def lines_of(poll: Poll, words: Words) -> list[Line]:
     """Return the dates of a date poll, or the slots of a sign-up."""
     zone = dates.zone_of(poll.zone)
-    lines = [date_line(each, zone, words) for each in dates.spans_of(poll)]
+    lines = [date_line(span, zone, words) for span in dates.spans_of(poll)]
     if not poll.kind.traits.has_slots:
         return lines
-    needs = [words.translate(N_many("{n} person", "{n} people", each)) for each in poll.numbers]
+    needs = [words.translate(N_many("{n} person", "{n} people", count)) for count in poll.numbers]
+    # The slots of this sign-up have no dates.
     if not lines:
-        return [Line(label, needed=n) for label, n in zip(poll.options, needs, strict=True)]
+        return [
+            Line(label, needed=needed) for label, needed in zip(poll.options, needs, strict=True)
+        ]
     shifts = zip(poll.options, lines, needs, strict=True)
-    return [Line(slot_name(label), line.day, line.time, n) for label, line, n in shifts]
+    return [Line(slot_name(label), line.day, line.time, needed) for label, line, needed in shifts]
 
 
 def date_line(span: Span, zone: Zone, words: Words) -> Line:
-    """Return a date with its year, and before noon with words such as "in the morning"."""
+    """Return a date with its year, and before noon with words such as "in the morning".
+
+    These reveal a "7" that was meant for the evening. The zone is named if its clocks differ from
+    this computer's.
+    """
     from babel.dates import format_time  # noqa: PLC0415 (slow to import)
 
     start = dates.moment_in(span.start_ms, zone)
@@ -78,12 +95,15 @@ def deadline_line(poll: Poll, words: Words) -> str:
 def exact_options(poll: Poll) -> list[str]:
     """Return texts that give the options of a poll on any day and in any region."""
     if poll.kind.traits.has_slots:
-        return [f"{slot} = {n}" for slot, n in zip(poll.options, poll.numbers, strict=True)]
+        return [
+            f"{slot} = {needed}" for slot, needed in zip(poll.options, poll.numbers, strict=True)
+        ]
     return typed_options(poll)
 
 
 def exact_slots(poll: Poll, typed: Sequence[str], now_ms: float) -> list[str]:
-    """Return such texts for the slots that are added to a sign-up. Raises ApiError."""
+    """Return ``exact_options`` for the typed slots that are added to a sign-up. Raises ApiError."""
+    # Removing all present slots leaves just the added ones, parsed as this poll would parse them.
     return exact_options(with_slots(poll, typed, range(len(poll.options)), now_ms))
 
 
@@ -99,7 +119,7 @@ def fingerprint(poll: Poll) -> str:
     return " ".join(map(str, [poll.deadline_ms, *poll.times, *poll.ends]))
 
 
-def check_unchanged(poll: Poll, seen: str) -> None:
+def check_unchanged(poll: Poll, previewed: str) -> None:
     """Raise ApiError unless a poll has the fingerprint of its preview."""
-    if fingerprint(poll) != seen:
+    if fingerprint(poll) != previewed:
         raise ApiError("refused", DATES_CHANGED)

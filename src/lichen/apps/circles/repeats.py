@@ -1,7 +1,18 @@
 """Which poll in a continuation repeats one of the circle that it continues. Pure functions.
 
+A *continuation* is a new circle that carries on an earlier one, as when a deputy takes the
+steward's place. Open polls are asked again there, without their answers. The question should still
+get only one result, so ``queries.py`` and ``polls/moves.py`` have to match each *repetition* with
+its *original*.
+
 A repetition names its original in ``repeats``, which no count uses. Lichen 0.3.0 writes no such
-field, so a poll without one is recognised by its kind and title.
+field, so a poll without one is recognised by its kind and title. A *rota*, a sign-up for dated
+shifts, has the same title in its next round, so such a sign-up must also share a slot with its
+original.
+
+Counting all polls of a circle would be slow. So ``similar`` first picks candidates by their
+headings, and ``repetition`` then chooses among these. Either poll can have ``versions``, which
+replace each other within one circle.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -19,26 +30,34 @@ class Heading(NamedTuple):
 
     key: MsgId
     original: MsgId | None
+    """The poll that this one names in ``repeats``."""
     title: str
     shifts_ms: tuple[int, int]
+    """The starts of its first and last shifts; (0, 0) unless it is a rota."""
 
 
 def read_headings(_circle: str, statements: Sequence[Statement]) -> list[Heading]:
     """Return the headings of the polls among some messages."""
-    polls = filter(None, (parse_poll(each) for each in statements if each.type == POLL))
-    return [Heading(each.key, each.repeats, each.title, _shifts_ms(each)) for each in polls]
+    polls = filter(
+        None, (parse_poll(statement) for statement in statements if statement.type == POLL)
+    )
+    return [Heading(poll.key, poll.repeats, poll.title, _shifts_ms(poll)) for poll in polls]
 
 
 def similar(tally: Tally, headings: Iterable[Heading]) -> Iterator[MsgId]:
-    """Yield the polls that name a poll, are named by it, or have its title and overlap in time."""
+    """Yield the ids of the polls that may be a poll's repetition or its original.
+
+    They name the poll, are named by it, or have its original or corrected title and overlap in
+    time. Two polls without shifts always overlap.
+    """
     first_ms, last_ms = _shifts_ms(tally.poll)
     titles = tally.poll.title, tally.title
     original = original_key(tally)
-    for each in headings:
-        is_named = each.key == original or each.original in tally.versions
-        overlaps = each.shifts_ms[0] <= last_ms and first_ms <= each.shifts_ms[1]
-        if is_named or (overlaps and each.title in titles):
-            yield each.key
+    for heading in headings:
+        is_named = heading.key == original or heading.original in tally.versions
+        overlaps = heading.shifts_ms[0] <= last_ms and first_ms <= heading.shifts_ms[1]
+        if is_named or (overlaps and heading.title in titles):
+            yield heading.key
 
 
 def _shifts_ms(poll: Poll) -> tuple[int, int]:
@@ -46,24 +65,30 @@ def _shifts_ms(poll: Poll) -> tuple[int, int]:
 
 
 def original_key(tally: Tally) -> MsgId | None:
-    """Return the poll that a poll claims to repeat."""
+    """Return the id of the poll that a poll claims to repeat. Its first version names that."""
     return tally.versions.get(tally.first_key, tally.poll).repeats
 
 
 def repetition(old: Tally, others: Iterable[Tally]) -> Tally | None:
-    """Return the poll among others that names one as its original, or else is most like it."""
+    """Return the poll among ``others`` that repeats ``old``, or None.
+
+    One that names it wins. Otherwise it is the most alike of those that name no original.
+    """
     alike = []
-    for each in others:
-        named = original_key(each)
-        if named in old.versions and each.poll.kind == old.poll.kind:
-            return each
-        if named is None and is_alike(old, each.poll):
-            alike.append(each)
-    return min(alike, key=lambda each: distance(old, each.poll), default=None)
+    for candidate in others:
+        original_id = original_key(candidate)
+        if original_id in old.versions and candidate.poll.kind == old.poll.kind:
+            return candidate
+        if original_id is None and is_alike(old, candidate.poll):
+            alike.append(candidate)
+    return min(alike, key=lambda candidate: distance(old, candidate.poll), default=None)
 
 
 def is_alike(old: Tally, new: Poll) -> bool:
-    """Return whether a poll has the kind and title of another, and is not a rota's next round."""
+    """Return whether a poll has the kind and title of another, and is not a rota's next round.
+
+    If one was passed down from a wider circle, both must have the same ``origin``.
+    """
     poll = old.poll
     if (new.kind, new.origin) != (poll.kind, poll.origin):
         return False
@@ -84,7 +109,10 @@ def shared_slots(old: Poll, new: Poll) -> dict[int, int]:
 
 
 def _slots(poll: Poll) -> list[tuple[int, tuple[str, int | None]]]:
-    """Return each slot as it is signed, and then as it is shown: either may have been repeated."""
+    """Return the index of each slot with its label and start; twice, as signed and as shown.
+
+    The shown label differs if the slot's name was corrected, and a repetition may have either.
+    """
     return [
         (index, (label, poll.starts[index] if poll.starts else None))
         for labels in (signed_labels(poll), poll.options)

@@ -1,8 +1,16 @@
 """Corrected names of the slots of a sign-up. Pure functions.
 
-Answers pass from one version of a sign-up to the next by the labels of their slots. So a signed
-label never changes, also in later versions: a correction only says which name to show for it.
-Lichen 0.4.0 ignores that and shows the old name, but counts the same people.
+A *slot* is an option of a sign-up, and its *label* is its text in ``poll.options``. The label of a
+*shift*, a slot of a poll with ``starts``, is a name and a date: "Bar, 2031-01-16 10:00". Any other
+label is just the name.
+
+To add or remove slots, the asker publishes a new version of the sign-up, and answers pass to it by
+the labels of their slots. So a signed label never changes, also in later versions: a correction
+only says which name to show for it. Lichen 0.4.0 ignores that and shows the old name, but counts
+the same people.
+
+``versions.py`` applies the names after counting. ``poll.options`` then has the labels to show, and
+``poll.signed_as`` leads from each back to the signed one.
 """
 
 from collections.abc import Mapping
@@ -18,16 +26,16 @@ Names = Mapping[str, str]
 
 def names_of(poll: Poll) -> list[str]:
     """Return the name of each slot. That of a shift has no date, and may be empty."""
-    return [slot_name(each) if poll.starts else each for each in poll.options]
+    return [slot_name(label) if poll.starts else label for label in poll.options]
 
 
 def signed_labels(poll: Poll) -> tuple[str, ...]:
     """Return the options of a poll as they are signed."""
-    return tuple(poll.signed_as.get(each, each) for each in poll.options)
+    return tuple(poll.signed_as.get(label, label) for label in poll.options)
 
 
 def as_signed(poll: Poll) -> Poll:
-    """Return a poll without its corrected names."""
+    """Return a poll without its corrected names, as a new version has to repeat its slots."""
     return replace(poll, options=signed_labels(poll), signed_as={})
 
 
@@ -40,7 +48,10 @@ def labels_with(poll: Poll, names: Names) -> tuple[str, ...]:
 
 
 def with_names(poll: Poll, names: Names) -> Poll:
-    """Return a poll with some more names corrected, unless two slots would then read alike."""
+    """Return a poll with some more names corrected, or unchanged if two slots would read alike.
+
+    ``signed_as`` could not tell such slots apart.
+    """
     if not names:
         return poll
     signed = signed_labels(poll)
@@ -51,5 +62,6 @@ def with_names(poll: Poll, names: Names) -> Poll:
 
 
 def _relabelled(poll: Poll, label: str, name: str) -> str:
+    """Return a label with another name, and with its date if it is a shift's."""
     date = label.removeprefix(slot_name(label)).removeprefix(", ") if poll.starts else ""
     return ", ".join(filter(None, [name, date]))
