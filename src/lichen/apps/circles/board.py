@@ -4,9 +4,10 @@ A *task* is a poll that is never closed, and whose answers say "needed", "taken"
 *board* lists a circle's tasks, beginning with those that most people have recently cared about.
 
 Each member's latest answer is a *trace*, and asking is the asker's first. A trace weighs 1, and
-halves every 14 days. Answering again renews it, but gives nobody a second one. A task whose traces
-weigh too little has *faded*, and leaves the board. Ages are measured on the reader's clock, so
-peers may order tasks differently; no verdict depends on that.
+halves every 14 days. Answering again renews it, but gives nobody a second one. A task that is
+neither taken nor done has *faded* once its traces weigh too little. The circle's page then leaves
+it out, but the list of all tasks still has it. Ages are measured on the reader's clock, so peers
+may order tasks differently; no verdict depends on that.
 """
 
 from itertools import pairwise

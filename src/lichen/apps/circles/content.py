@@ -6,10 +6,11 @@
 ``corrections.py`` and ``versions.py``, not here. ``docs/reference/messages.md`` has the formats.
 
 ``poll``, ``position`` (an answer) and ``poll-resolution`` (an outcome or a withdrawal) are
-Patchbay's types (ssb-poll-schema) with added members; ``poll-change``, ``poll-omit`` and
-``poll-close`` are Lichen's. A *close* ends a poll, and lists the counted answers by their *marks*,
-the beginnings of their ids. The *closer* is who may write it: the asker, or the *steward*, who
-keeps the *minutes*, a circle's record of members and decisions.
+types of Patchbay, another Scuttlebutt program (see ssb-poll-schema), with added *members*, which
+here means the fields of a JSON object. ``poll-change``, ``poll-omit`` and ``poll-close`` are
+Lichen's. A *close* ends a poll, and lists the counted answers by their *marks*, the beginnings of
+their ids. The *closer* is who may write it: the asker, or the *steward*, who keeps the *minutes*, a
+circle's record of its people and decisions.
 
 A circle can have a *seat* in a wider one. It then answers a *copy* of the wider circle's poll, and
 its delegate *reports* the totals there. A message's *readers* are the public, a private group, or

@@ -64,7 +64,7 @@ def has_reported(tally: Tally, delegate: FeedId, child_id: MsgId) -> bool:
     """Return whether a delegate has reported or contested the totals of a seated circle.
 
     Saying that nobody answered there counts too. That is a withdrawn answer with ``unanswered``,
-    since a report would add to the quorum.
+    since a closer with Lichen 0.2 would count an empty report towards the quorum.
     """
     answers = (answer for answer in tally.messages.answers if answer.author == delegate)
     return any(

@@ -177,9 +177,8 @@ def _latest_deadline(
         else _asker_until_close(poll, close)
     )
     for change in messages.changes:
-        if _is_by(change.statement, writers) and (change.deadline_ms or 0) > (
-            poll.deadline_ms or 0
-        ):
+        is_later = (change.deadline_ms or 0) > (poll.deadline_ms or 0)
+        if _is_by(change.statement, writers) and is_later:
             poll = replace(poll, deadline_ms=change.deadline_ms)
             extension = change.statement
     return poll, extension

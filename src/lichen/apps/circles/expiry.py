@@ -51,6 +51,7 @@ def old_from_ms(tally: Tally, own: FeedId) -> float:
         halvings = math.log2((len(tally.messages.answers) + 1) / board.WEIGHT_MIN)
         ends.append(written_ms + halvings * board.HALF_LIFE_MS - STALE_MS)
     elif tally.close is None and tally.withdrawal is None:
+        # A sign-up, or an unclosed poll outside circles, ends at its deadline.
         ends.append(poll.deadline_ms or math.inf)
     # What arrives late is still news, but the history of a circle is none to a newcomer.
     is_history = max(ends) + STALE_MS < poll.statement.received_ms and not _had_part(tally, own)

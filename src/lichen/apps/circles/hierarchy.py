@@ -1,9 +1,9 @@
 """The tree of parent and child circles around the owner's, according to the stored minutes.
 
 A *child* is a circle that has a seat in a wider one, its *parent*, as a street has in a village.
-Each circle's *minutes* list its seats and name its parent. Only delegates join the parent, so a
-peer often lacks the minutes of the other circles, and knows just their ids and perhaps their names.
-Nothing keeps minutes from forming a cycle.
+Each circle's *minutes* list its seats and name its parent. Of a child's members, only the
+*delegates*, who hold its seat, need to join the parent. So a peer may lack the minutes of the other
+circles, and know just their ids and perhaps their names. Minutes can form a cycle.
 
 A circle that a deputy has *continued* in a new one is drawn as that new one, where it is known. The
 pages of circles draw the result with ``templates/parts.html``.
@@ -89,6 +89,6 @@ def nest(peer: Peer, circles: Sequence[Circle]) -> list[Nest]:
 
 
 def _latest(peer: Peer, circle_id: MsgId) -> MsgId:
-    """Return the id of a circle's last continuation that was not undone, or else its own."""
+    """Return the id of a circle's last continuation by a deputy that was not undone, or its own."""
     circle = peer.circles.get(circle_id)
     return peer.circles.community(circle).latest.id if circle else circle_id

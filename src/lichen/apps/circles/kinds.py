@@ -77,7 +77,8 @@ class Traits(msgspec.Struct, frozen=True, kw_only=True):
     keeps_original: bool
     """What is decided is the original wording, even if the asker corrects it.
 
-    The correction is shown in its place only while every answer was given to the corrected wording.
+    The correction is shown in its place only while all answers, except the corrector's own, are
+    known to have been given to the corrected wording.
     """
     can_be_replaced: bool
     """A new version of the poll can carry its answers over.
@@ -92,7 +93,10 @@ class Traits(msgspec.Struct, frozen=True, kw_only=True):
     It needs a ``closer``, since a report names the close of the copy.
     """
     is_asked_again: bool
-    """A deputy who takes the steward's place by starting a new circle repeats the poll there."""
+    """A deputy who takes the steward's place by starting a new circle repeats the poll there.
+
+    That is not done for a poll that spans several circles, or whose dates have all passed.
+    """
 
     @property
     def has_targets(self) -> bool:

@@ -52,13 +52,9 @@ def holds_back(tally: Tally, rule: str, quorum: int) -> bool:
     if circle is None or not poll.kind.traits.has_pass_rule or poll.origin is not None:
         return False
     state_then = _when_received(poll, circle)
-    # The circle still has the rule of that time, and neither the proposal nor the new rule would
-    # keep it.
-    loses_rule = circle.rule == state_then.rule and state_then.rule not in (
-        MAJORITY,
-        poll.rule,
-        rule,
-    )
+    rules_afterwards = MAJORITY, poll.rule, rule
+    # A rule that the circle has dropped already cannot be lost by this change.
+    loses_rule = circle.rule == state_then.rule and state_then.rule not in rules_afterwards
     loses_quorum = max(poll.quorum, quorum) < min(state_then.quorum, circle.quorum)
     changed = replace(circle, rule=rule, quorum=quorum)
     is_defeated = _passes(tally, circle) and not _passes(tally, changed)

@@ -1,14 +1,14 @@
 """Which poll in a continuation repeats one of the circle that it continues. Pure functions.
 
 A *continuation* is a new circle that carries on an earlier one, as when a deputy takes the
-steward's place. Open polls are asked again there, without their answers. The question should still
-get only one result, so ``queries.py`` and ``polls/moves.py`` have to match each *repetition* with
-its *original*.
+steward's place. Open polls can be asked again there, without their answers. The question should
+still get only one result, so ``queries.py`` and ``polls/moves.py`` have to match each *repetition*
+with its *original*.
 
 A repetition names its original in ``repeats``, which no count uses. Lichen 0.3.0 writes no such
 field, so a poll without one is recognised by its kind and title. A *rota*, a sign-up for dated
-shifts, has the same title in its next round, so such a sign-up must also share a slot with its
-original.
+shifts, has the same title in its next round. So any sign-up without that field must also share a
+slot (one of its options) with its original.
 
 Counting all polls of a circle would be slow. So ``similar`` first picks candidates by their
 headings, and ``repetition`` then chooses among these. Either poll can have ``versions``, which

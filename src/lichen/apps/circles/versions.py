@@ -163,7 +163,8 @@ def _is_replacement(new: Poll, messages: PollMessages, circle: Circle | None) ->
     # Only each author's first replacement of a poll counts.
     if messages.replacements.get(new.asker) != new.key or new.replaces != old.key:
         return False
-    # A copy cannot be replaced, since the wider circle adds up its totals option by option.
+    # A copy, which has an ``origin``, cannot be replaced. It must keep the options of the wider
+    # circle's poll, and needs no take-over, since whoever is the steward closes it.
     if _fixed_parts(new) != _fixed_parts(old) or old.origin or new.origin:
         return False
     if not _has_same_words(new, old, circle):
