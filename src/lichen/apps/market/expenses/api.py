@@ -1,7 +1,17 @@
-"""The requests and results of ``market.expenses.*``.
+"""The requests and results of ``market.expenses.*``, which ``service.py`` carries out.
 
-A bill is named by the id of any message about it, or by a prefix of that id. Amounts in results
-are exact decimals in the bill's or the balance's currency.
+In a private circle, one member pays a *bill*, and others owe that *payer* their *shares*. A
+repayment (``payment``) and a forgiven debt (``waiver``) are bills too, with the debtor as payer and
+the creditor as the only share. A bill is changed by publishing another *version*: the payer's
+highest counts, or else anybody's highest. A share does not count while somebody objects to it, or
+while it *waits*, because the Lichen of its person or of the payer is too old to show expenses.
+
+The *owner* is this peer's user. A *leaver* has left the circle and may not see new bills, so Lichen
+refuses to raise their debt. The *plan* is the set of payments that brings all balances to zero.
+
+In a request, ``bill`` is the id of any message about the bill, or a prefix of that id. Amounts in
+results are exact decimals in the currency ``unit``. Results are ``Hidden``, which keeps their
+fields out of logs and tracebacks. The docstrings below are published in the API reference.
 """
 
 from collections.abc import Mapping, Sequence
@@ -17,7 +27,7 @@ from lichen.sdk import Request
 LISTED_MAX = 1000
 """The most bills that one request lists."""
 GZIP_CHARACTERS_MAX = 1_000_000
-"""The largest packed file that fits into one call over the local socket."""
+"""The longest ``ImportBills.gzip`` that fits into one call over the local socket."""
 
 
 class BillShare(Hidden, frozen=True):
@@ -26,14 +36,18 @@ class BillShare(Hidden, frozen=True):
     person: FeedId
     amount: Decimal
     state: Literal["own", "counted", "waiting", "disputed"]
-    """``own`` is the payer's. A share is ``waiting`` until both people's Lichen has expenses."""
+    """``own`` is the payer's, which nobody owes. Only a ``counted`` share changes balances.
+
+    It is ``waiting`` until the Lichen of both people can show expenses, and ``disputed`` while an
+    objection holds.
+    """
 
 
 class BillSummary(Hidden, frozen=True, kw_only=True, rename="camel"):
-    """The version of a bill that counts."""
+    """A bill, repayment or waiver, as the version that counts describes it."""
 
     key: MsgId | None
-    """The message that entered it; None in a dry run of a new bill."""
+    """The id of the message that entered the bill; None in a dry run of a new bill."""
     circle: MsgId
     id: str
     """With ``payer``, it identifies the bill."""
@@ -50,12 +64,13 @@ class BillSummary(Hidden, frozen=True, kw_only=True, rename="camel"):
     date: str
     note: str
     change: Decimal
-    """What it adds to the owner's balance."""
+    """What the bill adds to the owner's balance. Below zero, the owner owes more."""
     waiting_change: Decimal
     """What the waiting shares will add to the owner's balance."""
     is_disputed: bool
+    """An objection keeps at least one share from counting."""
     charged_leavers: Sequence[FeedId]
-    """Whose debt it has raised after they left, when they could no longer object."""
+    """Whose debt the bill has raised after they left, when they could no longer object."""
 
 
 class BillVersion(Hidden, frozen=True, kw_only=True, rename="camel"):
@@ -97,7 +112,7 @@ class BillDetails(BillSummary, frozen=True, kw_only=True, rename="camel"):
     duplicate_of: MsgId | None = None
     """In a dry run: the bill because of which the request needs ``allowDuplicate``."""
     due: Decimal | None = None
-    """In a dry run of a payment: the most that can be paid without overpaying."""
+    """In a dry run of a payment: the most that can be paid without overpaying. Otherwise None."""
 
 
 class Payment(Hidden, frozen=True):
@@ -107,7 +122,7 @@ class Payment(Hidden, frozen=True):
     payee: FeedId
     amount: Decimal
     id: str
-    """The id that it gets, for ``market.expenses.pay``."""
+    """Pass it to ``market.expenses.pay``, so that a repeated request enters nothing."""
 
 
 class CurrencyPlan(Hidden, frozen=True):
@@ -125,9 +140,9 @@ class Settlement(Hidden, frozen=True, kw_only=True):
     circle: MsgId
     currencies: Sequence[CurrencyPlan]
     leavers: Sequence[FeedId]
-    """Who has left and is not even."""
+    """Who has left the circle with a balance other than zero."""
     awaited: Sequence[FeedId]
-    """The people for whose update of Lichen a share waits."""
+    """The people who must update Lichen before all shares count."""
     gaps: Sequence[Gap]
     """Why members may see different balances: a ``block``, or the owner's missing ``key``."""
 
@@ -196,7 +211,9 @@ class CreateBill(Request[BillDetails]):
     allow_duplicate: bool = False
     """Enter it even if another bill has the same payer, total and date."""
     language: str = "en"
+    """The language in which amounts are typed, and of the post in the chat."""
     dry_run: bool = False
+    """Publish nothing, and return the bill as it would be."""
 
 
 class EditBill(Request[BillDetails]):
@@ -268,7 +285,7 @@ class PayBack(Request[BillDetails]):
     date: str = ""
     note: str = ""
     id: str = ""
-    """That of a proposed payment or of a dry run. Repeating a request with it enters nothing."""
+    """The id of a proposed payment or of a dry run. Repeating a request with it enters nothing."""
     allow_duplicate: bool = False
     """Enter it even if an equal payment is dated within a week."""
     language: str = "en"
@@ -292,7 +309,7 @@ class CirclePeople(Hidden, frozen=True, kw_only=True):
 
     circle: MsgId
     owner: FeedId
-    """The person who has the owner's place."""
+    """The owner's id or, if the steward has replaced that key, the id of its successor."""
     people: Sequence[Person]
 
 
@@ -312,9 +329,9 @@ class ImportColumn(Hidden, frozen=True):
 
     name: str
     person: FeedId | None
-    """None if it is not known who that is."""
+    """The member whom the column stands for; None if that is not known."""
     totals: Mapping[str, Decimal]
-    """The file's total balance, by currency."""
+    """The column's balance according to the file, by currency."""
 
 
 ImportState = Literal["new", "known", "duplicate"]
@@ -334,9 +351,9 @@ class ImportRow(Hidden, frozen=True, kw_only=True, rename="camel"):
     date: str
     note: str
     duplicate_of: MsgId | None
-    """The bill that it looks like, such as one that was typed in."""
+    """The bill that the row looks like, such as one that was typed in; otherwise None."""
     imported_as: MsgId | None = None
-    """The bill of a ``known`` one."""
+    """For a ``known`` row, the bill that an earlier import made of it."""
     difference: ImportDifference | None = None
     """How that bill differs from the row; None if it gives everybody the same share."""
 
@@ -351,14 +368,15 @@ class ImportReport(Hidden, frozen=True, kw_only=True, rename="camel"):
     columns: Sequence[ImportColumn]
     """Without those that are zero in every row."""
     counts: Mapping[ImportState, int] = {}
+    """How many ``rows`` have each state, including those that are not listed."""
     rows: Sequence[ImportRow] = ()
     """The first 1,000 of each state and difference."""
     unshared_lines: Sequence[int] = ()
-    """The first 1,000 rows that change nobody's balance. They are left out."""
+    """The lines of the first 1,000 rows that change nobody's balance. They make no bills."""
     balances: Mapping[str, Mapping[FeedId, Decimal]] = {}
     """The circle's balances after the import, by currency. Zeros are left out."""
     awaited: Sequence[FeedId] = ()
-    """The people for whose update of Lichen a share waits after the import."""
+    """The people who must update Lichen before all shares count, after the import."""
 
 
 class ImportBills(Request[ImportReport]):
@@ -374,10 +392,11 @@ class ImportBills(Request[ImportReport]):
     text: str = ""
     """The content of the file."""
     gzip: str = ""
-    """Or its bytes, compressed with gzip and in base64. A request can have about 1 MB."""
+    """Instead of ``text``: the file, with gzip and in base64. A request can have about 1 MB."""
     people: Mapping[str, FeedId] = {}
-    """Who each column is. Other columns are matched to members by name."""
+    """The member for each column, by its title. Other columns are matched to members by name."""
     skip_duplicates: bool = False
+    """Leave out the rows that look like other bills, and enter the rest."""
     allow_duplicate: bool = False
     """Enter every row that looks like another bill."""
     allowed_lines: Sequence[int] = ()

@@ -1,7 +1,14 @@
 """Reading a circle's expenses from the view. Call the functions that are not async in a thread.
 
-A *book* is a ledger with the circles that share it. The newest ledger of each book stays in memory,
-and only messages that it lacks are read. It is counted anew when its roster changes.
+The *view* is the table of stored messages about bills. A *ledger* is what they add up to: bills,
+balances and who pays whom. It is counted with a *roster*, which says whose messages count and which
+keys are one person. A *book* is a ledger with the circles that share it: a private circle, and the
+*continuations* (new circles that carry it on) which its deputies have founded in the same encrypted
+group. Methods, pages and Activity all get their books here. The *owner* is this peer's user.
+
+Counting thousands of bills for every page would be slow. So the newest ledger of each book stays in
+memory, and only the messages that it lacks are read. It is counted anew if its roster changes, or
+if a message stops counting, as when its author is removed for good and it is *silenced*.
 """
 
 import asyncio
@@ -21,6 +28,7 @@ from lichen.sdk import ApiError, Circle, FeedId, MsgId, Peer, as_list
 from lichen.words import N_
 
 _MATCHES_MAX = 20
+"""How many messages with a typed id prefix are examined for a bill."""
 _KEYS = """
 SELECT key FROM market_expenses
 WHERE group_id = ? AND circle IN (SELECT value FROM json_each(?)) AND is_silenced = ?
@@ -29,8 +37,9 @@ _MESSAGES = """
 SELECT key, author, sequence, claimed_ms, received_ms, content FROM market_expenses
 WHERE key IN (SELECT value FROM json_each(?))
 """
-_PLACE = "SELECT group_id, circle, content FROM market_expenses WHERE key = ?"
+_CIRCLE_AND_CONTENT = "SELECT group_id, circle, content FROM market_expenses WHERE key = ?"
 _USED_CIRCLES = "SELECT group_id, circle FROM market_expense_circles WHERE group_id > ''"
+"""The circles that any message names. The condition is true for all, and avoids a table scan."""
 
 
 class Book(Hidden, frozen=True):
@@ -39,10 +48,10 @@ class Book(Hidden, frozen=True):
     circles: tuple[Circle, ...]
     """The original circle first, and then its deputies' continuations."""
     home: Circle
-    """The circle that the owner's messages and links name."""
+    """The circle that the owner's messages and links name. Its ``readers`` is the group's id."""
     ledger: Ledger
     owner: FeedId
-    """The person who has the owner's place in the ledger. A replaced key reads as its successor."""
+    """The owner's id or, if the steward has replaced that key, the id of its successor."""
 
     @property
     def id(self) -> MsgId:
@@ -55,13 +64,16 @@ class Book(Hidden, frozen=True):
         return self.ledger.roster
 
 
-class _Known(Hidden, frozen=True):
-    """A book, with what it was read from."""
+class _CachedBook(Hidden, frozen=True):
+    """A book, with what is needed to tell whether it is out of date."""
 
     book: Book
     keys: frozenset[str]
+    """The ids of the messages that the ledger has counted."""
     circles_version: object
+    """A value that changes when any circle or group may have changed."""
     view_changes: int
+    """A number that changes with the view of expenses."""
 
 
 class _Memory:
@@ -69,7 +81,7 @@ class _Memory:
 
     def __init__(self, _peer: Peer) -> None:
         self.lock = threading.Lock()
-        self.known: dict[MsgId, _Known] = {}
+        self.cached: dict[MsgId, _CachedBook] = {}
 
 
 async def folded(peer: Peer) -> None:
@@ -79,12 +91,15 @@ async def folded(peer: Peer) -> None:
 
 
 async def open_book(peer: Peer, circle: str) -> Book:
-    """Return the book of a private circle, given its id, id prefix or name. Raises ApiError."""
-    named = await peer.circles.find(circle)
-    if named.group is None:
+    """Return the up-to-date book of a circle, given its id, id prefix or name.
+
+    Raises ApiError if the circle is not found, or is public.
+    """
+    named_circle = await peer.circles.find(circle)
+    if named_circle.group is None:
         raise ApiError("refused", N_("Only a private circle has expenses."))
     await folded(peer)
-    return await asyncio.to_thread(read_book, peer, named)
+    return await asyncio.to_thread(read_book, peer, named_circle)
 
 
 async def open_bill(peer: Peer, key: str) -> tuple[Book, Bill]:
@@ -92,10 +107,13 @@ async def open_bill(peer: Peer, key: str) -> tuple[Book, Bill]:
     await folded(peer)
 
     def read_matches() -> list[tuple[Book, Bill]]:
+        # A shortened id may be pasted with the "…" that follows it.
         keys = peer.log.ids_with_prefix(key.strip().removesuffix("…"), _MATCHES_MAX)
         matches = filter(None, (read_bill(peer, match) for match in keys))
+        # Several messages about the same bill are one match.
         return [*{(book.id, bill.name): (book, bill) for book, bill in matches}.values()]
 
+    # Without any character of the hash, the prefix would fit every message.
     matches = await asyncio.to_thread(read_matches) if key.strip("%… ") else []
     if not matches:
         raise ApiError("not-found", N_("This bill is not here."))
@@ -105,9 +123,14 @@ async def open_bill(peer: Peer, key: str) -> tuple[Book, Bill]:
 
 
 def read_bill(peer: Peer, key: MsgId) -> tuple[Book, Bill] | None:
-    """Return the bill that a message is about, with its book; None if nothing of it counts."""
-    for group, circle_id, content in peer.private.views.read(_PLACE, (key,)):
+    """Return the bill that a message is about, with its book.
+
+    Returns None if the message is not in the view, its circle is unknown, or no version of the bill
+    counts.
+    """
+    for group, circle_id, content in peer.private.views.read(_CIRCLE_AND_CONTENT, (key,)):
         circle = peer.circles.get(str(circle_id))
+        # A message can name any circle, but counts only if it is encrypted to that circle's group.
         if circle is not None and circle.group == group:
             book = read_book(peer, circle)
             fields = orjson.loads(str(content))
@@ -117,7 +140,7 @@ def read_bill(peer: Peer, key: MsgId) -> tuple[Book, Bill] | None:
 
 
 def own_books(peer: Peer) -> list[Book]:
-    """Return the books with any message in which the owner is or was a member."""
+    """Return the books that have any message, and in which the owner is or was a member."""
     books = {}
     for group, circle_id in peer.private.views.read(_USED_CIRCLES, ()):
         circle = peer.circles.get(str(circle_id))
@@ -135,46 +158,57 @@ def read_book(peer: Peer, circle: Circle) -> Book:
         # Both are taken before reading, so that a change in between is noticed the next time.
         circles_version = peer.circles.version(), peer.private.views.changes("groups")
         view_changes = peer.private.views.changes(ExpensesView.name)
-        known = memory.known.get(circle.id)
-        if known is None or known.circles_version != circles_version:
-            book, keys = _with_new_roster(peer, circle, known)
-        elif known.view_changes != view_changes:
-            book = known.book
-            keys = known.keys
+        cached = memory.cached.get(circle.id)
+        if cached is None or cached.circles_version != circles_version:
+            book, keys = _with_new_roster(peer, circle, cached)
+        elif cached.view_changes != view_changes:
+            book = cached.book
+            keys = cached.keys
         else:
-            return known.book
+            return cached.book
 
         stored_keys = _stored_keys(peer, book, is_silenced=False)
         ledger = book.ledger
-        # A removal for good has silenced messages, or their feed was deleted.
+        # A counted message is gone: a removal for good has silenced it, or its feed was deleted. A
+        # ledger can only add messages, so it starts again.
         if not keys <= stored_keys:
             ledger = Ledger(book.roster)
             keys = frozenset()
         ledger = ledger.with_messages(_read_messages(peer, stored_keys - keys))
         book = Book(book.circles, book.home, ledger, book.owner)
-        known = _Known(book, stored_keys, circles_version, view_changes)
-        memory.known |= {sharing.id: known for sharing in book.circles}
+        cached = _CachedBook(book, stored_keys, circles_version, view_changes)
+        memory.cached |= {sharing.id: cached for sharing in book.circles}
         return book
 
 
 def silenced_messages(peer: Peer, book: Book) -> list[Message]:
-    """Return the messages that a removal for good has taken out of a book, without their notes."""
+    """Return the messages that a removal for good has taken out of a book, without their notes.
+
+    Activity needs them to say how the removal has changed the owner's balance.
+    """
     return _read_messages(peer, _stored_keys(peer, book, is_silenced=True))
 
 
 def _with_new_roster(
-    peer: Peer, circle: Circle, known: _Known | None
+    peer: Peer, circle: Circle, cached: _CachedBook | None
 ) -> tuple[Book, frozenset[str]]:
-    """Read a book's circles again. Return it with the keys of the messages that it has counted."""
+    """Read a book's circles again. Return the book, and the ids of the messages in its ledger.
+
+    The cached ledger is kept if the roster is the same. Otherwise the ledger is empty, and the
+    caller fills it.
+    """
     in_group = peer.circles.in_group(circle.readers)
+    # The caller's copy of the circle may be out of date.
     fresh = next((other for other in in_group if other.id == circle.id), circle)
     circles = sharing_circles(fresh, in_group)
+    # Removing a deputy for good undoes their continuation. Its bills still count, since the money
+    # was spent, but the owner's new messages do not name it.
     undone = {other.id for other in circles if peer.circles.reverted_to(other)}
     roster = rosters.read_roster(circles, undone)
     home = _home(peer, [other for other in circles if other.id not in undone] or circles)
     owner = roster.person_by_key.get(peer.id, peer.id)
-    if known and known.book.roster == roster:
-        return Book(tuple(circles), home, known.book.ledger, owner), known.keys
+    if cached and cached.book.roster == roster:
+        return Book(tuple(circles), home, cached.book.ledger, owner), cached.keys
     return Book(tuple(circles), home, Ledger(roster), owner), frozenset()
 
 
@@ -185,6 +219,7 @@ def _home(peer: Peer, circles: Sequence[Circle]) -> Circle:
 
 
 def _stored_keys(peer: Peer, book: Book, *, is_silenced: bool) -> frozenset[str]:
+    """Return the ids of a book's messages in the view: the silenced ones, or else the others."""
     circle_ids = as_list([circle.id for circle in book.circles])
     rows = peer.private.views.read(_KEYS, (book.home.readers, circle_ids, is_silenced))
     return frozenset(str(key) for (key,) in rows)

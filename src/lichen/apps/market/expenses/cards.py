@@ -1,4 +1,9 @@
-"""The card of a bill in the chat, on Home and in search results. It shows the bill as it is now."""
+"""The card of a bill in the chat, on Home and in search results.
+
+A new bill is followed by a post that names it as its ``card``. ``app.py`` registers ``read_card``
+for such messages, and ``expenses/kind.html`` draws the result. The card shows the bill as it counts
+at present, after all edits and objections, from the point of view of this peer's user, the *owner*.
+"""
 
 from decimal import Decimal
 
@@ -15,22 +20,29 @@ class Card(Hidden, frozen=True):
 
     bill: BillSummary
     owner: FeedId
+    """The owner's id or, if the steward has replaced that key, the id of its successor."""
     note: str
-    """Empty if the owner blocks who wrote it."""
+    """What the bill was for. Empty if the owner blocks the author of the version that counts."""
     is_reduced: bool
-    """See ``is_reduced_for``."""
+    """An objection affects the owner.
+
+    If nothing is left for them, the card says "does not count".
+    """
 
     def money(self, value: Decimal, words: Words) -> str:
         """Return a value in the bill's currency, for display."""
         return format_money(Amount(value, self.bill.unit), words)
 
     def coins(self, value: Decimal, words: Words) -> str:
-        """Like ``money``, without the currency."""
+        """Return a value for display with the currency's decimal places, but without its name."""
         return format_coins(Amount(value, self.bill.unit), words)
 
 
 def read_card(peer: Peer, key: MsgId) -> Card | None:
-    """Return the card of the bill that a message is about; None if it does not count. Blocking."""
+    """Return the card of the bill that a message is about. Blocking.
+
+    Returns None if no version of the bill counts, and the template then shows only the word "Bill".
+    """
     match = books.read_bill(peer, key)
     if match is None:
         return None
@@ -41,5 +53,8 @@ def read_card(peer: Peer, key: MsgId) -> Card | None:
 
 
 def is_reduced_for(bill: Bill, person: FeedId) -> bool:
-    """Return whether an objection takes away from what a person owes or has lent in a bill."""
+    """Return whether an objection takes away from what a person owes or has lent in a bill.
+
+    A disputed share is not owed, so it affects its own person and the payer, who bears it.
+    """
     return bool(bill.disputed) and (person == bill.payer or person in bill.disputed)

@@ -1,9 +1,16 @@
-"""The messages of expenses: a version of a bill, and an objection to one.
+"""The messages of a private circle's expenses: a version of a bill, and an objection to one.
 
-A message names people by *tag*, the first 12 characters of a key, so that a bill for 200 people
-fits into one message. A bill is identified by its payer's tag and its ``id``.
+This module converts between their JSON content and structs. ``view.py`` stores the valid ones, and
+``bills.py`` says how they count. A bill is entered, edited and deleted by publishing *versions*,
+each of which has its whole *terms*. An *objection* keeps a person's share from counting.
+
+A message names people by *tag*, the first 12 characters of a key, so that a bill for 200 people,
+the most that a circle can have, fits into one message. A bill is identified by its payer's tag and
+its ``id``.
 
 Content is untrusted. An invalid message is ignored whole, so the bill's earlier version stands.
+Only an invalid ``note`` or ``kind`` is tolerated. ``docs/reference/messages.md`` has the format.
+The structs are ``Hidden``, which keeps their fields out of logs.
 """
 
 import hashlib
@@ -22,9 +29,12 @@ BILL = "market/bill"
 OBJECTION = "market/bill-objection"
 NOTE_CHARACTERS_MAX = 100
 DRAFT_KEY = MsgId("~")
-"""The key of a message that is not signed yet. It sorts after every real one."""
+"""The id of a message that is not signed yet, as in a dry run. It sorts after every real one."""
 NUMBER_LIMIT = 10**12
-"""Versions and weights lie below this. The largest total has just fewer thousandths."""
+"""Version numbers and weights lie below this.
+
+A total has at most nine digits and three places, so any exact amount fits as a weight.
+"""
 
 _TAG = re.compile(r"[A-Za-z0-9+/]{12}")
 _ID = re.compile(r"[A-Za-z0-9_-]{1,32}")
@@ -35,7 +45,12 @@ _DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
 Tag = str
 Content = dict[str, JsonValue]
 BillKind = Literal["bill", "payment", "waiver"]
+"""``payment`` is a repayment, and ``waiver`` a forgiven debt.
+
+Both have the debtor as payer, and the creditor as their only share.
+"""
 Split = Literal["equally", "shares", "amounts"]
+"""What the weights are: all 1, numbers of shares such as 2 for a couple, or amounts in coins."""
 
 
 class BillName(NamedTuple):
@@ -49,10 +64,17 @@ class Terms(Hidden, frozen=True, kw_only=True):
     """What one version of a bill says."""
 
     unit: str
+    """The currency, such as ``EUR``."""
     total: str
-    """Its last written place is the coin in which it is divided. Zero deletes the bill."""
+    """A decimal. Zero deletes the bill, and a negative total is a refund.
+
+    It stays a string because its last written place is the *coin* in which it is divided: "86.00"
+    in cents, and "86" in whole euros.
+    """
     date: str
+    """The day of the bill, as YYYY-MM-DD."""
     weights: Mapping[Tag, int]
+    """The proportions in which people share the total. The message calls them ``shares``."""
     note: str = ""
     kind: BillKind = "bill"
 
@@ -63,7 +85,10 @@ class Terms(Hidden, frozen=True, kw_only=True):
 
     @property
     def split(self) -> Split:
-        """Return how the bill was split, as far as its weights show that."""
+        """Return how the bill was split.
+
+        A message does not say, so the weights are the only clue.
+        """
         if all(weight == 1 for weight in self.weights.values()):
             return "equally"
         coins = abs(int(self.total.replace(".", "")))
@@ -74,15 +99,17 @@ class Signed(Hidden, frozen=True, kw_only=True):
     """The envelope of a message about a bill."""
 
     key: MsgId
+    """The id of the message."""
     author: FeedId
     sequence: int
     claimed_ms: float
     """The time on the author's clock. No balance depends on it, or on ``received_ms``."""
     received_ms: float
+    """When the message arrived at this peer."""
 
 
 class Envelope(TypedDict):
-    """The fields of ``Signed``, as keyword arguments."""
+    """The fields of ``Signed``, to pass as keyword arguments to ``Version`` or ``Objection``."""
 
     key: MsgId
     author: FeedId
@@ -96,6 +123,7 @@ class Version(Signed, frozen=True, kw_only=True):
 
     name: BillName
     number: int
+    """The message's ``version``. The payer's highest counts, or else anybody's highest."""
     terms: Terms
 
 
@@ -104,8 +132,9 @@ class Objection(Signed, frozen=True, kw_only=True):
 
     name: BillName
     objects: bool
+    """True objects, and False takes the author's objection back."""
     for_leaver: Tag | None = None
-    """Whose share it is about; None for the author's own."""
+    """Somebody who has left, to whose share the author objects; None for the author's own share."""
     note: str = ""
 
 
@@ -113,7 +142,7 @@ Message = Version | Objection
 
 
 def tag_of(feed: FeedId) -> Tag:
-    """Return how messages name a key."""
+    """Return the tag by which messages name a key: the 12 characters after its ``@``."""
     return feed[1:13]
 
 
@@ -123,12 +152,16 @@ def is_bill_id(value: object) -> TypeGuard[str]:
 
 
 def derived_id(*parts: object) -> str:
-    """Return an id that every peer derives alike, so that what two people enter counts once."""
+    """Return a bill id that follows from ``parts`` alone.
+
+    Two people who enter the same repayment while apart get the same id, so it counts once. That
+    needs every release to derive ids alike.
+    """
     return hashlib.sha256("\n".join(map(str, parts)).encode()).hexdigest()[:24]
 
 
 def encode_message(message: Message) -> Content:
-    """Return the content of a version or an objection, without its circle."""
+    """Return the content of a version or an objection. The caller adds its circle and readers."""
     name: Content = {"payer": message.name.payer, "id": message.name.id}
     if isinstance(message, Objection):
         content: Content = {"type": OBJECTION, **name, "objects": message.objects}
@@ -201,6 +234,7 @@ def _kind(content: Mapping[str, JsonValue]) -> BillKind:
 
 
 def _note(content: Mapping[str, JsonValue]) -> str:
+    """Return a message's note as one shortened line; empty if it is missing or no text."""
     note = content.get("note")
     return pinned_line(note, NOTE_CHARACTERS_MAX) if isinstance(note, str) else ""
 
@@ -210,4 +244,6 @@ def _matches(value: object, form: re.Pattern[str]) -> TypeGuard[str]:
 
 
 def _is_number(value: object) -> TypeGuard[int]:
+    """Return whether a value can be a version number or a weight."""
+    # ``isinstance`` would accept True.
     return type(value) is int and 0 < value < NUMBER_LIMIT

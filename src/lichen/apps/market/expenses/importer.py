@@ -1,13 +1,18 @@
-"""Entering the bills of a Splitwise export. These functions raise ApiError.
+"""Entering the bills of a Splitwise export: ``market.expenses.import``. Raises ApiError.
 
-Each column of the file is given to a member, and each bill becomes a draft. The drafts, counted as
-every reader will count them, must give the file's totals. A draft is then
+``splitwise.py`` reads the CSV file into bills, which name people by column. Here each column is
+given to a member of the *book* (a circle's bills and members), and each bill becomes a *draft*, an
+unsigned first version. The drafts, counted as every reader will count them, must give the file's
+totals. A draft is then
 
 - *known* if a bill has its id, even a deleted or edited one. The report says how they differ;
-- a *duplicate* if it looks like a bill with another id, such as one that was typed in; or
+- a *duplicate* if it looks like a bill with another id, its *twin*, such as one that was typed in;
+  or
 - *new*. All new ones are published together, or none.
 
-The ids come from the rows, so two members who import a file while apart enter the same bills.
+The ids come from the rows, so two members who import a file while apart enter the same bills. A
+bill is identified by that id together with its payer's *tag*, the beginning of their key. A
+*leaver* has left the circle and may not see new bills, so an import that charges one is refused.
 """
 
 import asyncio
@@ -47,6 +52,7 @@ from lichen.sdk import ApiError, FeedId, Peer
 from lichen.words import N_, words_for
 
 _GZIP_FORMAT = 16 + zlib.MAX_WBITS
+"""The ``wbits`` with which zlib expects a gzip header."""
 
 People = Mapping[int, FeedId]
 """The member for each index into ``Export.names``."""
@@ -54,27 +60,38 @@ Names = Mapping[FeedId, str]
 
 
 class _Row(NamedTuple):
-    """One bill of the file."""
+    """One bill of the file. A line with several payers makes one for each."""
 
     line: int
     payer: FeedId
     draft: Version
     state: api.ImportState = "new"
     twin: Bill | None = None
+    """The bill that it looks like.
+
+    A ``new`` row has one too if the request allows the duplicate.
+    """
     imported_as: Bill | None = None
+    """For a ``known`` row, the bill that an earlier import made of it."""
 
 
 async def enter(peer: Peer, request: api.ImportBills, now_ms: float) -> api.ImportReport:
-    """Enter the new bills of a file, and post once in the chat if there are any."""
+    """Enter the new bills of a file, and post once in the chat if there are any.
+
+    A dry run publishes nothing. It reports unmatched columns and duplicates instead of refusing
+    them, so that the command can ask about both.
+    """
     if request.skip_duplicates and request.allow_duplicate:
         raise ApiError("usage", N_("Either skip the duplicates or enter them."))
     export = await asyncio.to_thread(_read_file, request)
     async with signing.locked(peer):
         book = await books.open_book(peer, request.circle)
         await signing.check_member(peer, book)
+        # ``check_member`` lets a leaver settle up. New bills are for members.
         if peer.id not in book.roster.present:
             raise ApiError("refused", wording.ONLY_MEMBERS)
         everybody = sorted({*book.roster.person_by_key.values()})
+        # Errors use names with a mark that tells namesakes apart. Columns are matched without it.
         names = await names_in(peer, book.home.id, everybody)
         plain_names = await plain_names_in(peer, book.home.id, everybody)
 
@@ -106,6 +123,7 @@ async def enter(peer: Peer, request: api.ImportBills, now_ms: float) -> api.Impo
 
 
 def _read_file(request: api.ImportBills) -> Export:
+    """Return the content of the request's ``text`` or ``gzip``."""
     if not request.gzip:
         return read_export(request.text)
     reason = N_("Give the file either as text, or compressed with gzip and in base64.")
@@ -113,6 +131,7 @@ def _read_file(request: api.ImportBills) -> Export:
         raise ApiError("usage", reason)
     try:
         packed = base64.b64decode(request.gzip)
+        # A small file can unpack to any size. One byte too many makes ``decode_export`` refuse it.
         data = zlib.decompressobj(_GZIP_FORMAT).decompress(packed, SIZE_MAX + 1)
     except ValueError, zlib.error:
         raise ApiError("usage", reason) from None
@@ -120,13 +139,17 @@ def _read_file(request: api.ImportBills) -> Export:
 
 
 def _used_columns(export: Export) -> list[int]:
+    """Return the columns that pay or share any bill. The others need no member."""
     return sorted({column for bill in export.bills for column in (bill.payer, *bill.shares)})
 
 
 def _choose_people(
     book: Book, export: Export, requested: Mapping[str, FeedId], names: Names
 ) -> People:
-    """Return the member for each column that needs one, as far as that is known."""
+    """Return the member for each used column. A column whose member is unclear is left out.
+
+    ``requested`` has the user's choices by column title. The other columns are matched by name.
+    """
     index_of = {export.names[index]: index for index in _used_columns(export)}
     chosen: dict[str, FeedId] = {}
     column_of: dict[FeedId, str] = {}
@@ -150,6 +173,7 @@ def _choose_people(
 
 
 def _column_named(export: Export, typed: str) -> str:
+    """Return the column title that a typed name means, ignoring case and accents if necessary."""
     if typed in export.names:
         return typed
     columns = [name for name in export.names if bare_name(name) == bare_name(typed)]
@@ -173,6 +197,7 @@ def _columns(export: Export, people: People) -> list[api.ImportColumn]:
 def _draft_rows(
     peer: Peer, book: Book, export: Export, people: People, now_ms: float
 ) -> list[_Row]:
+    """Return a row for each bill of the file. Its state is ``new`` until ``_with_states``."""
     # A bill is named after its payer's first key. So it has the same name for a member who
     # imports it without having heard of the payer's new key.
     first_keys: dict[FeedId | None, FeedId] = {}
@@ -205,6 +230,10 @@ def _terms_of(bill: ImportedBill, people: People) -> Terms:
 
 
 def _check_totals(book: Book, export: Export, people: People, rows: Iterable[_Row]) -> None:
+    """Raise ApiError unless the drafts give each person the balance that the file states.
+
+    The file has passed its own checks, so a mismatch is a fault of the conversion to drafts.
+    """
     counted: Counter[tuple[str, FeedId]] = Counter()
     for row in rows:
         unit = row.draft.terms.unit
@@ -222,9 +251,13 @@ def _check_totals(book: Book, export: Export, people: People, rows: Iterable[_Ro
 
 
 def _with_states(book: Book, rows: Sequence[_Row], request: api.ImportBills) -> list[_Row]:
+    """Return the rows, each marked as known, duplicate or new."""
+    # These go by person and not by tag, since a bill may be named after another key of its payer.
     in_book = {(bill.payer, bill.name.id): bill for bill in book.ledger.bills.values()}
     in_file = {(row.payer, row.draft.name.id) for row in rows}
-    twins = _Twins(b for b in book.ledger.newest_first if (b.payer, b.name.id) not in in_file)
+    twins = _OtherBills(
+        bill for bill in book.ledger.newest_first if (bill.payer, bill.name.id) not in in_file
+    )
     # An earlier import may have given the payer's column to another member.
     earlier_bills = [
         in_book.get((row.payer, row.draft.name.id)) or twins.take_by_id(row.draft.name.id)
@@ -232,7 +265,8 @@ def _with_states(book: Book, rows: Sequence[_Row], request: api.ImportBills) -> 
     ]
     unknown = [index for index, bill in enumerate(earlier_bills) if bill is None]
     twin_by_index: dict[int, Bill] = {}
-    # Of two taxis for the same fare, the one that was typed in is that with the same people.
+    # Of two taxi rides for the same fare, a typed-in bill is the twin of the one with the same
+    # people. So such pairs are made first, and the remaining rows take what is left.
     for needs_same_people in (True, False):
         for index in unknown:
             if index in twin_by_index:
@@ -241,6 +275,7 @@ def _with_states(book: Book, rows: Sequence[_Row], request: api.ImportBills) -> 
                 twin_by_index[index] = twin
 
     allowed_lines = set(request.allowed_lines)
+    # All rows begin as known, and the loop below replaces those without an earlier bill.
     decided = [
         row._replace(state="known", imported_as=bill)
         for row, bill in zip(rows, earlier_bills, strict=True)
@@ -253,8 +288,12 @@ def _with_states(book: Book, rows: Sequence[_Row], request: api.ImportBills) -> 
     return decided
 
 
-class _Twins:
-    """The circle's bills that are not the file's own. Each can be the twin of only one row."""
+class _OtherBills:
+    """The circle's bills that are neither deleted nor the file's own, as candidates for twins.
+
+    Each can be taken by only one row: if a file has two equal rows and one was typed in, the other
+    is new.
+    """
 
     def __init__(self, bills: Iterable[Bill]) -> None:
         self._by_id: defaultdict[str, list[Bill]] = defaultdict(list)
@@ -265,7 +304,7 @@ class _Twins:
             self._by_day[bill.payer, bill.terms.value, _day_of(bill.terms)].append(bill)
 
     def take_by_id(self, bill_id: str) -> Bill | None:
-        """Return a bill with a row's id and another payer, which no other row has taken."""
+        """Return an untaken bill with a row's id and another payer; None if there is none."""
         if not self._by_id.get(bill_id):
             return None
         bill = self._by_id[bill_id].pop()
@@ -273,7 +312,11 @@ class _Twins:
         return bill
 
     def take(self, book: Book, row: _Row, *, needs_same_people: bool) -> Bill | None:
-        """Return a bill that a row looks like, and that no other row has taken."""
+        """Return a bill that a row looks like, and that no other row has taken; or None.
+
+        Both have the same payer and total. A bill must have the same date, and a repayment the same
+        recipient and a date within ``TWIN_DAYS``.
+        """
         new_terms = row.draft.terms
         sharers = {book.roster.person_by_tag[tag] for tag in new_terms.weights}
         day = _day_of(new_terms)
@@ -297,10 +340,12 @@ class _Twins:
 
 
 def _day_of(bill_terms: Terms) -> int:
+    """Return a bill's date as a number of days."""
     return dt.date.fromisoformat(bill_terms.date).toordinal()
 
 
 def _check_sizes(peer: Peer, book: Book, rows: Iterable[_Row]) -> None:
+    """Raise ApiError if a row does not fit into a message, or exceeds what readers accept."""
     for row in rows:
         is_readable = parse_terms(encode_message(row.draft)) is not None
         if not is_readable or signing.is_too_large(peer, book, row.draft):
@@ -314,11 +359,13 @@ def _check_sizes(peer: Peer, book: Book, rows: Iterable[_Row]) -> None:
 
 
 def _check_leavers(book: Book, rows: Iterable[_Row], names: Names) -> None:
+    """Raise ApiError if a row would raise the debt of somebody who has left."""
     present = {tag_of(person) for person in book.roster.present}
     uncounted: list[Version] = []
     for row in rows:
         new_terms = row.draft.terms
-        # A leaver can be paid back only what they are owed after the rows above.
+        # A leaver can be paid back only what they are owed after the rows above. Adding rows copies
+        # the ledger, so that is put off until such a repayment needs the balance.
         if new_terms.kind != "bill" and not new_terms.weights.keys() <= present:
             book = replace(book, ledger=book.ledger.with_messages(uncounted))
             uncounted = []
@@ -337,16 +384,19 @@ def _check_leavers(book: Book, rows: Iterable[_Row], names: Names) -> None:
 def _with_outcome(
     report: api.ImportReport, book: Book, export: Export, rows: Sequence[_Row]
 ) -> api.ImportReport:
+    """Return the report with its rows, and the balances after entering the new ones."""
     ledger = signing.book_after(book, [row.draft for row in rows if row.state == "new"]).ledger
     counts: dict[api.ImportState, int] = {"new": 0, "known": 0, "duplicate": 0}
     listed = []
-    alike: Counter[tuple[api.ImportState, api.ImportDifference | None]] = Counter()
+    count_by_group: Counter[tuple[api.ImportState, api.ImportDifference | None]] = Counter()
     for row in rows:
         counts[row.state] += 1
         difference = _difference_of(book, row)
-        alike[row.state, difference] += 1
-        if alike[row.state, difference] <= api.LISTED_MAX:
-            listed.append(_listed(row, difference))
+        count_by_group[row.state, difference] += 1
+        # Each group has its own limit, so that many new rows cannot hide a duplicate or a
+        # difference.
+        if count_by_group[row.state, difference] <= api.LISTED_MAX:
+            listed.append(_report_row(row, difference))
     return replace(
         report,
         counts=counts,
@@ -374,7 +424,7 @@ def _difference_of(book: Book, row: _Row) -> api.ImportDifference | None:
     return None if is_same else "shares"
 
 
-def _listed(row: _Row, difference: api.ImportDifference | None) -> api.ImportRow:
+def _report_row(row: _Row, difference: api.ImportDifference | None) -> api.ImportRow:
     new_terms = row.draft.terms
     return api.ImportRow(
         line=row.line,

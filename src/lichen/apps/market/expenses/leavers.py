@@ -1,8 +1,13 @@
-"""What protects somebody who has left a circle, and so can no longer object to a bill.
+"""What protects a *leaver*: somebody who has left a circle, and may not see new bills to object.
 
-Lichen signs nothing that raises a leaver's debt. A modified program still could, and so can a
-member who has not heard of the departure yet. Such bills count, but are pointed out to everybody,
-and any member can object for the leaver. The functions here read nothing.
+Lichen signs nothing that raises another leaver's debt: ``signing.py`` asks ``harmed_leavers``
+first. A modified program still could, and so can a member who has not heard of the departure yet.
+Such bills count, since balances must not depend on clocks. But ``charged_leavers`` finds them,
+pages and Activity point them out to everybody, and any member can object for the leaver.
+
+Both functions compare a bill with what it was at the *departure*: the leaver's notice, or the entry
+in the circle's minutes that removed them. A *book* is a circle's bills and members, and
+``roster.present`` is who has not left. Amounts are in thousandths. The functions here read nothing.
 """
 
 from collections import Counter
@@ -15,48 +20,61 @@ from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
 
 SAME_SYNC_MS = 10 * 60 * 1000
-"""Feeds arrive in any order, so a bill that arrives this soon after a notice may be older."""
+"""How long after a departure a bill may arrive, and still be believed to be older.
+
+Feeds arrive in any order, so one sync can bring the notice before an earlier bill.
+"""
 
 
 def harmed_leavers(book: Book, new: Bill) -> list[FeedId]:
-    """Return the leavers who would be worse off if a bill became ``new``.
+    """Return the leavers who would be worse off if ``new`` replaced the book's bill of that name.
 
-    Two changes harm nobody: paying a leaver back what they are owed, and undoing what was entered
-    in their favour after they left.
+    ``new`` is not in the book yet, and may be a new bill. Two changes harm nobody: paying a leaver
+    back what they are owed, and undoing what was entered in their favour after they left.
     """
     old = book.ledger.bills.get(new.name)
     harmed = []
-    for leaver in sorted(
-        {new.payer, *new.shares, *(old.shares if old else ())} - book.roster.present
-    ):
+    involved = {new.payer, *new.shares, *(old.shares if old else ())}
+    for leaver in sorted(involved - book.roster.present):
         gains = _gains(leaver, old, new)
+        # Being paid back lowers a balance, which is no loss as long as it stays at zero or above.
         if _is_repayment_to(leaver, new):
             gains[new.terms.unit] += max(_balance_of(book, leaver, new), 0)
         if min(gains.values()) >= 0:
             continue
+        # The change costs the leaver something. That is allowed if the bill is then no worse for
+        # them than when they left. Without a known departure, it is not.
         departure = departure_of(book.circles, leaver)
-        at_departure = _as_seen_by(book, new.name, leaver, departure) if departure else old
+        at_departure = _bill_at_departure(book, new.name, leaver, departure) if departure else old
         if min(_gains(leaver, at_departure, new).values()) < 0:
             harmed.append(leaver)
     return harmed
 
 
 def charged_leavers(book: Book, bill: Bill) -> list[FeedId]:
-    """Return whose debt a bill has raised after they left, unless somebody objects for them."""
+    """Return whose debt a bill of the book has raised after they left.
+
+    A leaver for whom somebody objects is left out, since their share does not count.
+    """
     charged = []
     for leaver in sorted({bill.payer, *bill.counted} - book.roster.present):
         departure = departure_of(book.circles, leaver)
+        # The balance includes this repayment. At zero or above, the leaver got only what was owed.
         is_paid_back = _is_repayment_to(leaver, bill) and _balance_of(book, leaver, bill) >= 0
         if departure is None or is_paid_back:
             continue
-        at_departure = _as_seen_by(book, bill.name, leaver, departure)
+        at_departure = _bill_at_departure(book, bill.name, leaver, departure)
         if at_departure is not bill and min(_gains(leaver, at_departure, bill).values()) < 0:
             charged.append(leaver)
     return charged
 
 
 def _gains(person: FeedId, old: Bill | None, new: Bill) -> Counter[str]:
-    """Return what a person's balance gains in each currency if a bill changes."""
+    """Return what a person's balance gains in each currency if a bill changes. A loss is negative.
+
+    ``old`` is None for a new bill. Shares that wait for an update of Lichen are included, as they
+    will count later.
+    """
     gains = Counter({new.terms.unit: new.expected_change_for(person)})
     if old is not None:
         gains[old.terms.unit] -= old.expected_change_for(person)
@@ -68,11 +86,18 @@ def _is_repayment_to(person: FeedId, bill: Bill) -> bool:
 
 
 def _balance_of(book: Book, person: FeedId, bill: Bill) -> int:
+    """Return what a person gets back, or below zero owes, in the currency of a bill."""
     return book.ledger.balances(bill.terms.unit).get(person, 0)
 
 
-def _as_seen_by(book: Book, name: BillName, leaver: FeedId, departure: Statement) -> Bill | None:
-    """Return a bill without the versions that others wrote after a departure."""
+def _bill_at_departure(
+    book: Book, name: BillName, leaver: FeedId, departure: Statement
+) -> Bill | None:
+    """Return a bill without the versions that others wrote after a departure.
+
+    Returns None if the bill did not exist then, and the book's own object if no version is left
+    out.
+    """
     messages = book.ledger.messages.get(name, ())
     seen = [message for message in messages if _could_see(leaver, message, departure)]
     # Most bills are older than the departure, and counting each again would slow every list.
@@ -82,7 +107,10 @@ def _as_seen_by(book: Book, name: BillName, leaver: FeedId, departure: Statement
 
 
 def _could_see(leaver: FeedId, message: Message, departure: Statement) -> bool:
-    """Return whether a message came before a departure, is the leaver's own, or is no version."""
+    """Return whether a message belongs to a bill as it was at a departure.
+
+    That is a version from before the departure, any version of the leaver's own, or any objection.
+    """
     if message.author == leaver or not isinstance(message, Version):
         return True
     # An author can claim any time, so the time of arrival counts too.

@@ -1,9 +1,18 @@
 """All bills of a circle, with the balances and the plan that follow from them.
 
-A ledger never changes. ``with_messages`` returns a new one and counts again only the bills that
-those messages name, so one more bill costs little in a circle that has thousands.
+``books.py`` feeds a ledger with the stored messages, and ``bills.py`` counts each bill. The
+*roster* says whose messages count, and who is still ``present``; the others are *leavers*. A
+*balance* is what a person gets back, or below zero owes. The *plan* is the payments that bring all
+balances to zero. Repayments and *waivers* (forgiven debts) are bills too. A share *waits*, and is
+in no balance, until the Lichen of both its person and the payer can show expenses.
 
-Each currency is counted by itself. Amounts are integers in thousandths. Nothing here reads.
+A ledger's bills never change, so threads can share it and its results can be cached.
+``with_messages`` returns a new one and counts again only the bills that those messages name, so one
+more bill costs little in a circle that has thousands. Another roster needs a new ledger.
+
+Each currency (``unit``) is counted by itself. Amounts are integers in thousandths. All members must
+get the same balances and plan, so neither depends on a clock or on the order of arrival. Nothing
+here reads.
 """
 
 from collections import Counter
@@ -20,28 +29,37 @@ from lichen.apps.market.expenses.roster import Roster
 from lichen.feed.message import FeedId
 
 Plan = dict[tuple[FeedId, FeedId], int]
-"""What each debtor pays each creditor."""
+"""The amount of each payment, by its debtor and creditor."""
 
 
 class Ledger:
-    """The bills that one roster's messages make. Several threads may read it."""
+    """The bills that the messages of a roster's people make. Several threads may read it."""
 
     def __init__(self, roster: Roster) -> None:
         self.roster = roster
         self.messages: dict[BillName, tuple[Message, ...]] = {}
+        """All messages, including those that make no bill yet, such as an early objection."""
         self.bills: dict[BillName, Bill] = {}
         """Deleted bills stay, since their names are taken."""
         self._balances: dict[str, Counter[FeedId]] = {}
         self._waiting: Counter[FeedId] = Counter()
-        """How many shares wait for each person's program."""
+        """In how many bills a share waits for each person's update of Lichen."""
         self._leavers_debts: Counter[tuple[str, FeedId, FeedId]] = Counter()
-        """By currency, leaver and partner: what the leaver owes through their common bills."""
+        """By currency, leaver and partner: what the leaver owes through their common bills.
+
+        A leaver may never pay, so the plan settles these debts first, and with those partners.
+        """
         self._by_date: dict[tuple[str, BillName], Bill] = {}
         """The bills that are not deleted. They stay sorted, so that sorting in one more is fast."""
         self._plans: dict[str, Plan] = {}
+        """The plans that have been computed so far, by currency."""
 
     def with_messages(self, messages: Iterable[Message]) -> Ledger:
-        """Return this ledger after some more messages, in any order. None may be in it already."""
+        """Return a ledger with some more messages, in any order. None of them may be in this one.
+
+        Bills that the messages do not name remain the same objects, by which ``news.py`` tells that
+        they are unchanged.
+        """
         new_messages: dict[BillName, list[Message]] = {}
         for message in messages:
             new_messages.setdefault(message.name, []).append(message)
@@ -69,6 +87,7 @@ class Ledger:
         return ledger
 
     def _add(self, bill: Bill, *, sign: int) -> None:
+        """Add a bill to the running sums, or with a ``sign`` of -1 take it out again."""
         balances = self._balances.setdefault(bill.terms.unit, Counter())
         for person, share in bill.counted.items():
             balances[person] -= sign * share
@@ -87,27 +106,32 @@ class Ledger:
 
     @cached_property
     def newest_first(self) -> list[Bill]:
-        """The bills that are not deleted, by date, in the same order on every peer."""
+        """The bills that are not deleted, by date and name: the same order on every peer."""
         return [*reversed(self._by_date.values())]
 
     @cached_property
     def latest_first(self) -> list[Bill]:
-        """Like ``newest_first``, for lists: within a day, in the order of their authors' clocks."""
+        """The bills that are not deleted, for display: by date, and within a day by time of entry.
+
+        That time is from the authors' clocks, so the plan uses ``newest_first`` instead.
+        """
         bills = self.newest_first
-        return sorted(bills, key=lambda b: (b.terms.date, b.first.claimed_ms), reverse=True)
+        return sorted(
+            bills, key=lambda bill: (bill.terms.date, bill.first.claimed_ms), reverse=True
+        )
 
     @cached_property
     def units(self) -> list[str]:
-        """The currencies of the bills, that of the newest first."""
+        """The currencies of the bills that are not deleted, that of the newest bill first."""
         return [*dict.fromkeys(bill.terms.unit for bill in self.newest_first)]
 
     @property
     def awaited(self) -> list[FeedId]:
-        """The people for whose update of Lichen a share waits."""
-        return sorted(+self._waiting)
+        """The people who must update Lichen before all shares count."""
+        return sorted(+self._waiting)  # the plus drops the counts that have gone back to zero
 
     def balances(self, unit: str) -> dict[FeedId, int]:
-        """Return what each person who is not even gets back, or below zero owes."""
+        """Return what each person gets back, or below zero owes. Balances of zero are left out."""
         balances = self._balances.get(unit, Counter())
         return {person: balances[person] for person in sorted(balances) if balances[person]}
 
@@ -119,7 +143,10 @@ class Ledger:
 
     @cached_property
     def _turns(self) -> dict[str, list[payment_plan.Turn]]:
-        """The turns of each currency's plan."""
+        """By currency, who dealt with whom in each bill: the order in which the plan pairs people.
+
+        Repayments and waivers have no turn, so that making one proposed payment changes no other.
+        """
         turns: dict[str, list[payment_plan.Turn]] = {unit: [] for unit in self.units}
         for bill in self.newest_first:
             if bill.terms.kind == "bill":
@@ -139,12 +166,13 @@ class Ledger:
     ) -> BillName:
         """Return the name of a new repayment or waiver.
 
-        It derives from the payment and the number of equal ones before it. So if both people enter
-        the payment while they are apart, it counts once, whatever other payments either knows.
+        It derives from the payment and the number of equal ones before it, including deleted ones.
+        So if both people enter the payment while they are apart, it counts once, whatever other
+        payments either knows.
         """
         tag = tag_of(payer)
         parts = tag, tag_of(payee), kind, unit, encode_value(value)
-        names = (BillName(tag, derived_id(*parts, earlier)) for earlier in count())
+        names = (BillName(tag, derived_id(*parts, earlier_count)) for earlier_count in count())
         return next(name for name in names if name not in self.bills)
 
     def paid_by(self, payer: FeedId) -> Iterator[Bill]:

@@ -1,4 +1,9 @@
-"""Which members a name fits, be it typed or the title of an imported column. Nothing here reads."""
+"""Which members of a circle a name fits. Nothing here reads.
+
+The commands for bills use ``people_called`` for a typed name, and the import from Splitwise uses
+``match_columns`` for the titles of a file's columns. A wrong match would charge the wrong person,
+so a doubt is left to the user. ``names`` is always each member's name in the circle.
+"""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -14,18 +19,25 @@ def bare_name(name: str) -> str:
 
 
 def people_called(name: str, names: Mapping[FeedId, str]) -> list[FeedId]:
-    """Return who has a whole name or, if nobody has, whom it fits as a first name."""
+    """Return who has a whole name or, if nobody has, whom it fits as a first name.
+
+    The result has several people if the name is ambiguous, and is empty if it fits nobody.
+    """
     return _with_whole_name(name, names) or _with_first_name(name, names)
 
 
 def match_columns(
     columns: Sequence[str], names: Mapping[FeedId, str], chosen: Mapping[str, FeedId]
 ) -> dict[str, FeedId]:
-    """Return the ``chosen`` people, and for other columns the only member whom each fits.
+    """Return the member for each column, as far as that is beyond doubt.
 
-    Whole names go first. A column stays open if its member is taken, or fits another as well.
+    The result includes ``chosen``, the user's own choices. Another column is left out if it fits
+    nobody or several members, if its member is taken, or if that member fits a second open column
+    too.
     """
     matched = dict(chosen)
+    # Whole names get a round of their own. The column "Sam Lee" then takes the member of that name,
+    # although the column "Sam" would fit them as a first name.
     for find in (_with_whole_name, people_called):
         taken = set(matched.values())
         fits = {column: find(column, names) for column in columns if column not in matched}
@@ -37,10 +49,13 @@ def match_columns(
 
 
 def _with_whole_name(name: str, names: Mapping[FeedId, str]) -> list[FeedId]:
-    as_written = named_as(name, [(own_name, person) for person, own_name in names.items()])
+    """Return who has exactly a name. Accents and letter variants are ignored only if nobody has."""
+    as_written = named_as(name, [(member_name, person) for person, member_name in names.items()])
     wanted = bare_name(name)
     return as_written or [
-        person for person, own_name in names.items() if wanted and bare_name(own_name) == wanted
+        person
+        for person, member_name in names.items()
+        if wanted and bare_name(member_name) == wanted
     ]
 
 
@@ -48,9 +63,10 @@ def _with_first_name(name: str, names: Mapping[FeedId, str]) -> list[FeedId]:
     """Return who has the same first name. "Sam Lee" fits "Sam" and "Sam L.", but not "Sam Kay"."""
     first, _, rest = bare_name(name).removesuffix(".").partition(" ")
     people = []
-    for person, own_name in names.items():
-        own_first, _, own_rest = bare_name(own_name).removesuffix(".").partition(" ")
-        is_compatible = rest.startswith(own_rest) or own_rest.startswith(rest)
-        if first and own_first == first and is_compatible:
+    for person, member_name in names.items():
+        member_first, _, member_rest = bare_name(member_name).removesuffix(".").partition(" ")
+        # One rest may be an initial of the other, or be missing.
+        is_compatible = rest.startswith(member_rest) or member_rest.startswith(rest)
+        if first and member_first == first and is_compatible:
             people.append(person)
     return people

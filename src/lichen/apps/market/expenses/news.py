@@ -1,8 +1,21 @@
 """The items of expenses in Activity: each change that somebody else made to the owner's balance.
 
+Activity is the list of news for the *owner*, this peer's user. ``market/news.py`` calls
+``expense_items`` for it, and keeps the recent ones. A *book* is a circle's bills and members.
+``changes.py`` replays each bill as *steps* (a message or a change in the circle arrived), each with
+its *gains* to the owner's balance. ``news_wording.py`` makes the sentences.
+
 A bill counts without the owner's consent, so the items follow from the shares and never from posts.
 Blocking or muting somebody only leaves their text out. The owner also hears of an edit of theirs
-that lost, of an objection to a bill that they paid, and of any bill that charges a leaver.
+that lost, of an objection to a bill that they paid, and of any bill that charges a *leaver*, who
+has left the circle and may not see it.
+
+Three kinds of news are merged into one item:
+
+- a *run* of bills that follow each other directly in a feed, as in an import;
+- a change of payer, which is published as a deletion and a new bill; and
+- somebody's update of Lichen or removal for good, which can change many bills. An update makes the
+  shares count that waited for it. A removal *silences* the person's latest messages.
 
 Every page asks for the items. So the news of each bill is kept for as long as the ledger holds the
 same ``Bill`` object, and one more message replays only its own bill.
@@ -30,23 +43,24 @@ from lichen.sdk import ActivityItem, Circle, FeedId, MsgId, Peer, network_of
 from lichen.words import Phrase
 
 RUN_MIN = 4
-"""So many new bills with the owner are one item, if their author wrote nothing else in between."""
+"""From this many bills that concern the owner, a run is one item instead of one for each."""
 
-_Place = tuple[FeedId, int]
-"""A message's author and sequence."""
+_Position = tuple[FeedId, int]
+"""Where a message is in the feeds: its author and sequence."""
 
 
 class _Entering(Hidden, frozen=True):
-    """The arrival of a bill's first message, which may be part of an import."""
+    """The first version of a bill to arrive here. It may be part of a run."""
 
     version: Version
     item: ActivityItem | None
     """None if the owner wrote the bill, or has no part in it."""
     gains: Gains
     expected_gains: Gains
+    """The gains if the shares that wait for an update of Lichen counted too."""
 
     @property
-    def place(self) -> _Place:
+    def position(self) -> _Position:
         return self.version.author, self.version.sequence
 
 
@@ -56,21 +70,31 @@ class _Deletion(Hidden, frozen=True):
     change: Change
     item: ActivityItem
     successor_id: str
-    """The id that the bill has with another payer."""
+    """The id that ``actions.edit`` gives the new bill, if this is a change of payer."""
 
 
 class _BillNews(Hidden, frozen=True):
     """What the owner is told about one bill."""
 
     entering: _Entering | None
+    """None if no replayed step entered the bill, as when its earliest steps are taken as one."""
     items: Sequence[ActivityItem]
+    """The items other than that of the entering."""
     shared_steps: Sequence[tuple[Step, Gains]]
-    """The updates and removals. Each changes many bills, and gets one item for all of them."""
+    """The updates, downgrades and removals.
+
+    Each gets one item for all the bills that it changed.
+    """
     deletion: _Deletion | None
+    """The latest deletion that has an item; None if there is none."""
 
 
 class BookNews:
-    """Makes the items of one book again and again. Only one thread at a time may use it."""
+    """Makes the items of one book, and keeps them between calls. Not safe for several threads.
+
+    It serves as long as the timeline (when the circle's members changed) and ``hidden`` stay the
+    same. After that, ``_renewed`` replaces it.
+    """
 
     def __init__(self, book: Book, timeline: Timeline, hidden: Collection[FeedId]) -> None:
         self.book = book
@@ -78,16 +102,21 @@ class BookNews:
         self.hidden = hidden
         """The blocked and muted people."""
         self._bills: Mapping[BillName, Bill] = {}
+        """The bills of the last call. With ``_silenced``, they show what has changed since."""
         self._silenced: dict[BillName, list[Message]] = {}
-        self._places: dict[BillName, _Place] = {}
-        self._enterings: dict[_Place, _Entering] = {}
-        self._items_by_run: dict[_Place, list[ActivityItem]] = {}
-        """By the place of each run's first bill."""
+        self._position_by_bill: dict[BillName, _Position] = {}
+        """Where each bill's entering is in ``_enterings``."""
+        self._enterings: dict[_Position, _Entering] = {}
+        self._items_by_run: dict[_Position, list[ActivityItem]] = {}
+        """The items of all enterings, by the position of each run's first bill."""
         self._later_news: dict[BillName, _BillNews] = {}
         """Only of the bills about which there is more to tell than their entering."""
 
     def items(self, book: Book, silenced: Iterable[Message]) -> list[ActivityItem]:
-        """Return the items of a later state of the book, which must have the same timeline."""
+        """Return all items of the book in its present state, replaying only the changed bills.
+
+        ``silenced`` are the book's messages that a removal for good has taken out.
+        """
         self.book = book
         bills = book.ledger.bills
         silenced_by_bill: dict[BillName, list[Message]] = {}
@@ -107,14 +136,18 @@ class BookNews:
         deletions = (news.deletion for news in later_news if news.deletion)
         return [
             *self._with_new_payers(bill_items, deletions),
-            *self._shared_items(pair for news in later_news for pair in news.shared_steps),
+            *self._items_of_shared_steps(pair for news in later_news for pair in news.shared_steps),
             *self._takeover_items(),
         ]
 
     def _with_new_payers(
         self, items: Iterable[ActivityItem], deletions: Iterable[_Deletion]
     ) -> Iterable[ActivityItem]:
-        """Return the items, with one instead of two for each change of a bill's payer."""
+        """Return the items, with one instead of two for each change of a bill's payer.
+
+        Such a change is a deletion whose author's next message enters a bill with the
+        ``successor_id``.
+        """
         by_id = {item.id: item for item in items}
         owner = self.book.owner
         for deletion in deletions:
@@ -123,10 +156,12 @@ class BookNews:
             entering = self._enterings.get((cause.author, cause.sequence + 1))
             if entering is None or entering.version.name.id != deletion.successor_id:
                 continue
+            # The new bill has no item of its own if it does not concern the owner, or if it was
+            # merged into the item of a run. The deletion's item then stays.
             if entering.item and entering.item.id in by_id:
                 effect = news_wording.describe_effect(
-                    _added_up([change.gains(owner), entering.gains]),
-                    _added_up([change.expected_gains(owner), entering.expected_gains]),
+                    _sum_of_gains([change.gains(owner), entering.gains]),
+                    _sum_of_gains([change.expected_gains(owner), entering.expected_gains]),
                 )
                 sentence = news_wording.describe_new_payer(effect)
                 by_id[entering.item.id] = replace(entering.item, sentence=sentence)
@@ -138,38 +173,45 @@ class BookNews:
     ) -> None:
         """Make the news of some bills anew, and of the runs that they are in."""
         ledger = self.book.ledger
-        places = set()
+        positions = set()
         for name in names:
             self._later_news.pop(name, None)
-            if outdated := self._places.pop(name, None):
+            if outdated := self._position_by_bill.pop(name, None):
                 del self._enterings[outdated]
-                places.add(outdated)
+                positions.add(outdated)
             messages = ledger.messages.get(name, ())
             news = self._news_of(ledger.bills.get(name), messages, silenced.get(name, ()))
             if news.items or news.shared_steps:
                 self._later_news[name] = news
             if news.entering:
-                place = self._places[name] = news.entering.place
-                self._enterings[place] = news.entering
-                places.add(place)
-        self._regroup(places)
+                position = self._position_by_bill[name] = news.entering.position
+                self._enterings[position] = news.entering
+                positions.add(position)
+        self._regroup_runs(positions)
 
-    def _regroup(self, changed: Iterable[_Place]) -> None:
-        """Make the items of the runs anew that a change at some places may join or split."""
-        pending = {(author, sequence + step) for author, sequence in changed for step in (-1, 0, 1)}
+    def _regroup_runs(self, changed: Iterable[_Position]) -> None:
+        """Make the items anew of the runs that changed enterings may have joined or split."""
+        # The neighbours are included, since they become the ends of two runs if an entering goes.
+        pending = {
+            (author, sequence + offset) for author, sequence in changed for offset in (-1, 0, 1)
+        }
         while pending:
-            place = pending.pop()
-            self._items_by_run.pop(place, None)
-            run = _run_at(place, self._enterings)
+            position = pending.pop()
+            self._items_by_run.pop(position, None)
+            run = _run_at(position, self._enterings)
             for entering in run:
-                pending.discard(entering.place)
-                self._items_by_run.pop(entering.place, None)
+                pending.discard(entering.position)
+                self._items_by_run.pop(entering.position, None)
             if run:
-                self._items_by_run[run[0].place] = self._run_items(run)
+                self._items_by_run[run[0].position] = self._run_items(run)
 
     def _news_of(
         self, bill: Bill | None, messages: Sequence[Message], silenced: Sequence[Message]
     ) -> _BillNews:
+        """Replay one bill, and sort its steps into kinds of news.
+
+        ``bill`` is None if no version counts, as when a removal for good has silenced them all.
+        """
         owner = self.book.owner
         changes = replay(bill, messages, silenced, self.timeline, owner)
         shared_steps = [*update_changes(changes, self.timeline, owner)]
@@ -181,13 +223,11 @@ class BookNews:
             step = change.step
             if step.kind == "removed":
                 shared_steps.append((step, change.gains(owner)))
+            # A silenced message gets no item. The item of the removal says what it has undone.
             elif bill and (step.kind == "earlier" or step.cause.key not in silenced_keys):
                 item = self._change_item(bill, change)
-                if (
-                    step.kind == "message"
-                    and change.old is None
-                    and isinstance(step.cause, Version)
-                ):
+                is_first_message = step.kind == "message" and change.old is None
+                if is_first_message and isinstance(step.cause, Version):
                     gains = change.gains(owner), change.expected_gains(owner)
                     entering = _Entering(step.cause, item, *gains)
                 elif item:
@@ -200,15 +240,21 @@ class BookNews:
         return _BillNews(entering, items, shared_steps, deletion)
 
     def _change_item(self, bill: Bill, change: Change) -> ActivityItem | None:
+        """Return a step's item; None for the owner's own message, or if it is no news to them.
+
+        ``bill`` is the bill as it counts today, and ``change.new`` as it was after the step.
+        """
         step = change.step
         if step.kind == "message" and self._is_own(step.subject):
             return None
+        # Such a step stands for many, and gets a sentence even if the balance is as before.
         if step.kind == "earlier" and not self._ever_names_owner(bill):
             return None
         sentence = news_wording.describe_change(change, self.book.owner, self.book.roster)
         if sentence is None or change.new is None:
             return None
         is_repayment = bill.terms.kind != "bill" and not bill.is_deleted
+        # Otherwise "… paid you back" would stay in the list for a repayment that does not count.
         if is_repayment and bill.disputed and step.cause.key == bill.current.key:
             sentence = news_wording.with_dispute(sentence)
         texts = [self._note_of(change.new.last_entered)]
@@ -218,15 +264,18 @@ class BookNews:
         return self._item(step.kind, step.cause, step.subject, sentence, bill=bill, text=text)
 
     def _lost_items(self, bill: Bill) -> Iterator[ActivityItem]:
-        """Yield an item for the owner's best version that lost while people were apart."""
-        own = [version for version in bill.versions if self._is_own(version.author)]
-        lost_keys = bill.lost_versions() if 0 < len(own) < len(bill.versions) else set()
-        lost = next((version for version in reversed(own) if version.key in lost_keys), None)
+        """Yield an item for the owner's best version that was overruled while people were apart."""
+        own_versions = [version for version in bill.versions if self._is_own(version.author)]
+        lost_keys = bill.lost_versions() if 0 < len(own_versions) < len(bill.versions) else set()
+        lost = next(
+            (version for version in reversed(own_versions) if version.key in lost_keys), None
+        )
         if lost is None:
             return
         better = bill.versions[bill.versions.index(lost) + 1 :]
         winner = next((version for version in better if not self._is_own(version.author)), None)
         if winner:
+            # The version lost here when the second of the two arrived.
             cause = max(lost, winner, key=attrgetter("received_ms"))
             yield self._item(
                 f"lost {lost.key}",
@@ -246,7 +295,9 @@ class BookNews:
             for leaver, departure in self.timeline.departures.items()
             if leaver == bill.payer or leaver in bill.counted
         )
-        for leaver in charged_leavers(self.book, bill) if may_charge else ():
+        if not may_charge:
+            return
+        for leaver in charged_leavers(self.book, bill):
             # A leaver who still reads the circle gets the item of their changed balance.
             if leaver != self.book.owner:
                 text = self._note_of(bill.last_entered)
@@ -254,33 +305,40 @@ class BookNews:
                 yield self._item("charged", version, leaver, sentence, bill=bill, text=text)
 
     def _run_items(self, run: Sequence[_Entering]) -> list[ActivityItem]:
+        """Return the items of a run: one for each bill that concerns the owner, or one for all."""
         items = [entering.item for entering in run if entering.item]
         if len(items) < RUN_MIN:
             return items
         effect = news_wording.describe_effect(
-            _added_up(entering.gains for entering in run),
-            _added_up(entering.expected_gains for entering in run),
+            _sum_of_gains(entering.gains for entering in run),
+            _sum_of_gains(entering.expected_gains for entering in run),
         )
         # An import can arrive in parts. With the last bill as its cause, each part is news.
         last = next(entering.version for entering in reversed(run) if entering.item)
         return [self._item("run", last, last.author, news_wording.describe_run(len(items), effect))]
 
-    def _shared_items(self, steps: Iterable[tuple[Step, Gains]]) -> Iterator[ActivityItem]:
+    def _items_of_shared_steps(self, steps: Iterable[tuple[Step, Gains]]) -> Iterator[ActivityItem]:
+        """Yield one item for each update, downgrade or removal, with its gains in all bills.
+
+        A step whose gains cancel out gets none.
+        """
         by_cause: dict[tuple[str, MsgId, FeedId], tuple[Step, list[Gains]]] = {}
         for step, gains in steps:
             cause = step.kind, step.cause.key, step.subject
             by_cause.setdefault(cause, (step, []))[1].append(gains)
         for step, all_gains in by_cause.values():
-            if effect := news_wording.describe_effect(_added_up(all_gains), {}):
+            if effect := news_wording.describe_effect(_sum_of_gains(all_gains), {}):
                 sentence = news_wording.describe_circle_step(step, self.book.owner, effect)
                 yield self._item(step.kind, step.cause, step.subject, sentence)
 
     def _takeover_items(self) -> Iterator[ActivityItem]:
+        """Yield an item if the owner's key replaced an earlier one when there were bills."""
         entry = self.timeline.takeovers.get(self.book.owner)
         if entry is None:
             return
         enterings = self._enterings.values()
-        # A new key that was admitted in the old one's place gets the bills only afterwards.
+        # The authors' clocks decide, and not the arrival: a new key that was admitted in the old
+        # one's place gets the bills only afterwards.
         if any(entering.version.claimed_ms <= entry.claimed_ms for entering in enterings):
             yield self._item("takeover", entry, entry.author, news_wording.TAKEN_OVER)
 
@@ -295,6 +353,10 @@ class BookNews:
         text: str = "",
     ) -> ActivityItem:
         """Return an item that leads to a bill, or without one to the overview.
+
+        ``cause`` is the message whose arrival made the news, and ``subject`` is who ``{name}`` in
+        the sentence stands for. Read marks refer to the id, so the same news must get the same id
+        each time.
 
         For a new bill, ``author`` and ``message`` equal the author and the card of its post in the
         chat. Activity then leaves that post out of notifications.
@@ -313,6 +375,7 @@ class BookNews:
         )
 
     def _is_own(self, key: FeedId) -> bool:
+        """Return whether a key is the owner's present one, or an earlier one."""
         return self.book.roster.person_by_key.get(key) == self.book.owner
 
     def _ever_names_owner(self, bill: Bill) -> bool:
@@ -322,6 +385,7 @@ class BookNews:
         return has_share or bill.payer == self.book.owner
 
     def _note_of(self, message: Message) -> str:
+        """Return a message's note; empty if the owner blocks or mutes its author."""
         if message.author in self.hidden:
             return ""
         return message.note if isinstance(message, Objection) else message.terms.note
@@ -344,6 +408,7 @@ def expense_items(peer: Peer) -> list[ActivityItem]:
         # A key that was replaced has no balance any more.
         for book in (book for book in books.own_books(peer) if book.owner == peer.id):
             news = memory.by_book.get(book.id)
+            # ``books.py`` makes a new tuple of circles whenever any circle may have changed.
             if news is None or news.book.circles is not book.circles or news.hidden != hidden:
                 in_group = peer.circles.in_group(book.home.readers)
                 news = memory.by_book[book.id] = _renewed(news, book, in_group, hidden)
@@ -354,7 +419,11 @@ def expense_items(peer: Peer) -> list[ActivityItem]:
 def _renewed(
     news: BookNews | None, book: Book, in_group: Sequence[Circle], hidden: Collection[FeedId]
 ) -> BookNews:
-    """Return the news of a book after a change in any circle: the same, if it is unaffected."""
+    """Return the ``BookNews`` to use after a change in any circle, or in who is hidden.
+
+    That is ``news`` itself if its items still hold, and otherwise an empty one. The items contain
+    the id and name of the book's ``home`` circle, so those must be the same too.
+    """
     timeline = read_timeline(book.roster, book.circles, in_group)
     if news is None or (news.timeline, news.hidden) != (timeline, hidden):
         return BookNews(book, timeline, hidden)
@@ -363,14 +432,15 @@ def _renewed(
     return news if is_same_home else BookNews(book, timeline, hidden)
 
 
-def _run_at(place: _Place, enterings: Mapping[_Place, _Entering]) -> list[_Entering]:
-    """Return the *run* that includes a place: the bills that follow each other directly in a feed.
+def _run_at(position: _Position, enterings: Mapping[_Position, _Entering]) -> list[_Entering]:
+    """Return the run that includes a position; empty if no bill was entered there.
 
-    A bill that is entered by itself is followed by its post, so it ends a run.
+    A bill that is entered by itself is followed by its post in the chat, so it ends a run. An
+    import posts only once, after its last bill.
     """
-    if place not in enterings:
+    if position not in enterings:
         return []
-    author, sequence = place
+    author, sequence = position
     while (author, sequence - 1) in enterings:
         sequence -= 1
     run = []
@@ -380,7 +450,7 @@ def _run_at(place: _Place, enterings: Mapping[_Place, _Entering]) -> list[_Enter
     return run
 
 
-def _added_up(all_gains: Iterable[Gains]) -> Gains:
+def _sum_of_gains(all_gains: Iterable[Gains]) -> Gains:
     total: Counter[str] = Counter()
     for gains in all_gains:
         for unit, gain in gains.items():

@@ -1,8 +1,9 @@
-"""With whom an open balance in expenses keeps syncing.
+"""Whose feeds must keep syncing so that an open balance in a circle's expenses can be settled.
 
-The people in a group replicate each other, also after one of them has left its circle. Whoever
-leaves the group too stops fetching the members' feeds and can no longer write there, but still has
-the key to read a repayment that a member enters.
+A private circle lives in an encrypted *group*. The people in a group replicate each other, also
+after one of them has left its circle, and so become a *leaver*. Whoever leaves the group too stops
+fetching the members' feeds and can no longer write there, but still has the key to read a repayment
+that a member enters. So ``accounts/gaps.py`` asks replication for the feeds named here.
 """
 
 from lichen.apps.market.expenses.view import has_expenses
@@ -10,7 +11,11 @@ from lichen.sdk import FeedId, Peer
 
 
 def feeds_to_settle(peer: Peer) -> set[FeedId]:
-    """Return the leavers who are not even, and if the owner is one, the members too. Blocking."""
+    """Return the feeds that the owner, this peer's user, must sync with. Blocking.
+
+    For a member, these are the leavers whose balance is not zero. For such a leaver, they are the
+    members and the other such leavers. A leaver who is even needs nobody.
+    """
     if not has_expenses(peer):
         return set()
     from lichen.apps.market.expenses.books import own_books  # noqa: PLC0415 (only with a bill)

@@ -1,4 +1,14 @@
-"""Entering a repayment, or forgiving a debt. Both are bills with one share. Raises ApiError."""
+"""Entering a repayment, or a *waiver*, which forgives a debt. Raises ApiError.
+
+Both are bills with one share: the debtor is the ``payer`` and the creditor, or ``payee``, owes the
+whole total, which cancels that much of the debt. Either of the two enters a repayment, and it
+counts at once. Its id derives from the two people and the amount, so it counts once if both enter
+it while they are apart.
+
+``pay`` serves the method ``market.expenses.pay`` and the page "Settle up". The *owner* is this
+peer's user, a *book* is a circle's bills and members, and its *plan* is the payments that make
+everybody even. A *twin* is an entered payment that looks like the new one.
+"""
 
 import asyncio
 from decimal import Decimal
@@ -16,7 +26,12 @@ from lichen.words import N_
 
 
 async def pay(peer: Peer, request: api.PayBack, now_ms: float) -> api.BillDetails:
-    """Enter a payment between the owner and somebody else."""
+    """Enter a payment between the owner and somebody else. A dry run only returns the result.
+
+    ``request.id`` only serves to recognise a repeated request, and never becomes the id of a new
+    payment. More than is due can be paid, but not forgiven. A dry run returns ``due``, so that the
+    caller can ask first.
+    """
     async with signing.locked(peer):
         book = await books.open_book(peer, request.circle)
         await signing.check_member(peer, book)
@@ -24,10 +39,11 @@ async def pay(peer: Peer, request: api.PayBack, now_ms: float) -> api.BillDetail
         payee = terms.person_of(book, request.payee or peer.id)
         _check_people(peer, payer, payee, is_waiver=request.forgive)
         earlier = book.ledger.bills.get(BillName(tag_of(payer), request.id))
+        # Without an amount, a repeat must end here: the plan no longer proposes this payment.
         if earlier and not request.amount:
-            return await actions.repeated(book, earlier)
+            return await actions.result_of_repeat(book, earlier)
 
-        total = await _total(peer, book, request, payer, payee)
+        total = await _amount_to_pay(peer, book, request, payer, payee)
         new_terms = Terms(
             unit=total.unit,
             total=terms.encode_total(total),
@@ -36,10 +52,11 @@ async def pay(peer: Peer, request: api.PayBack, now_ms: float) -> api.BillDetail
             note=terms.read_note(request.note),
             kind="waiver" if request.forgive else "payment",
         )
+        # After a deletion, or with another amount, the request is for a new payment.
         if earlier and not earlier.is_deleted and _amount_of(earlier) == total:
-            return await actions.repeated(book, earlier)
+            return await actions.result_of_repeat(book, earlier)
 
-        due = await asyncio.to_thread(_due, book, payer, payee, total.unit)
+        due = await asyncio.to_thread(_most_due, book, payer, payee, total.unit)
         if request.forgive and total.value > due:
             most = phrase_of(Amount(due, total.unit))
             raise terms.FieldError("amount", N_("You can forgive at most {amount}.", amount=most))
@@ -48,11 +65,11 @@ async def pay(peer: Peer, request: api.PayBack, now_ms: float) -> api.BillDetail
         await signing.check(peer, book, [draft])
         twin = None if request.allow_duplicate else _twin_of(book, payer, payee, new_terms)
         if request.dry_run:
-            return replace(await actions.tried(book, draft, twin), due=due)
+            return replace(await actions.result_of_dry_run(book, draft, twin), due=due)
         if twin:
             reason = N_("An equal payment is entered already, within a week of this one.")
             raise actions.DuplicateError(reason, queries.summary_of(book, twin))
-        return await actions.carried_out(peer, book, [draft])
+        return await actions.publish_drafts(peer, book, [draft])
 
 
 def _check_people(peer: Peer, payer: FeedId, payee: FeedId, *, is_waiver: bool) -> None:
@@ -64,18 +81,27 @@ def _check_people(peer: Peer, payer: FeedId, payee: FeedId, *, is_waiver: bool) 
         raise ApiError("refused", N_("Only the person who is owed can forgive."))
 
 
-def _due(book: Book, debtor: FeedId, creditor: FeedId, unit: str) -> Decimal:
-    """Return what the plan proposes for two people, or more if both balances allow that."""
+def _most_due(book: Book, debtor: FeedId, creditor: FeedId, unit: str) -> Decimal:
+    """Return the most that a debtor can pay a creditor without overpaying; zero if nothing.
+
+    That is what both balances allow, or what the plan proposes if that is more. It can be, since
+    somebody who has left settles with the people they dealt with, whatever those people's balances
+    are.
+    """
     balances = book.ledger.balances(unit)
     proposed = book.ledger.plan(unit).get((debtor, creditor), 0)
-    most = min(-balances.get(debtor, 0), balances.get(creditor, 0))
-    return queries.value_of(max(proposed, most), unit)
+    balances_allow = min(-balances.get(debtor, 0), balances.get(creditor, 0))
+    return queries.value_of(max(proposed, balances_allow), unit)
 
 
-async def _total(
+async def _amount_to_pay(
     peer: Peer, book: Book, request: api.PayBack, payer: FeedId, payee: FeedId
 ) -> Amount:
-    """Return the typed amount, or else the one that the plan proposes for two people."""
+    """Return the typed amount, or else the one that the plan proposes for two people.
+
+    Without a typed amount, it raises ApiError unless the plan has a payment for them in exactly one
+    currency.
+    """
 
     def read_proposals() -> list[Amount]:
         plans = {unit: book.ledger.plan(unit) for unit in book.ledger.units}
@@ -105,6 +131,7 @@ async def _total(
     reason = N_("No payment from {name} to {other} is due.", name=names[payer], other=names[payee])
     hint = N_("To enter one anyway, give its amount.")
     other = payer if payee == peer.id else payee
+    # Shares do not count until both people's Lichen can show them, which may be why nothing is due.
     if other in book.ledger.awaited:
         hint = N_(
             "Some shares wait until {name} updates Lichen. "
@@ -115,12 +142,17 @@ async def _total(
 
 
 def _twin_of(book: Book, payer: FeedId, payee: FeedId, new_terms: Terms) -> Bill | None:
+    """Return an entered payment that a new one may be a repeat of; None if there is none."""
     bills = book.ledger.paid_by(payer)
     return next((bill for bill in bills if is_twin(bill, payee, new_terms)), None)
 
 
 def is_twin(bill: Bill, payee: FeedId, new_terms: Terms) -> bool:
-    """Return whether a new payment of the same payer may be this one again."""
+    """Return whether a new payment may be ``bill`` again. The caller compares the payers.
+
+    Both have the same kind, payee and amount, and dates at most a week apart. A disputed payment
+    does not count, so it can be made again without a question.
+    """
     if bill.terms.kind != new_terms.kind or payee not in bill.shares or bill.disputed:
         return False
     is_equal = _amount_of(bill) == Amount(new_terms.value, new_terms.unit)

@@ -1,4 +1,10 @@
-"""The circle and the people that a command can name."""
+"""The circle and the people that a command about bills can name: ``market.expenses.people``.
+
+A command calls this first, to find the circle if ``--circle`` is not given, and to turn typed names
+into ids. A *book* is the bills and members that a private circle shares with the continuations that
+its deputies have founded. Its ``home`` is the one of these circles that the *owner*, this peer's
+user, writes to.
+"""
 
 import asyncio
 
@@ -10,14 +16,18 @@ from lichen.words import N_
 
 
 async def only_circle(peer: Peer, *, prefer_bills: bool) -> MsgId:
-    """Return the owner's private circle. Raises ApiError if there is none, or several.
+    """Return the id of the owner's one private circle. Raises ApiError for none or several.
 
-    With ``prefer_bills``, the circles without bills count only if no circle has any.
+    Circles that share a book count as one. With ``prefer_bills``, the circles without bills count
+    only if no circle has any.
     """
 
     def read_homes() -> list[Circle]:
         joined = peer.circles.joined()
-        private = [c for c in joined if c.group and not peer.circles.reverted_to(c)]
+        # ``reverted_to`` finds a continuation that was undone, so that the earlier circle holds.
+        private = [
+            circle for circle in joined if circle.group and not peer.circles.reverted_to(circle)
+        ]
         all_books = [books.read_book(peer, circle) for circle in private]
         preferred = [book for book in all_books if prefer_bills and book.ledger.newest_first]
         return [*{book.home.id: book.home for book in preferred or all_books}.values()]
@@ -35,7 +45,11 @@ async def only_circle(peer: Peer, *, prefer_bills: bool) -> MsgId:
 
 
 async def people_of(peer: Peer, book: Book) -> api.CirclePeople:
-    """Return the past and present members, with their names in the circle."""
+    """Return the past and present members, with their names in the circle.
+
+    Somebody whose key was replaced is listed once, under the newest key. The names have no mark
+    that tells namesakes apart, since they are compared with typed ones.
+    """
     keys_by_person: dict[FeedId, list[FeedId]] = {}
     for key, person in book.roster.person_by_key.items():
         keys_by_person.setdefault(person, []).append(key)

@@ -1,7 +1,17 @@
-"""A book's bills and plan, as methods and pages return them. Call these functions in a thread."""
+"""A book's bills and plan, as methods and pages return them. Call these functions in a thread.
+
+A *book* is a circle's members and its *ledger*, which holds the counted bills with amounts as
+integers in thousandths. The functions here turn those into the results of ``api.py``, with
+decimals, from the point of view of ``book.owner``, this peer's user.
+
+A bill has *versions*, of which one is current, and names people by *tag*, the beginning of a key.
+Results name each person by their newest key. The *plan* is the payments that make everybody even. A
+share *waits* until the Lichen of both its person and the payer can show expenses.
+"""
 
 from collections.abc import Mapping
 from decimal import Decimal
+from typing import Literal
 
 import msgspec
 
@@ -19,16 +29,20 @@ from lichen.sdk import FeedId, MsgId, Peer
 
 
 def value_of(thousandths: int, unit: str) -> Decimal:
-    """Return an amount of the ledger with its coin's decimal places, or more if it has them."""
+    """Return thousandths as a decimal with the currency's usual places: 12500 is 12.50 EUR.
+
+    It is never rounded. An amount that is finer than the currency's coin keeps its extra places.
+    """
     value = Decimal(thousandths) / SCALE
     in_coins = round(value, min(decimal_places(unit), 3))
     return in_coins if in_coins == value else value
 
 
 def payee_of(bill: Bill, book: Book) -> FeedId | None:
-    """Return who received a repayment or forgave a debt; None for a bill.
+    """Return who received a repayment or forgave a debt; None for an ordinary bill.
 
-    A repayment that has several shares, which Lichen never writes, is shown as a bill.
+    A repayment that has several shares, which Lichen never writes, or whose recipient is no known
+    member, also gives None, and so is shown as a bill.
     """
     if bill.terms.kind == "bill" or len(bill.terms.weights) > 1:
         return None
@@ -37,11 +51,12 @@ def payee_of(bill: Bill, book: Book) -> FeedId | None:
 
 
 def summary_of(book: Book, bill: Bill) -> api.BillSummary:
-    """Return what a list says about a bill."""
+    """Return what a list says about a bill, including its effect on the owner's balance."""
     terms = bill.terms
     payee = payee_of(bill, book)
     change = bill.change_for(book.owner)
     return api.BillSummary(
+        # In a dry run, a new bill has no message yet.
         key=None if bill.first.key == DRAFT_KEY else bill.first.key,
         circle=book.home.id,
         id=bill.name.id,
@@ -64,7 +79,7 @@ def summary_of(book: Book, bill: Bill) -> api.BillSummary:
 def details_of(book: Book, bill: Bill) -> api.BillDetails:
     """Return a bill with its shares, history and objections."""
     unit = bill.terms.unit
-    lost = bill.lost_versions()
+    lost_keys = bill.lost_versions()
     history = sorted(bill.versions, key=lambda version: (version.number, _at_ms(version)))
     return api.BillDetails(
         **msgspec.structs.asdict(summary_of(book, bill)),
@@ -72,7 +87,7 @@ def details_of(book: Book, bill: Bill) -> api.BillDetails:
             api.BillShare(person, value_of(share, unit), bill.state_of(person))
             for person, share in bill.shares.items()
         ],
-        history=[_history_entry(book, bill, version, lost) for version in history],
+        history=[_history_entry(book, bill, version, lost_keys) for version in history],
         objections=[
             api.BillObjection(
                 key=standing.objection.key,
@@ -104,7 +119,10 @@ def settlement_of(peer: Peer, book: Book) -> api.Settlement:
 
 
 def proposed_payments(book: Book, unit: str, person: FeedId | None = None) -> list[api.Payment]:
-    """Return the plan's payments in a currency, or only those that a person makes or gets."""
+    """Return the plan's payments in a currency, or only those that a person makes or gets.
+
+    Each has the id that it will get when it is entered, by which a repeated request is recognised.
+    """
     payments = []
     for (payer, payee), thousandths in book.ledger.plan(unit).items():
         if person in (None, payer, payee):
@@ -115,16 +133,32 @@ def proposed_payments(book: Book, unit: str, person: FeedId | None = None) -> li
 
 
 def gaps_of(peer: Peer, book: Book) -> list[Gap]:
-    """Return why bills may be withheld from the owner or from another member."""
+    """Return why bills may be withheld from the owner or from another member; empty if not known.
+
+    If the owner lacks the group's newest key, they can read no new bills at all, and only that is
+    reported. Otherwise the gaps are blocks between members, which can keep feeds from being passed
+    on.
+    """
     if peer.groups.keys.status(book.home.readers).lacks_key:
         return [Gap("key", peer.id)]
     members = sorted(book.roster.present)
     return block_gaps(peer, members, members)
 
 
-def _history_entry(book: Book, bill: Bill, version: Version, lost: set[MsgId]) -> api.BillVersion:
+def _history_entry(
+    book: Book, bill: Bill, version: Version, lost_keys: set[MsgId]
+) -> api.BillVersion:
+    """Return one version for a bill's history.
+
+    ``lost_keys`` are the versions that the current one overruled without building on them, as when
+    two people edit while apart.
+    """
     terms = version.terms
-    is_current = version is bill.current
+    state: Literal["current", "earlier", "lost"] = "earlier"
+    if version is bill.current:
+        state = "current"
+    elif version.key in lost_keys:
+        state = "lost"
     return api.BillVersion(
         key=version.key,
         author=book.roster.person_by_key[version.author],
@@ -135,7 +169,7 @@ def _history_entry(book: Book, bill: Bill, version: Version, lost: set[MsgId]) -
         date=terms.date,
         note=terms.note,
         shares=_values(shares_of(terms, book.roster), terms.unit),
-        state="current" if is_current else "lost" if version.key in lost else "earlier",
+        state=state,
     )
 
 
@@ -144,4 +178,5 @@ def _values(amounts: Mapping[FeedId, int], unit: str) -> dict[FeedId, Decimal]:
 
 
 def _at_ms(message: Signed) -> float:
+    """Return the time to show for a message: its author's claim, but never after its arrival."""
     return believable_ms(message.claimed_ms, message.received_ms)

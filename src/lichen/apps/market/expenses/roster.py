@@ -1,12 +1,19 @@
 """Whose messages count in a circle's expenses, and which keys are one person.
 
-A circle shares its expenses with the continuations that its deputies have founded in the same
-group, also after one is undone. Any member can found a continuation and "replace" a creditor in
-it, so a member's continuation has expenses of its own, which start empty.
+A circle's *minutes* are its steward's record of the members. An entry there can *replace* a
+member's lost key by a new one, which then takes over their bills and balance. A *leaver* is a
+former member, and keeps their balance. ``books.py`` reads the roster, and ``bills.py`` counts with
+it.
 
-All members must get the same balances. So the roster comes from the minutes of those circles
-alone, and never from ``Community`` or ``Peer.replacements``, which depend on what the owner has
-joined. The functions here read nothing.
+A *continuation* is a new circle that carries on an earlier one, usually founded by its *deputy*
+when the steward is gone. A circle shares its expenses with the continuations that its deputies have
+founded in the same encrypted group, also after one is undone. Any member can found a continuation
+and "replace" a creditor in it, so a member's continuation has expenses of its own, which start
+empty.
+
+All members must get the same balances. So the roster comes from the messages of those circles
+alone, and never from ``Community`` or ``Peer.replacements``, which depend on what this peer's user
+has joined. The functions here read nothing.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -24,9 +31,14 @@ class Roster(Hidden, frozen=True, kw_only=True):
     person_by_key: Mapping[FeedId, FeedId]
     """Every key whose messages count, with the person who has or had it."""
     person_by_tag: Mapping[Tag, FeedId]
+    """The same people by *tag*, the beginning of a key, with which bills name them."""
     present: frozenset[FeedId]
+    """The people who have not left."""
     updated: frozenset[FeedId]
-    """The people whose program can show expenses. A share waits until both people are here."""
+    """The people whose program can show expenses. A share counts only between two of them.
+
+    A new key must say so itself, since it may run on an older Lichen than the key that it replaced.
+    """
 
 
 def roster_of(
@@ -36,14 +48,20 @@ def roster_of(
     present: Iterable[FeedId],
     updated: Iterable[FeedId],
 ) -> Roster:
-    """Return the roster of some keys. Of a key's ``replacements`` (old, new), the first holds."""
+    """Return the roster of the ``keys`` of all past and present members.
+
+    ``replacements`` are pairs of an old and a new key. If a key is replaced twice, the first pair
+    holds. A pair with an unknown key is ignored.
+    """
     members = frozenset(present)
     person_by_key = {key: key for key in sorted(keys)}
     for old, new in replacements:
         successor = person_by_key.get(new)
-        # Whoever is a member keeps their balance, whatever a continuation that lost has said.
+        # Whoever is still a member keeps their balance, even if a continuation that no longer holds
+        # has replaced them.
         if successor is None or old in members or person_by_key.get(old) != old:
             continue
+        # Keys that ``old`` had replaced move along with it.
         for key, person in person_by_key.items():
             if person == old:
                 person_by_key[key] = successor
@@ -56,7 +74,11 @@ def roster_of(
 
 
 def read_roster(circles: Sequence[Circle], undone: Collection[MsgId]) -> Roster:
-    """Return the roster of ``sharing_circles``, of which those in ``undone`` no longer hold."""
+    """Return the roster of the circles that share their expenses, given the original first.
+
+    ``undone`` are the continuations that ended because a deputy was removed for good. They do not
+    say who is present, but their members' bills and their replacements still count.
+    """
     return roster_of(
         {key for circle in circles for key in circle.ever_members},
         replacements=[pair for circle in circles for pair in circle.replaced.items()],
@@ -66,7 +88,10 @@ def read_roster(circles: Sequence[Circle], undone: Collection[MsgId]) -> Roster:
 
 
 def departure_of(circles: Sequence[Circle], leaver: FeedId) -> Statement | None:
-    """Return a leaver's notice, or else the entry that removed them; None if there is neither."""
+    """Return the message with which somebody left: their notice, or the entry that removed them.
+
+    The latest circle that has either decides. Returns None if none has.
+    """
     for circle in reversed(circles):
         if notice := circle.notice_of(leaver):
             return notice
@@ -79,21 +104,24 @@ def departure_of(circles: Sequence[Circle], leaver: FeedId) -> Statement | None:
 
 def _present(circles: Sequence[Circle]) -> set[FeedId]:
     """Return who has not left, going by the continuations that hold for everybody."""
-    line = [circles[0]]
-    while successor := line[-1].continuation(circles, None):
-        line.append(successor)
+    # None asks for the continuation that holds for every reader, whoever has joined it.
+    succession = [circles[0]]
+    while successor := succession[-1].continuation(circles, None):
+        succession.append(successor)
 
     present: set[FeedId] = set()
-    for index, circle in enumerate(line):
-        # Whoever has yet to follow a continuation is still a member, until it says otherwise.
+    for index, circle in enumerate(succession):
+        # Whoever has yet to follow a continuation is still a member, until it says otherwise. So
+        # each circle decides only about those whom it has listed or refused, or who left it.
         withdrawn = {person for person, request in circle.requests.items() if not request.is_joined}
         present -= circle.ever_members | circle.refused | withdrawn
-        # It may list somebody who gave notice in an old circle, and never moved.
+        # A continuation may list somebody who gave notice in an old circle, and never joined it.
         present.update(
             member
             for member in circle.remaining()
-            if circle.has_joined(member) or not any(old.notice_of(member) for old in line[:index])
+            if circle.has_joined(member)
+            or not any(old.notice_of(member) for old in succession[:index])
         )
     # Some people may have followed a deputy who was dismissed meanwhile, and admitted others there.
-    known = {key for circle in line for key in circle.ever_members}
-    return present.union(*({*circle.remaining()} - known for circle in circles))
+    known_keys = {key for circle in succession for key in circle.ever_members}
+    return present.union(*({*circle.remaining()} - known_keys for circle in circles))

@@ -1,4 +1,9 @@
-"""The methods of expenses; ``api.py`` describes them."""
+"""The methods ``market.expenses.*``, whose requests and results ``api.py`` describes.
+
+Commands and programs call them, while the pages call ``actions.py`` and ``payments.py`` directly.
+Each method adds the current time and a known language, or reads a *book*: a circle's bills and
+members. Counting blocks, so it runs in a thread.
+"""
 
 import asyncio
 import time
@@ -30,7 +35,7 @@ async def _get(peer: Peer, request: api.GetBill) -> api.BillDetails:
 
 async def _settle(peer: Peer, request: api.GetSettlement) -> api.Settlement:
     book = await books.open_book(peer, request.circle)
-    await peer.folded("contacts")
+    await peer.folded("contacts")  # the warnings about blocks need that view
     return await asyncio.to_thread(queries.settlement_of, peer, book)
 
 
@@ -71,3 +76,7 @@ async def _import(peer: Peer, request: api.ImportBills) -> api.ImportReport:
 METHODS = after_catch_up(
     method_table(_list, _get, _settle, _create, _edit, _remove, _dispute, _pay, _people, _import)
 )
+"""The handlers by method name, which ``method_table`` takes from the type of each request.
+
+They wait while the peer is catching up on its circles, since balances depend on who is a member.
+"""

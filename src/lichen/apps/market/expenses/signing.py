@@ -1,7 +1,13 @@
 """What every change to expenses goes through: the lock, the checks and the publishing.
 
-An action builds *drafts*, messages that are not signed yet. ``check`` counts them as every reader
-will, so a refusal or a dry run says exactly what publishing would do.
+``actions.py``, ``payments.py`` and ``importer.py`` take ``locked``, open the *book* (a circle's
+bills and members) and call ``check_member``. They then build *drafts*, messages that are not signed
+yet, check them, and ``publish``. The checks count drafts as every reader will, so a refusal or a
+dry run says exactly what publishing would do.
+
+The *owner* is this peer's user. A *leaver* has left the circle and may not see new bills, so
+nothing is signed that raises their debt. A share counts only once both its person and the payer are
+in ``roster.updated``: their peers have published ``reads``, which says that they can show expenses.
 """
 
 import asyncio
@@ -29,13 +35,17 @@ from lichen.words import N_, N_many
 
 
 def locked(peer: Peer) -> AbstractAsyncContextManager[None]:
-    """Serialise changes, and refuse them while a ledger could be incomplete."""
+    """Serialise changes, and refuse them while a ledger could be incomplete.
+
+    A ledger that lacks a stored message could miss a repeated request, or reuse a version number.
+    So this waits some seconds for the index to catch up, and then raises ApiError.
+    """
     refusal = N_("Expenses are still being indexed.")
     return lock_when_folded(peer, ExpensesView.name, [ExpensesView.name], books.folded, refusal)
 
 
 def envelope(peer: Peer, now_ms: float) -> content.Envelope:
-    """Return the fields of ``Signed`` for a draft of the owner."""
+    """Return the author, id and times of a draft, as if it were the owner's next message."""
     sequence = peer.log.received(peer.id) + 1
     return content.Envelope(
         key=DRAFT_KEY, author=peer.id, sequence=sequence, claimed_ms=now_ms, received_ms=now_ms
@@ -46,7 +56,8 @@ def draft_version(peer: Peer, book: Book, name: BillName, terms: Terms, now_ms: 
     """Return the owner's next version of a bill, or its first."""
     bill = book.ledger.bills.get(name)
     number = bill.current.number if bill else 0
-    # Somebody else could have used up all numbers. The payer's version counts with any.
+    # Somebody else could have used up all numbers with one huge version. The payer's first version
+    # outranks theirs with any number, so it need not follow on from it.
     if bill and bill.payer == peer.id and not bill.is_by_payer:
         number = min(number, len(bill.versions))
     if number + 1 >= content.NUMBER_LIMIT:
@@ -57,8 +68,10 @@ def draft_version(peer: Peer, book: Book, name: BillName, terms: Terms, now_ms: 
 def refusal_to_write(peer: Peer, book: Book) -> ApiError | None:
     """Return why the owner cannot change a book; None if they can. Blocking.
 
-    Somebody who has left the circle but not its group can still settle up, edit and object.
+    Somebody who has left the circle but not its encrypted group can still settle up, edit and
+    object.
     """
+    # False for somebody who was never a member, and for a key that the steward has replaced.
     is_own_person = book.roster.person_by_key.get(peer.id) == peer.id
     if not (is_own_person and peer.circles.is_open(book.home)):
         return ApiError("refused", ONLY_MEMBERS)
@@ -75,7 +88,10 @@ def counted_with(book: Book, draft: Message) -> Bill:
 
 
 def leavers_harmed_by(book: Book, drafts: Sequence[Message]) -> list[FeedId]:
-    """Return the leavers other than the owner whose debt one of some drafts would raise."""
+    """Return the leavers whose debt any of the drafts would raise, each draft taken by itself.
+
+    An owner who has left is not among them, since they agree to what they sign.
+    """
     harmed = (harmed_leavers(book, counted_with(book, draft)) for draft in drafts)
     return [
         *dict.fromkeys(leaver for leavers in harmed for leaver in leavers if leaver != book.owner)
@@ -106,12 +122,13 @@ async def check(peer: Peer, book: Book, drafts: Sequence[Version]) -> None:
             len(harmed),
             names=", ".join(names.values()),
         )
-        raise ApiError("refused", reason, _way_around_leavers(book, drafts[0]))
+        raise ApiError("refused", reason, _hint_about_leavers(book, drafts[0]))
 
 
 async def publish(peer: Peer, book: Book, drafts: Sequence[Message]) -> list[MsgId]:
     """Publish all drafts or none, and return their ids. Raises ApiError."""
-    # The group's own preface would leave out a member whom the steward has listed unasked.
+    # The owner's shares wait until they have published ``reads``. Publishing to a group usually
+    # sends that first by itself, but not for a member whom the steward has listed unasked.
     preface = [] if peer.id in book.roster.updated else [reads_content(book.home)]
     stored = await peer.publish([*preface, *(_content_of(book, draft) for draft in drafts)])
     await books.folded(peer)
@@ -119,7 +136,11 @@ async def publish(peer: Peer, book: Book, drafts: Sequence[Message]) -> list[Msg
 
 
 def book_after(book: Book, messages: Sequence[Message]) -> Book:
-    """Return a book as ``publish`` leaves it: with the messages, and the owner's side counted."""
+    """Return a copy of a book as ``publish`` would leave it with some more messages.
+
+    ``publish`` also sends the owner's ``reads`` if it is missing. That changes the roster, so all
+    bills are then counted again.
+    """
     ledger = book.ledger
     if book.owner not in book.roster.updated:
         roster = replace(book.roster, updated=book.roster.updated | {book.owner})
@@ -128,7 +149,11 @@ def book_after(book: Book, messages: Sequence[Message]) -> Book:
 
 
 async def announce(peer: Peer, book: Book, text: str, card: MsgId | None = None) -> None:
-    """Post in the circle's chat. A version of Lichen without expenses shows the text of a card."""
+    """Post in the circle's chat, and ignore a refusal.
+
+    ``card`` is the id of a bill's message. Lichen then draws the bill instead of ``text``, which
+    only a version without expenses shows.
+    """
     post: content.Content = {"type": "post", "text": text}
     if card:
         post["card"] = card
@@ -138,13 +163,18 @@ async def announce(peer: Peer, book: Book, text: str, card: MsgId | None = None)
 
 
 def _content_of(book: Book, draft: Message) -> content.Content:
+    """Return the content to publish for a draft: with its circle, and addressed to the group."""
     return addressed(content.encode_message(draft) | {"circle": book.home.id}, book.home.readers)
 
 
-def _way_around_leavers(book: Book, draft: Version) -> str:
-    """Return what the owner can do instead of a change that harms a leaver, if anything."""
+def _hint_about_leavers(book: Book, draft: Version) -> str:
+    """Return what the owner can do instead of a change that harms a leaver.
+
+    The hint is empty for a new bill, a repayment and a forgiven debt.
+    """
     if draft.terms.kind != "bill" or draft.name not in book.ledger.bills:
         return ""
+    # Other shares do not help if the draft deletes the bill, or if its payer has left.
     if draft.terms.value and book.ledger.bills[draft.name].payer in book.roster.present:
         return N_("Split it by amounts, and leave their share as it is.")
     return N_("You can object to your share.")

@@ -1,16 +1,21 @@
-"""The bills in the CSV file that Splitwise exports.
+"""The bills in the CSV file that Splitwise, another program for shared expenses, exports.
 
     Date,Description,Category,Cost,Currency,Ana,Ben,Cleo
     2027-01-03,Dinner,Dining out,90.00,EUR,60.00,-30.00,-30.00
     2027-01-09,Total balance, , ,EUR,60.00,-30.00,-30.00
 
-A person's cell is their *change*: what they paid, minus their share. So the changes of a row add
-up to zero, whoever gains is a payer, and the rest of the cost is the payers' own share. A row
-without a cost gives the *totals* of one currency. Headers and labels are in the user's language.
+``importer.py`` calls ``read_export``, gives each person's column to a member, and publishes the
+bills. The file may have been saved again by a spreadsheet, so ``cells.py`` reads its values.
+
+A person's cell is their *change*: what they paid, minus their share. So the changes of a row add up
+to zero, whoever gains is a payer, and the rest of the cost is the payers' own share. A bill in
+Lichen has one payer, so a row makes one for each. A row without a cost gives the *totals* of one
+currency. Headers and labels are in the user's language.
 
 A file is read whole or refused: the bills give exactly the file's totals. A bill's id survives
-saving the file again and exporting it later, so that a second import can skip the bill.
-Amounts are in thousandths until a bill is made.
+saving the file again and exporting it later, so that a second import can skip the bill. Amounts are
+in thousandths until a bill is made, and then in *coins*: cents for euros, or a finer step if the
+row needs one.
 """
 
 import base64
@@ -41,7 +46,7 @@ from lichen.text.lines import clean_line, match_key
 from lichen.words import N_, Phrase
 
 SIZE_MAX = 10_000_000
-"""In bytes or characters. 2,000 bills among 200 people take a quarter of it."""
+"""The largest file, in bytes or characters. 2,000 bills among 200 people take a quarter of it."""
 NOTE_CHARACTERS_MAX = 100
 
 _HEADERS = ("date", "description", "category", "cost", "currency")
@@ -60,14 +65,17 @@ _PAYMENT_CATEGORIES = frozenset(
         "การชำระเงิน",
     ]
 )
-"""In a language that is missing here, a repayment becomes a bill with the same effect."""
+"""The category of repayments, in Splitwise's languages.
+
+In a language that is missing here, a repayment becomes a bill with the same effect on balances.
+"""
 _SETTLEMENTS = frozenset({"settle all balances", "schulden ausgleichen"})
 """The descriptions of repayments that Splitwise files under the category General."""
 _PAID = re.compile(r"(\S+)(?: \w\.)? paid (\S+)(?: \w\.)?")
-"""How Splitwise describes a repayment. Old exports file these under General too."""
+"""How Splitwise describes a repayment: "Ana K. paid Ben". Old exports file these under General."""
 _DIGIT = re.compile(r"\d")
 _WORKBOOK_BEGINNINGS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
-"""The formats of Excel, LibreOffice and Numbers, and the older one of Excel."""
+"""The first bytes of a ZIP file, as Excel, LibreOffice and Numbers save, and of old Excel files."""
 
 
 class ImportedBill(Struct, frozen=True):
@@ -84,7 +92,7 @@ class ImportedBill(Struct, frozen=True):
     total: Decimal
     """Negative for a refund. Its last place is the currency's coin, or finer if the row is."""
     shares: dict[int, int]
-    """By index into ``Export.names``, in steps of the total's last place. All are positive."""
+    """Each sharer's coins, by index into ``Export.names``. All are positive, also in a refund."""
     is_payment: bool
     """Whether this is a repayment: the payer gave the total to the one sharer."""
     line: int
@@ -112,7 +120,7 @@ class _Record(NamedTuple):
     cost: str
     currency: str
     changes: Mapping[int, str]
-    """The filled cells, by index of the person."""
+    """The filled cells of the people's columns, by index into ``Export.names``."""
 
 
 class _Expense(NamedTuple):
@@ -135,6 +143,7 @@ def decode_export(data: bytes) -> str:
         try:
             return decode_text(data)
         except TextError as error:
+            # ``looks_like`` is the likely encoding of a file that is not in the expected one.
             if not error.looks_like:
                 raise
             return decode_text(data, error.looks_like)
@@ -214,6 +223,7 @@ def _read_table(text: str) -> tuple[tuple[str, ...], list[_Record]]:
 
     titles = {column: title for column, title in enumerate(rows[0].cells) if title}
     column_of_title = {title.casefold(): column for column, title in titles.items()}
+    # English headers can come in any order. In another language, the first five columns are taken.
     if all(header in column_of_title for header in _HEADERS):
         fixed_columns = [column_of_title[header] for header in _HEADERS]
     else:
@@ -227,6 +237,7 @@ def _read_table(text: str) -> tuple[tuple[str, ...], list[_Record]]:
 
     records = [_make_record(row, fixed_columns, person_of_column) for row in rows[1:]]
     has_currency = any(units.is_currency(record.currency) for record in records)
+    # Without a header, the first row has a date where the title of that column belongs.
     has_header = any(character.isalpha() for character in titles[fixed_columns[0]])
     if not has_header or (records and not has_currency):
         raise _no_export(wrong_columns)
@@ -251,7 +262,15 @@ def _make_record(
         for column, text in filled.items()
         if column in person_of_column
     }
-    return _Record(row.line, date, description, category, cost, currency.upper(), changes)
+    return _Record(
+        line=row.line,
+        date=date,
+        description=description,
+        category=category,
+        cost=cost,
+        currency=currency.upper(),
+        changes=changes,
+    )
 
 
 def _distinct_names(titles: Sequence[str]) -> tuple[str, ...]:
@@ -274,6 +293,8 @@ def _coin_places(records: Sequence[_Record]) -> dict[str, int]:
         code = record.currency
         if code in places:
             continue
+        # The first test is only for the form of a code. The second is that Lichen knows the
+        # currency.
         if not units.is_currency(code) or units.measure_of(code) != (Fraction(1), code):
             reason = N_(
                 "Line {line} has “{text}”, which is not a currency that Lichen knows.",
@@ -287,6 +308,7 @@ def _coin_places(records: Sequence[_Record]) -> dict[str, int]:
 
 
 def _check_expense(expense: _Expense) -> None:
+    """Raise ApiError unless a row's changes add up to zero, and people owe at most its cost."""
     record = expense.record
     if excess := sum(expense.changes.values()):
         reason = N_(
@@ -322,11 +344,17 @@ def _check_totals(
     balances: Mapping[str, Mapping[int, int]],
     names: Sequence[str],
 ) -> None:
+    """Raise ApiError unless the rows of totals agree with the ``balances`` that were summed.
+
+    Totals are required, since nothing else shows that no row is missing. A currency in which
+    everybody is even needs none.
+    """
     if not totals:
         raise refusal(N_("The file has no row “Total balance”, so it may be incomplete."))
     for record, stated in totals:
         summed = balances.get(record.currency, {})
         if stated != summed:
+            # The first person whose stated and summed totals differ.
             person = min(person for person, _ in stated.items() ^ summed.items())
             reason = N_(
                 "Line {line} gives {name} a total of {stated}, but the rows add up to {summed}.",
@@ -349,6 +377,7 @@ def _check_totals(
 def _make_bills(
     expenses: Sequence[_Expense], names: Sequence[str], coin_places: Mapping[str, int]
 ) -> Iterator[ImportedBill]:
+    """Yield a bill for each payer of each row."""
     occurrences: Counter[tuple[int, str]] = Counter()
     for expense in expenses:
         record = expense.record
@@ -361,10 +390,12 @@ def _make_bills(
         changes = {person: change // coin for person, change in expense.changes.items()}
         identity = _identity(expense)
         for payer, shares in _shares_by_payer(expense.cost // coin, changes, names).items():
+            # Equal rows of one payer are numbered, so that they get different ids. The payer is not
+            # in the id, which so survives new names and moved columns.
             occurrences[payer, identity] += 1
             digest = hashlib.sha256(f"{identity} {occurrences[payer, identity]}".encode()).digest()
             yield ImportedBill(
-                id=base64.urlsafe_b64encode(digest[:18]).decode(),
+                id=base64.urlsafe_b64encode(digest[:18]).decode(),  # 24 characters, no padding
                 payer=payer,
                 date=expense.date,
                 note=clean_line(record.description, NOTE_CHARACTERS_MAX),
@@ -404,10 +435,11 @@ def _shares_by_payer(
     bills = {}
     for rank, payer in enumerate(payers):
         own_share, spare_coins = divmod(own_shares, len(payers))
+        # Coins that cannot be divided equally go to the first payers, one each.
         shares = {payer: own_share + (rank < spare_coins)}
         credit = changes[payer]
         while credit:
-            debtor = debtors[-1]
+            debtor = debtors[-1]  # the list has the largest debts last
             shares[debtor] = min(credit, debts[debtor])
             credit -= shares[debtor]
             debts[debtor] -= shares[debtor]
@@ -418,7 +450,11 @@ def _shares_by_payer(
 
 
 def _is_payment(expense: _Expense, names: Sequence[str]) -> bool:
-    """Return whether the whole cost went from one person to another, as a repayment."""
+    """Return whether the whole cost went from one person to another, as a repayment.
+
+    A bill that one person paid for one other has the same amounts, so the category or the
+    description must say so too.
+    """
     if expense.cost <= 0 or len(expense.changes) != 2:
         return False
     recipient, payer = sorted(expense.changes, key=expense.changes.__getitem__)
@@ -429,6 +465,7 @@ def _is_payment(expense: _Expense, names: Sequence[str]) -> bool:
         return True
     if description.casefold() in _SETTLEMENTS:
         return True
+    # The names must be those of the two people: "Ana paid parking" is a bill.
     first_names = tuple(names[person].partition(" ")[0] for person in (payer, recipient))
     match = _PAID.fullmatch(description)
     return match is not None and match.groups() == first_names
@@ -447,10 +484,11 @@ def _places_for(thousandths: Sequence[int], places_min: int) -> int:
 
 
 def _decimal(thousandths: int, places_min: int) -> Decimal:
+    """Return thousandths as an exact decimal with at least ``places_min`` places."""
     places = _places_for([thousandths], places_min)
     return Decimal(thousandths // 10 ** (PLACES - places)).scaleb(-places)
 
 
 def _as_exported(thousandths: int, unit: str) -> str:
-    """Return an amount for a message, with its sign and two places, as an export writes it."""
+    """Return an amount for an error as an export has it: signed, with two places or more."""
     return f"{_decimal(thousandths, 2)} {unit}"

@@ -1,4 +1,13 @@
-"""Turning what somebody has typed into the terms of a bill. These functions raise ApiError."""
+"""Turning what somebody has typed into the terms of a bill. These functions raise ApiError.
+
+The *terms* are what a bill's message says: currency, total, date, note and weights. The actions
+call these functions for requests from both commands and forms. A *book* is a circle's bills and
+members, and its ``owner`` is this peer's user.
+
+A bill's total is divided by whole-number *weights*, which are keyed by *tag*, the beginning of a
+person's key. They are 1 each for an equal split, numbers of shares, or exact amounts in *coins*.
+The coin is the total's last written place, such as a cent.
+"""
 
 from collections import Counter
 from collections.abc import Mapping
@@ -17,12 +26,15 @@ from lichen.words import N_, Phrase, words_for
 from lichen.words.dates import moment_at
 
 FUTURE_DAYS_MAX = 366
-"""A booking may be dated ahead. A later date is a typing error, and would head the list."""
+"""How far ahead a bill may be dated, as for a booking.
+
+A later date is taken for a typing error, and would stay at the head of the list.
+"""
 YEAR_MIN = 1970
 
 
 class FieldError(ApiError):
-    """An error that a form shows at one of its fields."""
+    """An error that a form shows at a ``field``: ``amount``, ``date``, ``note`` or ``shares``."""
 
     def __init__(self, field: str, message: str, hint: str = "") -> None:
         super().__init__("usage", message, hint)
@@ -30,9 +42,11 @@ class FieldError(ApiError):
 
 
 def usual_currency(book: Book) -> str:
-    """Return the currency of the owner's latest bill, or else of most bills; empty without any.
+    """Return the currency that an amount without one means; empty if there are no bills yet.
 
-    So one person's bill from abroad does not change what the others' bare numbers mean.
+    It is that of the latest bill that the owner entered, or else of most bills. So one person's
+    bill from abroad does not change what the others' bare numbers mean. Repayments are not
+    considered.
     """
     bills = [bill for bill in book.ledger.latest_first if bill.terms.kind == "bill"]
     for bill in bills:
@@ -43,7 +57,11 @@ def usual_currency(book: Book) -> str:
 
 
 def read_money(typed: str | ExactAmount, language: str, currency: str) -> amounts.Amount:
-    """Parse a total, which may be negative but not zero. A bare number is in ``currency``."""
+    """Parse a total, which may be negative for a refund, but not zero, which would delete the bill.
+
+    A bare number is in ``currency``, and is refused if that is empty. An ``ExactAmount`` is already
+    in the form of messages, and is read without regard to ``language``.
+    """
     if isinstance(typed, ExactAmount):
         exact = amounts.read_amount({"value": typed.value, "unit": typed.unit}, is_signed=True)
         if exact is None or not (exact.value and is_currency(exact.unit)):
@@ -57,13 +75,20 @@ def read_money(typed: str | ExactAmount, language: str, currency: str) -> amount
 
 
 def encode_total(total: amounts.Amount) -> str:
-    """Return a total as a bill has it: with the coin's decimal places, in which it is divided."""
+    """Return a total as a bill's message has it, with the currency's decimal places.
+
+    The last written place is the coin, so 86 EUR must be "86.00" to be divided in cents. A finer
+    total keeps its extra places. A message allows three at most.
+    """
     in_coins = round(total.value, min(decimal_places(total.unit), 3))
     return f"{in_coins:f}" if in_coins == total.value else amounts.encode_value(total.value)
 
 
 def read_date(typed: str, now_ms: float) -> str:
-    """Parse the day of a bill. A weekday or a date without a year lies in the past."""
+    """Return the typed day of a bill as YYYY-MM-DD; today if nothing is typed.
+
+    A weekday or a date without a year lies in the past.
+    """
     today = moment_at(now_ms / 1000).date()
     try:
         day = find_past_day(typed, today) if typed.strip() else today
@@ -85,7 +110,7 @@ def read_note(typed: str) -> str:
 
 
 def person_of(book: Book, feed: FeedId) -> FeedId:
-    """Return the newest key of a past or present member."""
+    """Return the newest key of the past or present member who has or had the key ``feed``."""
     person = book.roster.person_by_key.get(feed)
     if person is None:
         raise ApiError("not-found", N_("{name} is not in this circle.", name=f"{feed[:9]}…"))
@@ -95,11 +120,17 @@ def person_of(book: Book, feed: FeedId) -> FeedId:
 def read_weights(
     book: Book, request: CreateBill | EditBill, total: amounts.Amount
 ) -> dict[Tag, int] | None:
-    """Return the weights that a request asks for; None if it says nothing about the shares."""
-    given = [shares for shares in (request.people, request.weights, request.amounts) if shares]
-    if not given:
+    """Return the weights that a request asks for, without those that are zero.
+
+    Returns None if the request says nothing about the shares. A new bill is then for all members,
+    and an edit keeps its weights.
+    """
+    requested_splits = [
+        shares for shares in (request.people, request.weights, request.amounts) if shares
+    ]
+    if not requested_splits:
         return None
-    if len(given) > 1:
+    if len(requested_splits) > 1:
         raise FieldError("shares", N_("Split a bill either equally, by shares or by amounts."))
     if request.people:
         return {tag_of(person_of(book, feed)): 1 for feed in request.people}
@@ -108,6 +139,7 @@ def read_weights(
     weights: dict[Tag, int] = {}
     for feed, weight in by_person.items():
         tag = tag_of(person_of(book, feed))
+        # A request may name both the old and the new key of one person.
         weights[tag] = weights.get(tag, 0) + weight
         if weight < 0 or weights[tag] >= NUMBER_LIMIT:
             raise FieldError("shares", N_("Write each number of shares like 1 or 2."))
@@ -119,7 +151,10 @@ def read_weights(
 def _coins_of(
     typed_amounts: Mapping[FeedId, str], total: amounts.Amount, language: str
 ) -> dict[FeedId, int]:
-    """Return exact amounts as numbers of coins, if they add up to the total."""
+    """Return exact amounts as numbers of coins. Raises FieldError unless they add up to the total.
+
+    As weights, these give each person exactly their amount.
+    """
     values = {feed: _read_share(typed, total, language) for feed, typed in typed_amounts.items()}
     all_shares = sum(values.values(), Decimal(0))
     if all_shares != abs(total.value):
@@ -144,6 +179,8 @@ def _read_share(typed: str, total: amounts.Amount, language: str) -> Decimal:
 
 
 def _mismatch(all_shares: Decimal, total: amounts.Amount, language: str) -> Phrase:
+    """Return the error message for exact amounts whose sum is not the total."""
+
     def written(value: Decimal) -> str:
         return amounts.format_money(amounts.Amount(abs(value), total.unit), words_for(language))
 

@@ -1,7 +1,16 @@
 """When the changes in a circle arrived that can change a balance without a message about a bill.
 
-A ledger knows only the present roster. To say why a balance has changed, Activity also needs the
-moments at which the roster changed here. No balance depends on them. Nothing here reads.
+A *roster* says whose messages count, who is present, and which keys are one *person*, named by the
+newest. A ledger of bills knows only the present roster. To say why a balance has changed, Activity
+(``news.py`` and ``changes.py``) also needs the moments at which the roster changed here:
+
+- A share counts only once its person and the payer have said that their Lichen can show expenses.
+- An objection for somebody else holds only while that person has left.
+- A new key takes over the balance of the key that it replaces.
+- A removal for good *silences* the person's latest messages, so that they stop counting.
+
+Each moment is a ``Statement``: a member's own message, or an *entry* in the steward's minutes. Its
+``received_ms`` differs from peer to peer, so no balance depends on a timeline. Nothing here reads.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -21,13 +30,13 @@ class Timeline(Hidden, frozen=True, kw_only=True):
 
     roster: Roster
     updates: Mapping[FeedId, Statement]
-    """Since when each person in ``roster.updated`` can show expenses."""
+    """For each person in ``roster.updated``, the message since which their shares can count."""
     downgrades: Mapping[FeedId, Statement]
-    """The entry that gave each person a key that cannot show expenses, for one that could."""
+    """The entry that replaced a person's key that could show expenses by one that cannot yet."""
     departures: Mapping[FeedId, Statement]
-    """With which message each leaver left."""
+    """Each leaver's notice, or the entry that removed them. A leaver with neither is left out."""
     returns: Mapping[FeedId, Statement]
-    """With which message each present person last came back, or got a new key."""
+    """For the present people who came back or got a new key, the latest such message."""
     takeovers: Mapping[FeedId, Statement]
     """The entry with which each person's present key took the place of an earlier one."""
     removals: Mapping[FeedId, Statement]
@@ -37,7 +46,11 @@ class Timeline(Hidden, frozen=True, kw_only=True):
 def read_timeline(
     roster: Roster, circles: Sequence[Circle], in_group: Sequence[Circle]
 ) -> Timeline:
-    """Return the timeline of the circles that share a ledger, given all circles of their group."""
+    """Return the timeline of the ``circles`` that share a ledger, given the original first.
+
+    ``in_group`` are all circles of their encrypted group. A removal for good silences messages in
+    the whole group, and may be in the minutes of a circle that does not share the ledger.
+    """
     takeovers = {
         new: entry.statement
         for circle in circles
@@ -50,16 +63,20 @@ def read_timeline(
     downgrades = {}
     for statement in sorted(announcements, key=_ARRIVAL):
         person = roster.person_by_key.get(statement.author)
+        # The first announcement with any of a person's keys counts. If only an earlier key has made
+        # one, the takeover by the present key was a downgrade.
         if person in roster.updated:
             updates.setdefault(person, statement)
         elif person in takeovers:
             downgrades[person] = takeovers[person]
-    # Shares of an earlier key that could not show expenses have waited for the takeover too.
+    # If the first announcement is by the present key, the earlier one could not show expenses. Its
+    # shares have then waited for both the announcement and the takeover.
     for person in updates.keys() & takeovers.keys():
         if updates[person].author == person:
             updates[person] = max(updates[person], takeovers[person], key=_ARRIVAL)
 
     leavers = set(roster.person_by_key.values()) - roster.present
+    # Sorted, so that each person's latest return overwrites the earlier ones below.
     returns = sorted([*_returns(circles), *takeovers.items()], key=lambda pair: _ARRIVAL(pair[1]))
     return Timeline(
         roster=roster,
@@ -73,6 +90,7 @@ def read_timeline(
         removals={
             key: entry.statement
             for circle in in_group
+            # Reversed, so that the first entry overwrites later ones.
             for entry in reversed(circle.minutes)
             for key in until_in(entry.statement.content)
         },
@@ -80,7 +98,10 @@ def read_timeline(
 
 
 def _returns(circles: Sequence[Circle]) -> Iterator[tuple[FeedId, Statement]]:
-    """Yield each entry that lists somebody again, and each repeated request to join."""
+    """Yield each person who came back to a circle, with the message that brought them back.
+
+    That is an entry that lists a former member again, or a request to join that is not their first.
+    """
     ever_listed: set[FeedId] = set()
     listed: set[FeedId] = set()
     for circle in circles:

@@ -1,6 +1,12 @@
-"""The view of expenses: the valid messages of each group.
+"""The view of expenses: a database table of the valid messages about bills in private groups.
 
-What they add up to depends on the circle's minutes, so ``ledger.py`` counts them in memory.
+The peer calls ``fold`` with the decrypted messages of the listed ``types``. What they add up to
+depends on who is a member according to the circle's minutes, which can arrive later. So the view
+checks only a message's form. ``books.py`` reads the rows, and ``ledger.py`` counts them in memory.
+
+A message is *silenced* if its author was removed from the group for good, and wrote it after the
+last message that the removal accepts. The small table ``market_expense_circles`` lists the circles
+that any message names, so that they are found without a scan of all messages.
 """
 
 from collections.abc import Sequence
@@ -41,13 +47,14 @@ class ExpensesView:
     version = 1
     types = frozenset({BILL, OBJECTION})
     visibilities = frozenset({Visibility.SHOWN, Visibility.SILENCED})
-    """What a removal silences does not count. It is kept to tell whose balance that has changed."""
+    """Silenced messages do not count, but Activity needs them to say whose balance has changed."""
     schema = _SCHEMA
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add the valid messages of private groups."""
         for row in rows:
             content = row.content
+            # Expenses exist only in private circles, so a public or direct message is ignored.
             if not (row.group and isinstance(content, dict) and is_msg_id(content.get("circle"))):
                 continue
             envelope = Envelope(
@@ -60,16 +67,22 @@ class ExpensesView:
             message = parse_message(content, envelope)
             if message is None:
                 continue
+            # Encoding it again stores only the fields that were checked.
             checked = encode_message(message)
+            # Of a silenced message only the amounts are needed, and its text is not to be shown.
             if row.is_silenced:
                 checked.pop("note", None)
-            place = row.key, row.group, str(content["circle"]), row.is_silenced
+            identity = row.key, row.group, str(content["circle"]), row.is_silenced
             origin = row.author, row.sequence, float(row.timestamp), row.received_ms
-            db.execute(_ADD, (*place, *origin, orjson.dumps(checked).decode()))
+            db.execute(_ADD, (*identity, *origin, orjson.dumps(checked).decode()))
             db.execute(_ADD_CIRCLE, (row.group, str(content["circle"])))
 
 
 def has_expenses(peer: Peer) -> bool:
-    """Return whether any message is stored. Without one, callers need not import the rules."""
+    """Return whether any message about a bill is stored.
+
+    Without one, callers skip their work, and need not import the modules that count bills.
+    """
+    # The condition is true for every row. It makes SQLite use the key, since no query may scan.
     any_circle = "SELECT 1 FROM market_expense_circles WHERE group_id > '' LIMIT 1"
     return bool(peer.private.views.read(any_circle, ()))

@@ -1,4 +1,12 @@
-"""The texts about expenses that pages, commands and the chat share."""
+"""The texts about a circle's expenses that pages, commands and the chat share.
+
+``N_`` returns a ``Phrase``, which is translated only when it is shown or posted.
+
+A new bill is followed by a post in the circle's chat, with the bill as its *card*. Lichen draws the
+card, and versions up to 0.5.0, which know no expenses, show the post's text. The *account* that
+these texts mention is the circle's separate mutual credit account, in which Lichen 0.5.0 splits its
+bills.
+"""
 
 from collections.abc import Iterable, Mapping
 from decimal import Decimal
@@ -13,22 +21,29 @@ UNNAMED = N_("Bill")
 """What a bill without a note is called."""
 ONLY_MEMBERS = N_("Only members of the circle can change its expenses.")
 NO_KEY = N_("The circle has a new key, which you do not have, so you see no new bills.")
+"""For a user who lacks the newest key of the circle's encrypted group."""
 
 
 def money(value: Decimal, unit: str) -> Phrase:
-    """Return an amount without its sign, with all the decimal places that ``value`` has."""
+    """Return an amount without its sign, with all the decimal places that ``value`` has.
+
+    The sentence around it says the direction. The whole part and the decimal mark are placeholders,
+    so that they are written in the reader's language.
+    """
     whole, _, decimals = f"{abs(value):f}".partition(".")
     if not decimals:
         return Phrase(f"{{whole}} {unit}", {"whole": int(whole)})
     # Translators: the decimal separator, as in 12.50.
-    mark = N_(".")
-    return Phrase(f"{{whole}}{{mark}}{decimals} {unit}", {"whole": int(whole), "mark": mark})
+    decimal_mark = N_(".")
+    return Phrase(
+        f"{{whole}}{{mark}}{decimals} {unit}", {"whole": int(whole), "mark": decimal_mark}
+    )
 
 
 def announcement(note: str) -> Phrase:
     """Return the text of a bill's post, which only a version of Lichen without expenses shows.
 
-    It has no amount, which an edit would make wrong.
+    It has no amount, which an edit would make wrong. A post is Markdown, so the note is escaped.
     """
     return N_(
         "New in Expenses: {note}. Update Lichen to see it. Your share counts only from then on, "
@@ -38,18 +53,25 @@ def announcement(note: str) -> Phrase:
 
 
 def title_of(content: Mapping[str, JsonValue]) -> str:
-    """Return the note of a bill's message."""
+    """Return the note of a bill's message; empty without one, or if the message is invalid."""
     terms = parse_terms(content)
     return terms.note if terms else ""
 
 
 def caption(content: Mapping[str, JsonValue], _post: Mapping[str, JsonValue]) -> str:
-    """Return what stands for a bill's post where its card is not drawn, as in the list of chats."""
+    """Return what stands for a bill's post where its card is not drawn, as in the list of chats.
+
+    ``content`` is that of the bill's message. ``app.py`` registers this function and ``title_of``.
+    """
     return N_("New in Expenses: {note}", note=escape_label(title_of(content)) or UNNAMED)
 
 
 def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
-    """Return the warning about a gap, given the names of its people."""
+    """Return the warning about a *gap*, a reason why members may not have the same bills.
+
+    Either the user lacks the group's key, or the person called ``name`` blocks the one called
+    ``other``.
+    """
     if gap.kind == "key":
         return NO_KEY
     return N_(
@@ -67,11 +89,12 @@ IMPORTED = N_(
 
 
 def describe_open_columns(names: Iterable[str]) -> Phrase:
-    """Return why an import cannot begin."""
+    """Return why an import cannot begin: some columns of the file are matched to no member."""
     return N_("It is not clear which member these columns mean: {names}", names=", ".join(names))
 
 
 def describe_duplicates(lines: Iterable[int]) -> Phrase:
-    """Return why an import needs a decision."""
+    """Return why an import needs a decision: some lines of the file look like entered bills."""
+    # A line with several payers makes several bills, but is named once.
     numbers = ", ".join(map(str, dict.fromkeys(lines)))
     return N_("These lines look like bills that are entered already: {lines}", lines=numbers)

@@ -1,4 +1,9 @@
-"""The pages of expenses, and their routes."""
+"""The routes of the pages of expenses, and the live query that keeps open pages up to date.
+
+``everyday`` opens them to paired phones. ``needing_circles`` makes them wait while the peer is
+still catching up on its circles, since balances depend on who is a member. With ``ignores_chat``,
+the query does not run again for chat messages.
+"""
 
 from lichen.appkit.catch_up import needing_circles
 from lichen.apps.market.expenses.pages import bill, form, layout, overview, plan

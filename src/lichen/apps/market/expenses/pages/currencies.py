@@ -7,12 +7,18 @@ from lichen.apps.market.expenses.terms import usual_currency
 from lichen.sdk import Words
 
 FALLBACK = "EUR"
-"""For a circle's first bill, if the browser names no region."""
+"""The local currency if the reader's locale names no region, or one without a currency."""
 
 
 def currency_choices(book: Book, words: Words, preferred: str = "") -> list[str]:
-    """Return the codes to choose from: the default, those of the book, and all others in use."""
+    """Return the currency codes for a form's menu, which selects the first.
+
+    The likeliest come first: ``preferred``, which the form already holds; the one that the user
+    usually enters; those of the circle's other bills; and that of the reader's region. All others
+    that are in use follow alphabetically.
+    """
     by_region = _currencies_by_region()
+    # A locale such as ``de_CH`` has its region after the underscore.
     local = by_region.get(words.locale.partition("_")[2], FALLBACK)
     likely = [preferred, usual_currency(book), *book.ledger.units, local]
     return [*dict.fromkeys([*filter(None, likely), *sorted(by_region.values())])]
@@ -20,6 +26,7 @@ def currency_choices(book: Book, words: Words, preferred: str = "") -> list[str]
 
 @cache
 def _currencies_by_region() -> dict[str, str]:
+    """Return a currency for each country code: the last listed that is still legal tender."""
     from babel.core import get_global  # noqa: PLC0415 (slow to import)
 
     return {

@@ -1,12 +1,21 @@
-"""The form that adds a bill or edits one.
+"""The form that adds a bill to a private circle, or edits one.
 
-It has the fields of all three ways to split, and ``split`` says which of them count. So it works
-without scripts, and a phone can put it into the outbox as it is.
+The functions here turn its fields into a request for ``actions.py``, and show the form again, with
+what was typed, if that is refused. A *book* is the circle's bills and members.
+
+The form has the fields of all three ways to split, and ``split`` says which of them count. So it
+works without scripts, and an offline phone can put it into its *outbox* as it is, to send it later.
+Each person has three fields, whose names end in their *segment*, the form of an id that paths use:
+
+    split      field            content
+    equally    to-SEGMENT       present if the person shares the bill
+    shares     weight-SEGMENT   their number of shares, such as 2 for a couple
+    amounts    amount-SEGMENT   their exact amount
 """
 
 import asyncio
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import TypedDict
 
@@ -27,7 +36,11 @@ from lichen.words.dates import moment_at
 
 _WEIGHT = re.compile(r"\d{1,9}(?:[.,]\d{1,2})?")
 _NOT_OF_THE_BILL = ("again", "form-note")
-"""The fields that may differ when the same bill is sent a second time."""
+"""The fields that may differ when the same bill is sent a second time, and so are not in its id.
+
+``again`` confirms a bill that looks like another, and ``form-note`` identifies one sending of a
+form.
+"""
 
 
 class _Shares(TypedDict, total=False):
@@ -39,13 +52,16 @@ class _Shares(TypedDict, total=False):
 
 
 async def compose(visit: Visit) -> Answer:
-    """Lead from the menu of a circle or of its chat to the form."""
+    """Redirect "Split a bill" in the menu of a circle or of its chat to the form."""
     book = await books.open_book(visit.peer, visit.form.get("circle", ""))
     return Moved(f"{expenses_path(book.home.id)}/add")
 
 
 async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
-    """Show the form for a new bill, which all members share equally."""
+    """Show the form for a new bill: at first for all members equally, or as it was sent.
+
+    With ``error``, membership is not checked, so that a refused form keeps what was typed.
+    """
     book = await books.open_book(visit.peer, message_at(visit, "circle"))
     if error is None:
         await signing.check_member(visit.peer, book)
@@ -61,8 +77,10 @@ async def save_new(visit: Visit) -> Answer:
     """Enter a bill, unless it looks like another and the sender has not been asked yet."""
     form = visit.form
     circle = message_at(visit, "circle")
-    # One rendered form can send several bills through the outbox, so its token alone is no id.
-    fields = sorted(item for item in form.items() if item[0] not in _NOT_OF_THE_BILL)
+    # The bill's id derives from the fields, so a form that is sent twice enters one bill. They
+    # include the random token ``once``, so the same input in a new form gets another id. The token
+    # alone would not do: one rendered form can send several bills through the outbox.
+    fields = sorted(field for field in form.items() if field[0] not in _NOT_OF_THE_BILL)
     try:
         request = api.CreateBill(
             circle=circle,
@@ -82,7 +100,10 @@ async def save_new(visit: Visit) -> Answer:
 
 
 async def show_edit(visit: Visit, error: ApiError | None = None) -> Answer:
-    """Show the form with what a bill says."""
+    """Show the form with what a bill says, or as it was sent if ``error`` refused it.
+
+    A repayment, or a bill that the user may not edit, leads to the bill's page instead.
+    """
     book, bill = await books.open_bill(visit.peer, message_at(visit, "bill"))
     is_editable = actions.may_edit(visit.peer, book, bill) and queries.payee_of(bill, book) is None
     if error is None and not is_editable:
@@ -93,7 +114,7 @@ async def show_edit(visit: Visit, error: ApiError | None = None) -> Answer:
 
 
 async def save_edit(visit: Visit) -> Answer:
-    """Publish the form as a bill's next version."""
+    """Publish the form as a bill's next version, unless the bill has changed since ``version``."""
     form = visit.form
     try:
         request = api.EditBill(
@@ -109,6 +130,7 @@ async def save_edit(visit: Visit) -> Answer:
         bill = await actions.edit(visit.peer, request, visit.now * 1000)
     except ApiError as error:
         return await show_edit(visit, error)
+    # A change of payer has made another bill, with another key.
     return Moved(expense_path(str(bill.key)))
 
 
@@ -122,13 +144,17 @@ def read_total(visit: Visit) -> ExactAmount:
 async def _show(
     visit: Visit, book: Book, bill: Bill | None, fields: Mapping[str, str], error: ApiError | None
 ) -> Answer:
+    """Render the form with the values in ``fields``. ``bill`` is None for a new bill.
+
+    It lists all present members, and the former ones who are in the bill or in ``fields``.
+    """
     involved = {bill.payer, *shares_of(bill.last_entered.terms, book.roster)} if bill else set()
     # Somebody may have left since the form was opened, and a refusal may be about them.
     involved |= _chosen_in_form(fields) & {*book.roster.person_by_key.values()}
     people = await names_sorted(visit, book, book.roster.present | involved)
-    objections = (
-        (await asyncio.to_thread(queries.details_of, book, bill)).objections if bill else ()
-    )
+    objections: Sequence[api.BillObjection] = ()
+    if bill:
+        objections = (await asyncio.to_thread(queries.details_of, book, bill)).objections
     preferred = fields.get("currency", "")
     currencies = await asyncio.to_thread(currency_choices, book, visit.words, preferred)
     data = {
@@ -137,6 +163,7 @@ async def _show(
         "objections": objections,
         "typed": fields,
         "currencies": {code: decimal_places(code) for code in currencies},
+        # The bill that this one looks like. The form then asks, and sends ``again``.
         "twin": error.twin if isinstance(error, actions.DuplicateError) else None,
         "faulty_field": error.field if isinstance(error, terms.FieldError) else "",
         "note_max": NOTE_CHARACTERS_MAX,
@@ -152,7 +179,7 @@ def _chosen_in_form(fields: Mapping[str, str]) -> set[FeedId]:
 
 
 def _fields_of(book: Book, bill: Bill, language: str) -> dict[str, str]:
-    """Return the fields of a form that leaves a bill as it is."""
+    """Return the fields of a form that, if it is saved untouched, leaves a bill as it is."""
     old = bill.last_entered.terms
 
     def typed(value: Decimal) -> str:
@@ -166,6 +193,7 @@ def _fields_of(book: Book, bill: Bill, language: str) -> dict[str, str]:
         "date": old.date,
         "split": old.split,
     }
+    # A bill names people by the tag of a key, and a person's old and new key can both be in it.
     weights: dict[FeedId, int] = {}
     for tag, weight in old.weights.items():
         if person := book.roster.person_by_tag.get(tag):
@@ -174,6 +202,7 @@ def _fields_of(book: Book, bill: Bill, language: str) -> dict[str, str]:
     for person, weight in weights.items():
         segment = segment_of(person)
         fields[f"to-{segment}"] = "yes"
+        # In a split by amounts the weights are coins, which would be absurd as numbers of shares.
         fields[f"weight-{segment}"] = "1" if old.split == "amounts" else str(weight)
         if old.split == "amounts":
             fields[f"amount-{segment}"] = typed(queries.value_of(abs(shares[person]), old.unit))
@@ -181,6 +210,7 @@ def _fields_of(book: Book, bill: Bill, language: str) -> dict[str, str]:
 
 
 def _read_shares(form: Mapping[str, str]) -> _Shares:
+    """Return the shares from the fields that ``split`` selects. Raises FieldError without any."""
     shares: _Shares
     if form.get("split") == "shares":
         shares = {"weights": _read_weights(_by_person(form, "weight-"))}
@@ -199,22 +229,29 @@ def _read_weights(typed: Mapping[FeedId, str]) -> dict[FeedId, int]:
     if not all(map(_WEIGHT.fullmatch, typed.values())):
         raise terms.FieldError("shares", N_("Write each number of shares like 1 or 2."))
     numbers = {person: Decimal(text.replace(",", ".")) for person, text in typed.items()}
-    factor = next(f for f in (1, 2, 4, 10, 100) if all(n * f % 1 == 0 for n in numbers.values()))
+    # A bill has only whole weights. ``_WEIGHT`` allows two decimal places, so 100 always works.
+    factor = next(
+        candidate
+        for candidate in (1, 2, 4, 10, 100)
+        if all(number * candidate % 1 == 0 for number in numbers.values())
+    )
     return {person: int(number * factor) for person, number in numbers.items()}
 
 
 def _by_person(form: Mapping[str, str], prefix: str) -> dict[FeedId, str]:
-    """Return the fields named ``PREFIX`` and a person's segment that are not empty."""
-    named = ((name.removeprefix(prefix), form[name]) for name in form if name.startswith(prefix))
+    """Return the text of each filled field whose name is ``prefix`` and a person's segment."""
+    by_segment = (
+        (name.removeprefix(prefix), form[name]) for name in form if name.startswith(prefix)
+    )
     return {
         person: text.strip()
-        for segment, text in named
+        for segment, text in by_segment
         if text.strip() and (person := feed_in(segment))
     }
 
 
 def feed_in(segment: str) -> FeedId | None:
-    """Return the feed in a field; None if it is empty or malformed."""
+    """Return the feed id that a segment stands for; None if it is empty or malformed."""
     try:
         return feed_of(segment)
     except ValueError:

@@ -1,4 +1,13 @@
-"""The overview of a circle's expenses: what the owner pays or gets, and the latest bills."""
+"""The overview of a circle's expenses: what the owner pays or gets, and the latest bills.
+
+The module also makes the one-line summaries, or *rows*, that lead there from a circle's page and
+from Home (see ``circle_part.py``), and lists the pages that a phone keeps for offline use.
+
+The *owner* is this peer's user, and a *book* is a circle's bills and members. The *plan* is the
+payments that make everybody even, for each currency by itself. A *leaver*, who has left the circle,
+settles with the people they dealt with. So the owner may both pay and get in one currency, even at
+a balance of zero, which is why headlines and rows show the plan and not the balance.
+"""
 
 import asyncio
 from collections.abc import Sequence
@@ -19,28 +28,33 @@ from lichen.sdk.web import Answer, Visit, message_at
 
 PAGE_BILLS = 30
 NAMED_MAX = 3
-"""How many people a sentence names. The plan has the others."""
+"""How many awaited people, or opposite payments, a page names. ``parts.html`` has the 3 too."""
 KEPT_BOOKS_MAX = 10
+"""The most circles whose pages a phone keeps for offline use."""
 
 
 class Headline(Hidden, frozen=True, kw_only=True):
-    """The owner's payments in one currency. It shows the plan, and not the balance."""
+    """The large figure at the top of the overview: the owner's payments in one currency."""
 
     unit: str
     is_paying: bool
+    """The owner pays ``amount``. Otherwise they get it."""
     amount: Decimal
-    """All that the owner pays, or else gets."""
+    """The sum of the owner's payments in that direction."""
     person: FeedId | None
-    """With whom, if it is one person."""
+    """The other party of those payments; None if there are several."""
     opposite: Sequence[Payment]
     """The payments in the other direction, which a leaver can cause."""
 
 
 async def show(visit: Visit) -> Answer:
-    """Show the headlines, and a page of bills from ``skip`` on."""
+    """Show the headlines and a page of bills, or with the query ``deleted`` the deleted bills.
+
+    The query ``skip`` says how many newer bills to leave out.
+    """
     peer = visit.peer
     book = await books.open_book(peer, message_at(visit, "circle"))
-    await peer.folded("contacts")
+    await peer.folded("contacts")  # the warnings about blocks need that view
     skip = number_in(visit.query, "skip") or 0
     if "deleted" in visit.query:
         return await _show_deleted(visit, book, skip)
@@ -50,12 +64,16 @@ async def show(visit: Visit) -> Answer:
         listed = all_bills[skip : skip + PAGE_BILLS]
         bills = [queries.summary_of(book, bill) for bill in listed]
         headlines = headlines_of(book)
+        # Why balances may be incomplete: a block or a missing key withholds bills, or shares wait
+        # until the ``awaited`` people update Lichen.
         gaps = queries.gaps_of(peer, book)
         awaited = book.ledger.awaited
+        opposite = [payment for headline in headlines for payment in headline.opposite]
+        # Everybody whom the template names, so that ``render`` loads their names and pictures.
         people = [
             *(person for bill in bills for person in (bill.payer, bill.payee)),
             *(headline.person for headline in headlines),
-            *(p for line in headlines for pay in line.opposite for p in (pay.payer, pay.payee)),
+            *(person for payment in opposite for person in (payment.payer, payment.payee)),
             *(person for gap in gaps for person in (gap.person, gap.other)),
             *awaited[:NAMED_MAX],
         ]
@@ -63,6 +81,7 @@ async def show(visit: Visit) -> Answer:
             "headlines": headlines,
             "is_settled": not any(map(book.ledger.balances, book.ledger.units)),
             "bills": bills,
+            # The bills in which an objection takes away from what the owner owes or has lent.
             "reduced": [bill.first.key for bill in listed if is_reduced_for(bill, book.owner)],
             "count": len(all_bills),
             "has_deleted": len(book.ledger.bills) > len(all_bills),
@@ -82,6 +101,7 @@ async def _show_deleted(visit: Visit, book: Book, skip: int) -> Answer:
     def read() -> tuple[list[BillSummary], bool]:
         deleted = [bill for bill in book.ledger.bills.values() if bill.is_deleted]
         deleted.sort(key=lambda bill: bill.current.claimed_ms, reverse=True)
+        # A deleted bill counts with a total of zero, which would tell the reader nothing.
         summaries = [
             replace(queries.summary_of(book, bill), total=bill.last_entered.terms.value)
             for bill in deleted[skip : skip + PAGE_BILLS]
@@ -101,8 +121,11 @@ def headlines_of(book: Book) -> list[Headline]:
         payments = queries.proposed_payments(book, unit, book.owner)
         if not payments:
             continue
-        # What the owner has to settle with members matters more than a leaver's debt.
-        with_members = (p for p in payments if {p.payer, p.payee} <= book.roster.present)
+        # What the owner has to settle with members matters more than a leaver's debt, so the first
+        # such payment decides the headline's direction.
+        with_members = (
+            payment for payment in payments if {payment.payer, payment.payee} <= book.roster.present
+        )
         is_paying = next(with_members, payments[0]).payer == book.owner
         main = [payment for payment in payments if (payment.payer == book.owner) == is_paying]
         partner = main[0].payee if is_paying else main[0].payer
@@ -126,12 +149,12 @@ async def circle_row(visit: Visit, circle: Circle) -> dict[str, object] | None:
 
 
 async def open_rows(visit: Visit) -> list[dict[str, object]]:
-    """Return the rows of the circles in which the owner pays or gets something."""
+    """Return the rows for Home: one for each circle in which the owner pays or gets something."""
 
     def read() -> list[dict[str, object]]:
-        own = books.own_books(visit.peer)
+        own_books = books.own_books(visit.peer)
         # Whoever can enter nothing any more could not get rid of the row.
-        writable = (book for book in own if not signing.refusal_to_write(visit.peer, book))
+        writable = (book for book in own_books if not signing.refusal_to_write(visit.peer, book))
         rows = (_row_of(book, visit.words) for book in writable)
         return [row for row in rows if row["pays"] or row["gets"]]
 
@@ -140,12 +163,20 @@ async def open_rows(visit: Visit) -> list[dict[str, object]]:
 
 
 def _row_of(book: Book, words: Words) -> dict[str, object]:
+    """Return a book's row.
+
+    ``pays`` and ``gets`` have a formatted sum for each currency with one.
+    """
     pays: list[str] = []
     gets: list[str] = []
     for unit in book.ledger.units:
         payments = queries.proposed_payments(book, unit, book.owner)
-        paid = sum((pay.amount for pay in payments if pay.payer == book.owner), Decimal(0))
-        received = sum((pay.amount for pay in payments if pay.payee == book.owner), Decimal(0))
+        paid = sum(
+            (payment.amount for payment in payments if payment.payer == book.owner), Decimal(0)
+        )
+        received = sum(
+            (payment.amount for payment in payments if payment.payee == book.owner), Decimal(0)
+        )
         for texts, value in ((pays, paid), (gets, received)):
             if value:
                 texts.append(amounts.format_money(amounts.Amount(value, unit), words))
@@ -153,8 +184,13 @@ def _row_of(book: Book, words: Words) -> dict[str, object]:
 
 
 async def kept_paths(visit: Visit) -> list[str]:
-    """Return the pages that let a phone look at bills and enter them while it is offline."""
+    """Return the pages that let a phone look at bills and enter them while it is offline.
+
+    They are those of circles that have bills, and in which the owner is still a member.
+    """
     await books.folded(visit.peer)
-    own = await asyncio.to_thread(books.own_books, visit.peer)
-    paths = [expenses_path(book.home.id) for book in own if visit.peer.id in book.roster.present]
+    own_books = await asyncio.to_thread(books.own_books, visit.peer)
+    paths = [
+        expenses_path(book.home.id) for book in own_books if visit.peer.id in book.roster.present
+    ]
     return [path + page for path in paths[:KEPT_BOOKS_MAX] for page in ("", "/add", "/settle")]

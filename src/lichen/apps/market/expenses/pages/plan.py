@@ -1,8 +1,13 @@
-"""The page that says who pays whom, and the form for a repayment or a waiver.
+"""The page "Settle up", which says who pays whom, and the form for a repayment or a waiver.
 
-One tap enters a payment, so no other button may take the place of the one that was tapped. The
-page's forms therefore pass on ``since``, the time when it was opened. A payment that has arrived
-since then keeps its card, as done.
+The *plan* is the payments that make everybody in a *book* (a circle's bills and members) even. Each
+payment of the *owner*, this peer's user, gets a card with a button. A *waiver* forgives a debt.
+``payments.py`` enters both, as bills with one share.
+
+One tap enters a payment, so no other button may take the place of the one that was tapped: a second
+tap would enter the next person's payment. The page's forms therefore pass on ``since``, the time in
+milliseconds when it was first opened. A payment that has arrived since then keeps its card, as
+done.
 """
 
 import asyncio
@@ -30,13 +35,19 @@ class OwnPayment(Hidden, frozen=True, kw_only=True):
     """The card of a payment that the owner makes or gets."""
 
     person: FeedId
+    """The other party."""
     is_paying: bool
     amount: Decimal
     unit: str
     id: str
+    """The id that the payment has or will get.
+
+    The button sends it, so that a repeat enters nothing.
+    """
     entered: api.BillSummary | None = None
-    """None while the payment is only proposed."""
+    """The payment once it is entered; None while it is only proposed."""
     may_undo: bool = False
+    """The owner wrote the entered payment, and can delete it."""
 
 
 async def show_plan(visit: Visit) -> Answer:
@@ -44,16 +55,17 @@ async def show_plan(visit: Visit) -> Answer:
     peer = visit.peer
     now_ms = visit.now * 1000
     book = await books.open_book(peer, message_at(visit, "circle"))
-    await peer.folded("contacts")
+    await peer.folded("contacts")  # the warnings about blocks need that view
     since_ms = number_in(visit.query, "since") or int(now_ms)
     settlement = await asyncio.to_thread(queries.settlement_of, peer, book)
     cards = await asyncio.to_thread(_entered_since, peer, book, since_ms, now_ms)
     cards += _proposed(book, settlement)
-    # The plan's own order changes with each payment.
+    # The cards are sorted by name, since the plan's own order changes with each payment.
     partners = await names_sorted(visit, book, (card.person for card in cards))
     ranks = {person: rank for rank, person in enumerate(partners)}
     cards.sort(key=lambda card: (ranks[card.person], card.unit))
     plan = [payment for currency in settlement.currencies for payment in currency.payments]
+    # Everybody whom the template names, so that ``render`` loads their names and pictures.
     people = [
         *partners,
         *(person for payment in plan for person in (payment.payer, payment.payee)),
@@ -71,12 +83,13 @@ async def show_plan(visit: Visit) -> Answer:
 
 
 def plan_path(circle: MsgId, form: Mapping[str, str]) -> str:
-    """Return the path of the plan, as it was when a form was sent from it."""
+    """Return the path of "Settle up", with the ``since`` of a form that was sent from there."""
     since_ms = number_in(form, "since")
     return f"{expenses_path(circle)}/settle" + (f"?since={since_ms}" if since_ms else "")
 
 
 def _proposed(book: Book, settlement: api.Settlement) -> list[OwnPayment]:
+    """Return a card for each payment of the plan that the owner makes or gets."""
     return [
         OwnPayment(
             person=payment.payee if payment.payer == book.owner else payment.payer,
@@ -92,6 +105,10 @@ def _proposed(book: Book, settlement: api.Settlement) -> list[OwnPayment]:
 
 
 def _entered_since(peer: Peer, book: Book, since_ms: int, now_ms: float) -> list[OwnPayment]:
+    """Return a card for each of the owner's repayments and waivers that arrived after ``since_ms``.
+
+    One that is deleted or disputed changes no balance, and gets none.
+    """
     cards = []
     for bill in reversed(book.ledger.latest_first):
         payee = queries.payee_of(bill, book)
@@ -113,7 +130,9 @@ def _entered_since(peer: Peer, book: Book, since_ms: int, now_ms: float) -> list
 async def show_payment(visit: Visit, error: ApiError | None = None, next_id: str = "") -> Answer:
     """Show the form for a payment, filled in from the query or from what was sent.
 
-    With ``next_id``, the form asks whether the payment is to be entered anyway, under that id.
+    With ``next_id``, the form asks whether the payment is to be entered in spite of ``error``, and
+    sends that id as the answer. With any error, membership is not checked, so that the form keeps
+    what was typed.
     """
     book = await books.open_book(visit.peer, message_at(visit, "circle"))
     if error is None:
@@ -125,12 +144,14 @@ async def show_payment(visit: Visit, error: ApiError | None = None, next_id: str
         return currency_choices(book, visit.words, fields.get("currency", "")), uneven
 
     currencies, uneven = await asyncio.to_thread(read)
+    # Somebody who has left can be chosen as long as they have a balance.
     others = (book.roster.present | uneven) - {book.owner}
     people = await names_sorted(visit, book, others)
     data = {
         "people": people,
         "typed": {name: fields.get(name, "") for name in ("way", "person", "amount", "currency")},
         "currencies": {code: decimal_places(code) for code in currencies},
+        # The entered payment that this one looks like. The form then asks, and sends ``again``.
         "twin": error.twin if isinstance(error, actions.DuplicateError) else None,
         "next_id": next_id,
         "faulty_field": error.field if isinstance(error, terms.FieldError) else "",
@@ -139,7 +160,11 @@ async def show_payment(visit: Visit, error: ApiError | None = None, next_id: str
 
 
 async def save_payment(visit: Visit) -> Answer:
-    """Enter that the owner has ``paid``, has ``received`` or has ``forgiven`` an amount."""
+    """Enter that the owner has ``paid``, has ``received`` or has ``forgiven`` an amount.
+
+    The field ``way`` says which. The form comes back with a question if the amount is more than is
+    due, or if an equal payment is entered already.
+    """
     peer = visit.peer
     form = visit.form
     now_ms = visit.now * 1000
@@ -148,7 +173,7 @@ async def save_payment(visit: Visit) -> Answer:
     try:
         request = api.PayBack(
             circle=message_at(visit, "circle"),
-            payer=None if is_paying else other,
+            payer=None if is_paying else other,  # None is the owner
             payee=other if is_paying else None,
             amount=bill_form.read_total(visit),
             forgive=form.get("way") == "forgiven",
@@ -156,26 +181,32 @@ async def save_payment(visit: Visit) -> Answer:
             allow_duplicate="again" in form,
             language=visit.words.language,
         )
-        tried = await payments.pay(peer, replace(request, dry_run=True), now_ms)
-        # The id derives from the people and the amount, so the sender has seen just this payment:
-        # on its card, or in a question. With the id, a second tap on the answer enters no other.
-        is_confirmed = request.id == tried.id
-        if not (is_confirmed or tried.duplicate_of) and (question := _question_about_excess(tried)):
-            return await show_payment(visit, question, tried.id)
+        preview = await payments.pay(peer, replace(request, dry_run=True), now_ms)
+        # The id derives from the people and the amount. If the form has it, the sender has seen
+        # just this payment: on its card, or in a question. With the id, a second tap on the answer
+        # enters no other.
+        is_confirmed = request.id == preview.id
+        # A duplicate gets its own question below, and one question is enough.
+        may_ask = not (is_confirmed or preview.duplicate_of)
+        if may_ask and (question := _question_about_excess(preview)):
+            return await show_payment(visit, question, preview.id)
         try:
             payment = await payments.pay(peer, request, now_ms)
         except actions.DuplicateError as error:
-            return await show_payment(visit, error, tried.id)
+            return await show_payment(visit, error, preview.id)
     except ApiError as error:
         return await show_payment(visit, error)
     return Moved(plan_path(payment.circle, form))
 
 
-def _question_about_excess(tried: api.BillDetails) -> ApiError | None:
-    """Return what to ask if a dry run pays more than is due."""
-    if tried.due is None or tried.total <= tried.due:
+def _question_about_excess(preview: api.BillDetails) -> ApiError | None:
+    """Return what to ask if a dry run pays more than is due; otherwise None.
+
+    ``due`` is None if the request repeats one that was carried out.
+    """
+    if preview.due is None or preview.total <= preview.due:
         return None
-    if not tried.due:
-        return terms.FieldError("amount", N_("Nothing is due in {unit}.", unit=tried.unit))
-    due = phrase_of(Amount(tried.due, tried.unit))
+    if not preview.due:
+        return terms.FieldError("amount", N_("Nothing is due in {unit}.", unit=preview.unit))
+    due = phrase_of(Amount(preview.due, preview.unit))
     return terms.FieldError("amount", N_("Only {amount} is due.", amount=due))
