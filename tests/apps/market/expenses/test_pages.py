@@ -176,6 +176,19 @@ def test_the_page_of_a_bill_edits_objects_and_deletes(street: Friends, trip: str
     assert balances(cy, trip)[ana.id] == 60
 
 
+def test_a_typing_error_does_not_hide_a_change_meanwhile(street: Friends, trip: str) -> None:
+    ana = street[0]
+    key = str(ana.call(CreateBill(trip, "900 EUR", "Canoes")).key)
+    stale_form = ana.get(f"{expense_path(key)}/edit")
+    ana.call(EditBill(key, note="Kayaks"))
+    mistyped = submit(ana, stale_form, "Save", amount="0")
+    assert "cannot be zero" in refusal_of(mistyped)
+    warned = submit(ana, mistyped, "Save", amount="90")
+    assert "changed meanwhile" in refusal_of(warned)
+    submit(ana, warned, "Save")
+    assert ana.call(ListBills(trip))[0].total == 90
+
+
 def test_settling_up_with_somebody_who_has_left(street: Friends, trip: str) -> None:
     ana, bea, cy = street
     ana.call(CreateBill(trip, "45 EUR", "Cabin", people=[bea.id]))

@@ -54,6 +54,14 @@ class IdTakenError(ApiError):
         super().__init__("refused", N_("Another bill was entered with this id."))
 
 
+class ChangedMeanwhileError(ApiError):
+    """A change was meant for another version of the bill than the one that counts."""
+
+    def __init__(self) -> None:
+        hint = N_("Look at the bill again, and repeat your change if it is still needed.")
+        super().__init__("refused", N_("This bill has been changed meanwhile."), hint)
+
+
 def new_id() -> str:
     """Return a random id for a new bill."""
     return secrets.token_hex(8)
@@ -303,8 +311,7 @@ def _edited_terms(book: Book, bill: Bill, request: api.EditBill, now_ms: float) 
 def _check_version(bill: Bill, version: int | None) -> None:
     """Refuse a change that was meant for another version than the current. None accepts any."""
     if version not in (None, bill.current.number):
-        hint = N_("Look at the bill again, and repeat your change if it is still needed.")
-        raise ApiError("refused", N_("This bill has been changed meanwhile."), hint)
+        raise ChangedMeanwhileError
 
 
 async def _refusal_to_edit(peer: Peer, book: Book, bill: Bill) -> ApiError:

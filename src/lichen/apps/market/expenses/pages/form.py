@@ -108,9 +108,12 @@ async def show_edit(visit: Visit, error: ApiError | None = None) -> Answer:
     is_editable = actions.may_edit(visit.peer, book, bill) and queries.payee_of(bill, book) is None
     if error is None and not is_editable:
         return Moved(expense_path(bill.first.key))
-    fields = visit.form or _fields_of(book, bill, visit.words.language)
-    # The sender has been told of any change meanwhile, and may now overwrite it.
-    return await _show(visit, book, bill, {**fields, "version": str(bill.current.number)}, error)
+    fields = dict(visit.form or _fields_of(book, bill, visit.words.language))
+    # ``version`` is the one that the form is based on. A sender who is told of a change meanwhile
+    # may overwrite it with the next try. After any other error they have yet to hear of it.
+    if "version" not in fields or isinstance(error, actions.ChangedMeanwhileError):
+        fields["version"] = str(bill.current.number)
+    return await _show(visit, book, bill, fields, error)
 
 
 async def save_edit(visit: Visit) -> Answer:
