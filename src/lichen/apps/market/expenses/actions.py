@@ -6,7 +6,7 @@ opens the *book* (a circle's bills and members), builds unsigned messages called
 
 A bill is named by its payer and an id, and is changed by publishing another *version*. The payer's
 highest version counts, or else anybody's highest. Repayments and *waivers* (forgiven debts) are
-bills too, which ``payments.py`` enters. A *leaver* has left the circle, and may not see new bills.
+bills too, which ``payments.py`` enters. A *leaver* has left the circle and might not see new bills.
 A *twin* is an existing bill that looks like the one being entered.
 
 A request that was carried out before publishes nothing, and returns the bill with ``is_repeated``.
@@ -278,7 +278,7 @@ async def publish_drafts(peer: Peer, book: Book, drafts: Sequence[Message]) -> a
 def _edited_terms(book: Book, bill: Bill, request: api.EditBill, now_ms: float) -> Terms:
     """Return a bill's terms with the changes of a request. What the request omits stays.
 
-    For a deleted bill, the starting point is its best version that still had a total.
+    For a deleted bill, the starting point is its highest-ranking version that had a total.
     """
     old = bill.last_entered.terms
     total = Amount(old.value, old.unit)

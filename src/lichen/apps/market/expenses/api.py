@@ -6,8 +6,9 @@ the creditor as the only share. A bill is changed by publishing another *version
 highest counts, or else anybody's highest. A share does not count while somebody objects to it, or
 while it *waits*, because the Lichen of its person or of the payer is too old to show expenses.
 
-The *owner* is this peer's user. A *leaver* has left the circle and may not see new bills, so Lichen
-refuses to raise their debt. The *plan* is the set of payments that brings all balances to zero.
+The *owner* is this peer's user. A *leaver* has left the circle and might not see new bills, so
+Lichen refuses a version that raises their debt. The *plan* is the set of payments that brings all
+balances to zero.
 
 In a request, ``bill`` is the id of any message about the bill, or a prefix of that id. Amounts in
 results are exact decimals in the currency ``unit``. Results are ``Hidden``, which keeps their
@@ -112,7 +113,7 @@ class BillDetails(BillSummary, frozen=True, kw_only=True, rename="camel"):
     duplicate_of: MsgId | None = None
     """In a dry run: the bill because of which the request needs ``allowDuplicate``."""
     due: Decimal | None = None
-    """In a dry run of a payment: the most that can be paid without overpaying. Otherwise None."""
+    """In a dry run of a new payment: the most that can be paid without overpaying. Else None."""
 
 
 class Payment(Hidden, frozen=True):

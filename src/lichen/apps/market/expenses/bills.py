@@ -14,7 +14,7 @@ person's share is then what they owe the payer, unless it is
   would owe money without seeing it.
 
 An objection outlasts edits until it is taken back, so everybody can bring their own balance to
-zero. A *leaver*, who has left the circle, may not see a bill, so any member may object to a
+zero. A *leaver*, who has left the circle, might not see a bill, so any member may object to a
 leaver's share for them. A repayment or *waiver* (a forgiven debt) is a bill with the debtor as
 payer, and the creditor as its only share.
 
@@ -87,7 +87,7 @@ class Bill(Hidden, frozen=True, kw_only=True):
 
     @property
     def last_entered(self) -> Version:
-        """Return the best version whose total is not zero; the current one if there is none.
+        """Return the highest-ranking version whose total is not zero, or else the current one.
 
         For a deleted bill, this is what bringing it back restores.
         """
@@ -134,9 +134,9 @@ class Bill(Hidden, frozen=True, kw_only=True):
         such a version, and its author is told.
 
         A version does not name the one before, so the current version's ancestors are guessed. At
-        each lower number, the ancestor is the version by the same author, or else the best. A
-        version is lost if it disagrees with the ancestor of its number, or with the current version
-        if its number is at least as high.
+        each lower number, the ancestor is the version by the same author as the ancestor above, or
+        else the highest-ranking. A version is lost if it disagrees with the ancestor of its number,
+        or with the current version if its number is at least as high.
         """
         by_number: dict[int, list[Version]] = {}
         for version in self.versions:

@@ -1,8 +1,9 @@
 """The card of a bill in the chat, on Home and in search results.
 
 A new bill is followed by a post that names it as its ``card``. ``app.py`` registers ``read_card``
-for such messages, and ``expenses/kind.html`` draws the result. The card shows the bill as it counts
-at present, after all edits and objections, from the point of view of this peer's user, the *owner*.
+for the bill's message, and ``expenses/kind.html`` draws the result. The card shows the bill as it
+counts at present, after all edits and objections, from the point of view of this peer's user, the
+*owner*.
 """
 
 from decimal import Decimal
@@ -24,9 +25,9 @@ class Card(Hidden, frozen=True):
     note: str
     """What the bill was for. Empty if the owner blocks the author of the version that counts."""
     is_reduced: bool
-    """An objection affects the owner.
+    """An objection takes away from what the owner owes or has lent.
 
-    If nothing is left for them, the card says "does not count".
+    If nothing of that is left, the card of an ordinary bill says "does not count".
     """
 
     def money(self, value: Decimal, words: Words) -> str:

@@ -68,8 +68,8 @@ class Terms(Hidden, frozen=True, kw_only=True):
     total: str
     """A decimal. Zero deletes the bill, and a negative total is a refund.
 
-    It stays a string because its last written place is the *coin* in which it is divided: "86.00"
-    in cents, and "86" in whole euros.
+    Trailing zeros matter, since its last written place is the *coin* in which it is divided:
+    "86.00" in cents, and "86" in whole euros.
     """
     date: str
     """The day of the bill, as YYYY-MM-DD."""

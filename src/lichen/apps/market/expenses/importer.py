@@ -12,7 +12,7 @@ totals. A draft is then
 
 The ids come from the rows, so two members who import a file while apart enter the same bills. A
 bill is identified by that id together with its payer's *tag*, the beginning of their key. A
-*leaver* has left the circle and may not see new bills, so an import that charges one is refused.
+*leaver* has left the circle and might not see new bills, so an import that charges one is refused.
 """
 
 import asyncio
@@ -67,7 +67,7 @@ class _Row(NamedTuple):
     draft: Version
     state: api.ImportState = "new"
     twin: Bill | None = None
-    """The bill that it looks like.
+    """The entered bill that the row looks like; None if there is none.
 
     A ``new`` row has one too if the request allows the duplicate.
     """

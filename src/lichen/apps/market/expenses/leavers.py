@@ -1,9 +1,12 @@
-"""What protects a *leaver*: somebody who has left a circle, and may not see new bills to object.
+"""What protects a *leaver*: somebody who has left a circle, and so might not see new bills.
 
-Lichen signs nothing that raises another leaver's debt: ``signing.py`` asks ``harmed_leavers``
-first. A modified program still could, and so can a member who has not heard of the departure yet.
-Such bills count, since balances must not depend on clocks. But ``charged_leavers`` finds them,
-pages and Activity point them out to everybody, and any member can object for the leaver.
+Lichen signs no version of a bill that raises a leaver's debt, unless that leaver is the signer:
+``signing.py`` asks ``harmed_leavers`` first. Objections are not checked.
+
+A modified program could still sign such a version, and so can a member who has not heard of the
+departure yet. Such bills count, since balances must not depend on clocks. But ``charged_leavers``
+finds them, pages and Activity point them out to everybody, and any member can object for the
+leaver.
 
 Both functions compare a bill with what it was at the *departure*: the leaver's notice, or the entry
 in the circle's minutes that removed them. A *book* is a circle's bills and members, and

@@ -49,7 +49,7 @@ def match_columns(
 
 
 def _with_whole_name(name: str, names: Mapping[FeedId, str]) -> list[FeedId]:
-    """Return who has exactly a name. Accents and letter variants are ignored only if nobody has."""
+    """Return who has a name, ignoring case. If nobody has, accents and variants are ignored too."""
     as_written = named_as(name, [(member_name, person) for person, member_name in names.items()])
     wanted = bare_name(name)
     return as_written or [
@@ -65,7 +65,7 @@ def _with_first_name(name: str, names: Mapping[FeedId, str]) -> list[FeedId]:
     people = []
     for person, member_name in names.items():
         member_first, _, member_rest = bare_name(member_name).removesuffix(".").partition(" ")
-        # One rest may be an initial of the other, or be missing.
+        # After the first name, one of the two may be shortened, as to an initial, or be missing.
         is_compatible = rest.startswith(member_rest) or member_rest.startswith(rest)
         if first and member_first == first and is_compatible:
             people.append(person)

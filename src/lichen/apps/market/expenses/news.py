@@ -8,7 +8,7 @@ its *gains* to the owner's balance. ``news_wording.py`` makes the sentences.
 A bill counts without the owner's consent, so the items follow from the shares and never from posts.
 Blocking or muting somebody only leaves their text out. The owner also hears of an edit of theirs
 that lost, of an objection to a bill that they paid, and of any bill that charges a *leaver*, who
-has left the circle and may not see it.
+has left the circle and might not see it.
 
 Three kinds of news are merged into one item:
 
@@ -247,7 +247,8 @@ class BookNews:
         step = change.step
         if step.kind == "message" and self._is_own(step.subject):
             return None
-        # Such a step stands for many, and gets a sentence even if the balance is as before.
+        # The merged earliest steps get a sentence even if the balance is as before, so a bill that
+        # never concerned the owner must be left out here.
         if step.kind == "earlier" and not self._ever_names_owner(bill):
             return None
         sentence = news_wording.describe_change(change, self.book.owner, self.book.roster)
@@ -264,7 +265,7 @@ class BookNews:
         return self._item(step.kind, step.cause, step.subject, sentence, bill=bill, text=text)
 
     def _lost_items(self, bill: Bill) -> Iterator[ActivityItem]:
-        """Yield an item for the owner's best version that was overruled while people were apart."""
+        """Yield an item for the owner's highest version that lost while people were apart."""
         own_versions = [version for version in bill.versions if self._is_own(version.author)]
         lost_keys = bill.lost_versions() if 0 < len(own_versions) < len(bill.versions) else set()
         lost = next(
@@ -275,7 +276,7 @@ class BookNews:
         better = bill.versions[bill.versions.index(lost) + 1 :]
         winner = next((version for version in better if not self._is_own(version.author)), None)
         if winner:
-            # The version lost here when the second of the two arrived.
+            # On this peer, the version was overruled only once both had arrived.
             cause = max(lost, winner, key=attrgetter("received_ms"))
             yield self._item(
                 f"lost {lost.key}",

@@ -143,7 +143,7 @@ def _describe_version(old: Bill | None, bill: Bill, owner: FeedId, effect: Phras
     if old and old.terms.unit != bill.terms.unit:
         totals = {"old": _total(old), "new": _total(bill)}
         return N_("{name} changed a bill from {old} to {new}: {effect}", **totals, **with_effect)
-    # The payer has no share to name, and a share of a refund is negative. Both get the effect.
+    # The payer owes no share, and a share of a refund is negative. Both get the effect.
     if owed > 0:
         return N_("{name} changed a bill: your share is now {amount}", **with_share)
     return N_("{name} changed a bill: {effect}", **with_effect)

@@ -1,7 +1,7 @@
 """Whose feeds must keep syncing so that an open balance in a circle's expenses can be settled.
 
 A private circle lives in an encrypted *group*. The people in a group replicate each other, also
-after one of them has left its circle, and so become a *leaver*. Whoever leaves the group too stops
+after one of them has become a *leaver* by leaving its circle. Whoever leaves the group too stops
 fetching the members' feeds and can no longer write there, but still has the key to read a repayment
 that a member enters. So ``accounts/gaps.py`` asks replication for the feeds named here.
 """

@@ -28,9 +28,9 @@ from lichen.words import N_
 async def pay(peer: Peer, request: api.PayBack, now_ms: float) -> api.BillDetails:
     """Enter a payment between the owner and somebody else. A dry run only returns the result.
 
-    ``request.id`` only serves to recognise a repeated request, and never becomes the id of a new
-    payment. More than is due can be paid, but not forgiven. A dry run returns ``due``, so that the
-    caller can ask first.
+    ``request.id`` only serves to recognise a repeated request: the id of a new payment is derived
+    anew. More than is due can be paid, but not forgiven. Somebody who has left cannot be paid into
+    debt. A dry run returns ``due``, so that the caller can ask first.
     """
     async with signing.locked(peer):
         book = await books.open_book(peer, request.circle)

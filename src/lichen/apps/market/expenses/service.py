@@ -1,8 +1,9 @@
 """The methods ``market.expenses.*``, whose requests and results ``api.py`` describes.
 
 Commands and programs call them, while the pages call ``actions.py`` and ``payments.py`` directly.
-Each method adds the current time and a known language, or reads a *book*: a circle's bills and
-members. Counting blocks, so it runs in a thread.
+A method that changes something adds the current time, and replaces an unknown language by English.
+The others read a *book*: a circle's bills and members. Counting can be slow, so it runs in a
+thread.
 """
 
 import asyncio

@@ -5,9 +5,10 @@ bills and members) and call ``check_member``. They then build *drafts*, messages
 yet, check them, and ``publish``. The checks count drafts as every reader will, so a refusal or a
 dry run says exactly what publishing would do.
 
-The *owner* is this peer's user. A *leaver* has left the circle and may not see new bills, so
-nothing is signed that raises their debt. A share counts only once both its person and the payer are
-in ``roster.updated``: their peers have published ``reads``, which says that they can show expenses.
+The *owner* is this peer's user. A *leaver* has left the circle and might not see new bills, so no
+version of a bill is signed that raises their debt. Objections do not go through that check. A share
+counts only once both its person and the payer are in ``roster.updated``: their peers have published
+``reads``, which says that they can show expenses.
 """
 
 import asyncio
@@ -38,7 +39,7 @@ def locked(peer: Peer) -> AbstractAsyncContextManager[None]:
     """Serialise changes, and refuse them while a ledger could be incomplete.
 
     A ledger that lacks a stored message could miss a repeated request, or reuse a version number.
-    So this waits some seconds for the index to catch up, and then raises ApiError.
+    So this waits some seconds for the index to catch up, and raises ApiError if it does not.
     """
     refusal = N_("Expenses are still being indexed.")
     return lock_when_folded(peer, ExpensesView.name, [ExpensesView.name], books.folded, refusal)

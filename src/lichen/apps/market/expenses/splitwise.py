@@ -346,8 +346,8 @@ def _check_totals(
 ) -> None:
     """Raise ApiError unless the rows of totals agree with the ``balances`` that were summed.
 
-    Totals are required, since nothing else shows that no row is missing. A currency in which
-    everybody is even needs none.
+    Totals are required, since nothing else shows that no row is missing. The file needs at least
+    one such row, and one for each currency in which anybody has a balance.
     """
     if not totals:
         raise refusal(N_("The file has no row “Total balance”, so it may be incomplete."))

@@ -2,7 +2,7 @@
 
 ``everyday`` opens them to paired phones. ``needing_circles`` makes them wait while the peer is
 still catching up on its circles, since balances depend on who is a member. With ``ignores_chat``,
-the query does not run again for chat messages.
+the query need not run again for chat messages.
 """
 
 from lichen.appkit.catch_up import needing_circles

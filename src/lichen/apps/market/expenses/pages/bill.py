@@ -2,7 +2,8 @@
 
 It also shows repayments and forgiven debts, which are bills with a ``payee``. The path names the
 bill by the id of any message about it. ``actions.py`` decides what the *owner*, this peer's user,
-may do. The page only asks it which buttons to offer. Editing has its own form, in ``form.py``.
+may do, and checks each request whichever buttons were offered. Editing has its own form, in
+``form.py``.
 """
 
 import asyncio
@@ -37,7 +38,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "history": history,
         "may_edit": actions.may_edit(peer, book, bill),
         "may_delete": await asyncio.to_thread(may_delete, peer, book, bill, visit.now * 1000),
-        # Any member may object to the share of somebody who has left, and may not see the bill.
+        # Any member may object to the share of somebody who has left, and might not see the bill.
         "may_object_for": [
             sharer for sharer in bill.counted if actions.may_object_for(book, bill, sharer)
         ],

@@ -13,9 +13,9 @@ FALLBACK = "EUR"
 def currency_choices(book: Book, words: Words, preferred: str = "") -> list[str]:
     """Return the currency codes for a form's menu, which selects the first.
 
-    The likeliest come first: ``preferred``, which the form already holds; the one that the user
-    usually enters; those of the circle's other bills; and that of the reader's region. All others
-    that are in use follow alphabetically.
+    The likeliest come first: ``preferred``, which the form already holds; that of the user's latest
+    bill, or else of most bills; those of the circle's other bills; and that of the reader's region.
+    The currencies of all other regions follow alphabetically.
     """
     by_region = _currencies_by_region()
     # A locale such as ``de_CH`` has its region after the underscore.

@@ -102,7 +102,7 @@ async def save_new(visit: Visit) -> Answer:
 async def show_edit(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the form with what a bill says, or as it was sent if ``error`` refused it.
 
-    A repayment, or a bill that the user may not edit, leads to the bill's page instead.
+    Without an error, a repayment or a bill that the user may not edit leads to its page instead.
     """
     book, bill = await books.open_bill(visit.peer, message_at(visit, "bill"))
     is_editable = actions.may_edit(visit.peer, book, bill) and queries.payee_of(bill, book) is None
@@ -133,7 +133,7 @@ async def save_edit(visit: Visit) -> Answer:
         bill = await actions.edit(visit.peer, request, visit.now * 1000)
     except ApiError as error:
         return await show_edit(visit, error)
-    # A change of payer has made another bill, with another key.
+    # If the payer was changed, the result is another bill than the one in the request's path.
     return Moved(expense_path(str(bill.key)))
 
 

@@ -165,7 +165,8 @@ async def open_rows(visit: Visit) -> list[dict[str, object]]:
 def _row_of(book: Book, words: Words) -> dict[str, object]:
     """Return a book's row.
 
-    ``pays`` and ``gets`` have a formatted sum for each currency with one.
+    ``pays`` and ``gets`` list the formatted sums of the owner's payments in that direction, one for
+    each currency. Sums of zero are left out.
     """
     pays: list[str] = []
     gets: list[str] = []
