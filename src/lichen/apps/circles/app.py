@@ -1,4 +1,14 @@
-"""The circles app. Its other modules are not loaded until the owner has a circle or a poll."""
+"""The circles app: what it declares to the peer, and the loop that does its duties.
+
+A *circle* is a set of people who decide and act together with *polls*. A *duty* is a message that
+the peer publishes by itself for its owner, such as the close of a poll after its deadline.
+``duties.py`` finds and performs them, and this module decides when to look.
+
+Most of the app is not loaded until the owner is *involved*: has a circle, or a poll that concerns
+them. ``later`` imports a module when it is first used, and the hooks here return early until then.
+A peer is *catching up* while much of its circles has yet to be stored or indexed, and counts would
+then be too low.
+"""
 
 import asyncio
 import time
@@ -39,9 +49,9 @@ from lichen.sdk.web import Notice, Shown, Visit
 from lichen.words import N_
 
 PAUSE_S = 0.5
-"""The shortest pause between two checks of what is due."""
+"""The shortest pause between two checks of what is due, so that one covers many messages."""
 CHECK_S = 60.0
-"""The longest pause, since deadlines pass without a message."""
+"""The longest pause while the owner is involved, since deadlines pass without a message."""
 
 _perform_duties = later("lichen.apps.circles.duties:perform")
 _describe_duties = later("lichen.apps.circles.duties:describe")
@@ -51,16 +61,20 @@ _show_on_home = later("lichen.apps.circles.pages.home:show_part")
 _news: Callable[[Peer, float], Sequence[ActivityItem]] = later("lichen.apps.circles.news:items")
 
 
-async def _keep_up(peer: Peer, involved: asyncio.Event) -> None:
-    """Do what is due when its basis changes or a phone tells the time, and from time to time.
+async def _run_duties(peer: Peer, involved: asyncio.Event) -> None:
+    """Do what is due, for as long as the peer serves. Set ``involved`` once the owner is.
 
-    A step that had to wait is tried again after any message, which may be what it waits for.
+    Looking for duties reads all current polls. So if nothing was due, the loop waits until their
+    *basis* changes, a value that reflects the messages on which they depend. If something was due,
+    it may have had to wait, and is tried again after any message. A phone that tells the time also
+    ends the wait, since a poll closes only once a second clock is past its deadline.
     """
     await asyncio.sleep(PAUSE_S)
     while True:
-        grown = peer.growth()
-        told = peer.replication.phone_news()
-        pause_s = None
+        # The events are fetched first, so that nothing is missed that happens during the duties.
+        log_grown = peer.growth()
+        phone_time = peer.replication.phone_news()
+        pause_s = None  # without circles and polls, there is no deadline to wake up for
         is_indexed = _is_indexed(peer)
         idle_basis = None
         try:
@@ -68,14 +82,16 @@ async def _keep_up(peer: Peer, involved: asyncio.Event) -> None:
                 involved.set()
                 pause_s = CHECK_S
                 basis = duty_basis(peer)
-                if not await _perform_duties(peer) and is_indexed:
+                was_anything_due = await _perform_duties(peer)
+                if not was_anything_due and is_indexed:
                     idle_basis = basis
         except StoreError as error:
             pause_s = CHECK_S
             log.warning("circles", reason=str(error))
         with suppress(TimeoutError, StoreError):
+            # Indexing can end without a new message, so look again soon while it runs.
             async with asyncio.timeout(pause_s if is_indexed else 2 * PAUSE_S):
-                await _wait_for_change(peer, idle_basis, grown, told)
+                await _wait_for_change(peer, idle_basis, log_grown, phone_time)
 
 
 def _is_indexed(peer: Peer) -> bool:
@@ -83,48 +99,59 @@ def _is_indexed(peer: Peer) -> bool:
 
 
 async def _wait_for_change(
-    peer: Peer, basis: object, grown: asyncio.Event, told: asyncio.Event
+    peer: Peer, idle_basis: object, log_grown: asyncio.Event, phone_time: asyncio.Event
 ) -> None:
-    """Wait until a phone tells the time, or a message changes the basis; any does so for None."""
+    """Wait until a phone tells the time, or a message changes the basis of the duties.
+
+    ``idle_basis`` is the basis on which nothing was due. With None, any message ends the wait.
+    """
     started_s = time.time()
     while True:
-        await _wait_for_any((grown, told))
+        await _wait_for_any((log_grown, phone_time))
         await asyncio.sleep(PAUSE_S)
-        grown = peer.growth()
+        log_grown = peer.growth()
+        # The caller's timeout goes by a monotonic clock, and deadlines by this one.
         has_clock_jumped = abs(time.time() - started_s) > CHECK_S
-        if basis is None or told.is_set() or has_clock_jumped:
+        if idle_basis is None or phone_time.is_set() or has_clock_jumped:
             return
+        # The basis is read from the indexes, so let them take in the new messages first.
         if not (_is_indexed(peer) and peer.private.views.shows("groups", peer.log.last_no)):
             await folded(peer)
-        if not _is_indexed(peer) or duty_basis(peer) != basis:
+        if not _is_indexed(peer) or duty_basis(peer) != idle_basis:
             return
 
 
 async def _wait_for_any(events: Sequence[asyncio.Event]) -> None:
-    waiting = [asyncio.create_task(each.wait()) for each in events]
+    waiting = [asyncio.create_task(event.wait()) for event in events]
     try:
         await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
     finally:
-        for each in waiting:
-            each.cancel()
+        for task in waiting:
+            task.cancel()
 
 
 @asynccontextmanager
 async def _work(peer: Peer) -> AsyncIterator[None]:
+    """Run the duties, and any plan to move away from a circle, while the peer serves."""
     involved = asyncio.Event()
 
     async def move_away() -> None:
+        # Using ``_moving_away`` imports it.
         await involved.wait()
         await _moving_away.watch(peer)
 
     async with app_loop("moving-away", move_away), asyncio.TaskGroup() as tasks:
-        task = tasks.create_task(_keep_up(peer, involved))
+        task = tasks.create_task(_run_duties(peer, involved))
         yield
         task.cancel()
 
 
 async def _on_sync(peer: Peer) -> int | None:
-    """Do what is due, and return the length of the own feed; None without circles and polls."""
+    """Do what is due during ``lichen sync``, which runs no ``_work``.
+
+    Return the length of the owner's feed, or None without circles and polls. The sync calls this
+    again until the result repeats, that is, until nothing more was published.
+    """
     await folded(peer)
     if not await is_involved(peer):
         return None
@@ -134,6 +161,7 @@ async def _on_sync(peer: Peer) -> int | None:
 
 
 async def _duties(peer: Peer) -> Sequence[Duty]:
+    """Return what the peer would publish by itself now, for the list on Home."""
     await folded(peer)
     if not await is_involved(peer):
         return []
@@ -141,7 +169,8 @@ async def _duties(peer: Peer) -> Sequence[Duty]:
 
 
 async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
-    return [each for each in await recent(peer, _news, now_ms) or () if each.at_ms <= now_ms]
+    """Return the items for Activity, without the reminders whose time has yet to come."""
+    return [item for item in await recent(peer, _news, now_ms) or () if item.at_ms <= now_ms]
 
 
 async def _notices(visit: Visit) -> Sequence[Notice]:
@@ -152,33 +181,46 @@ async def _notices(visit: Visit) -> Sequence[Notice]:
 
 
 async def _home_part(visit: Visit) -> Shown | None:
+    """Return the section at the top of Home; None if the owner has no circle or poll."""
     await folded(visit.peer)
     if visit.peer.circles.is_catching_up():
         return Shown("web/catch_up_part.html", {"version": "catching up"})
+    # ``pending`` has the circles that the owner still waits for after using a link or a poster.
     has_any = visit.peer.circles.pending() or await is_involved(visit.peer)
     return await _show_on_home(visit) if has_any else None
 
 
 def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
+    """Return the owner's circles that would lack messages without a feed."""
     return [
         Tie(
-            CIRCLE, N_("Circle"), _name({"name": each.name}), circle_path(each.id), (*each.members,)
+            kind=CIRCLE,
+            label=N_("Circle"),
+            name=_circle_name({"name": circle.name}),
+            path=circle_path(circle.id),
+            people=(*circle.members,),
         )
-        for each in peer.circles.homes()
-        if feed in each.feeds
+        for circle in peer.circles.homes()
+        if feed in circle.feeds
     ]
 
 
-def _name(content: Mapping[str, JsonValue]) -> str:
+def _circle_name(content: Mapping[str, JsonValue]) -> str:
     name = content.get("name")
     return clean_line(name, NAME_CHARACTERS_MAX) if isinstance(name, str) else ""
 
 
 def _poll_label(content: Mapping[str, JsonValue]) -> str:
+    """Return "Task" for a task, and "" for any other poll, which keeps the label "Question"."""
     return N_("Task") if is_for_board(content) else ""
 
 
 def _purpose_of(content: Mapping[str, JsonValue]) -> Purpose:
+    """Return whether a private message may go to the old key of somebody who has moved.
+
+    A "continuation" of something may, but a "beginning" may not. A poll with ``replaces`` is a new
+    version of an earlier one, and so begins nothing.
+    """
     is_new_poll = content.get("type") == POLL and "replaces" not in content
     return "beginning" if is_new_poll else "continuation"
 
@@ -197,11 +239,13 @@ APP = App(
     pages=later("lichen.apps.circles.pages:PAGES"),
     watches=later("lichen.apps.circles.pages:WATCHES"),
     places=(
-        NavItem("/circles", N_("Circles"), "circles:circles", 16, watch="circles.waiting"),
-        NavItem("/questions", N_("Questions"), "pledge", 95, within="/circles"),
+        NavItem("/circles", N_("Circles"), "circles:circles", rank=16, watch="circles.waiting"),
+        NavItem("/questions", N_("Questions"), "pledge", rank=95, within="/circles"),
     ),
     kinds=(
-        Kind(CIRCLE, N_("Circle"), _name, _TEMPLATE, circle_path, on_home=True, in_groups=True),
+        Kind(
+            CIRCLE, N_("Circle"), _circle_name, _TEMPLATE, circle_path, on_home=True, in_groups=True
+        ),
         Kind(MEMBER, N_("Joining or leaving a circle"), _untitled, _TEMPLATE, circle_path),
         Kind(
             POLL,

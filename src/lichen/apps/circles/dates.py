@@ -1,4 +1,12 @@
-"""The dates of polls and rotas. It also has the names of their grammar, ``appkit.spans``."""
+"""The dates of date polls, and the shifts of rotas, as ``Span`` objects.
+
+A *rota* is a sign-up whose slots have dates. A ``Span`` is a start with an optional end, or a whole
+day. A poll stores these in separate fields, with the name of the time zone in which they were
+typed, and this module converts both ways.
+
+It also re-exports ``appkit.spans``, which parses and writes typed dates, so that the app's modules
+reach both as ``dates``.
+"""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -74,6 +82,7 @@ def spans_of(poll: Poll) -> list[Span]:
     for index, start_ms in enumerate(poll.times):
         end_ms = poll.end_of(index)
         is_day = index in days
+        # In a poll without ``days``, a time at the very start of a day stands for that whole day.
         if poll.days is None:
             is_day = starts_day(start_ms, zone)
         spans.append(Span(start_ms, end_ms, is_day and end_ms is None))
@@ -82,9 +91,9 @@ def spans_of(poll: Poll) -> list[Span]:
 
 def with_spans(poll: Poll, spans: Sequence[Span]) -> Poll:
     """Return a date poll with these dates, or a sign-up with these times for its slots."""
-    starts = tuple(each.start_ms for each in spans)
-    ends = tuple(each.end_ms for each in spans)
-    days = tuple(index for index, each in enumerate(spans) if each.is_day)
+    starts = tuple(span.start_ms for span in spans)
+    ends = tuple(span.end_ms for span in spans)
+    days = tuple(index for index, span in enumerate(spans) if span.is_day)
     poll = replace(poll, ends=ends if any(ends) else (), days=days)
     if poll.kind.traits.has_dates:
         return replace(poll, numbers=starts, options=tuple(map(encode_time, starts)))
@@ -97,9 +106,10 @@ def starts_day(epoch_ms: int, zone: Zone) -> bool:
 
 
 def day_ends(poll: Poll) -> dict[int, int]:
-    """Return when each whole day of a poll ends, by its index.
+    """Return when each whole day of a poll ends, in epoch milliseconds, by the option's index.
 
-    If the zone is unknown, a day has 24 hours, so that readers in different zones agree.
+    If the poll's zone is unknown, a day has 24 hours. The local zone is not used, so that readers
+    in different zones agree.
     """
     zone = _named_zone(poll.zone)
     if zone is None:
@@ -113,16 +123,16 @@ def day_ends(poll: Poll) -> dict[int, int]:
 
 
 def is_local(epoch_ms: int, zone: Zone) -> bool:
-    """Return whether the clocks of a zone show the same as this machine's at a time."""
+    """Return whether a zone has the same offset from UTC as this computer's at a time."""
     return moment_in(epoch_ms, zone).utcoffset() == moment_in(epoch_ms, local_zone()).utcoffset()
 
 
 def zone_of(name: str) -> Zone:
-    """Return the zone that a poll names, or the local zone if it is unknown."""
+    """Return the zone that a poll names, or the local zone if the name is empty or unknown."""
     return _named_zone(name) or local_zone()
 
 
-@lru_cache(maxsize=4096)  # an unknown name is compared with every city
+@lru_cache(maxsize=4096)  # parsing is slow for an unknown name, which is compared with every city
 def _named_zone(name: str) -> Zone | None:
     with suppress(ApiError):
         return parse_zone(name) if name else None

@@ -1,4 +1,4 @@
-"""How pages and commands present each kind of poll."""
+"""How pages and commands present each kind of poll. ``kinds.py`` has how each kind behaves."""
 
 from functools import cache
 from typing import assert_never
@@ -14,15 +14,16 @@ class KindTexts(msgspec.Struct, frozen=True, kw_only=True):
 
     name: Phrase
     purpose: Phrase
+    """A few words that help to choose this kind in the form for a new poll."""
     icon: str
     position: int
     """Its place among the kinds that the form for a new poll offers."""
     labels: tuple[Phrase, ...]
-    """One for each of its fixed options."""
+    """The label of each fixed option, in order; empty if the asker writes the options."""
     options_flag: str | None
-    """The flag of ``poll create`` that gives its options."""
+    """The flag of ``poll create`` that gives its options; None if they are fixed."""
     answer_usage: str
-    """The arguments of ``poll answer``."""
+    """The arguments of ``poll answer``, as a hint shows them."""
 
 
 @cache

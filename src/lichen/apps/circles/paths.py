@@ -6,11 +6,11 @@ from lichen.sdk.web import segment_of
 MOVING_AWAY = "/circles/moving-away"
 
 
-def circle_path(key: MsgId) -> str:
+def circle_path(circle_id: MsgId) -> str:
     """Return the path of a circle."""
-    return f"/circles/{segment_of(key)}"
+    return f"/circles/{segment_of(circle_id)}"
 
 
-def poll_path(key: MsgId) -> str:
+def poll_path(poll_id: MsgId) -> str:
     """Return the path of a poll."""
-    return f"/questions/{segment_of(key)}"
+    return f"/questions/{segment_of(poll_id)}"

@@ -1,4 +1,16 @@
-"""The sentences about circles and polls that pages, commands and the minutes share."""
+"""The sentences about circles and polls that pages, commands and the minutes share.
+
+API results carry codes and numbers. ``Wording`` turns them into plain text in the reader's
+language, so that the web app and the terminal say the same. ``N_`` only marks a text for
+translation. A ``Note`` is a code from ``codes.py`` with the people and the count that it concerns,
+and ``membership/wording.py`` has the sentences about members.
+
+A poll ends with a *close*, which lists the answers that count and leads to a *verdict*. A *pledge*
+("I will if others do") has *steps*, the totals at which people will act. These are numbers of
+people, or hundredths of the poll's ``unit``. A *sign-up* has *slots*, which are *shifts* if they
+have dates. A circle with a *seat* in a wider one can answer a *copy* of that circle's poll, and
+*reports* its totals. The *owner* is the person who uses this peer.
+"""
 
 from collections.abc import Callable, Sequence
 from typing import assert_never
@@ -39,6 +51,7 @@ DUTIES = {
     "take-over": N_("Waits for you to take it over"),
     "act": N_("You have promised to act"),
 }
+"""What a poll asks of the owner."""
 CANNOT_ANSWER = {
     "no-circle": N_("The circle of this question is not here, so nothing can be counted."),
     "excluded": EXCLUDED,
@@ -59,6 +72,7 @@ CANNOT_ANSWER = {
     "closed": N_("This question is closed."),
     "late": N_("The deadline has passed."),
 }
+"""Why the owner cannot answer a poll, for each ``Refusal``."""
 ASKER_LEFT = N_(
     "The person who asked is no longer a member, or has a new identity. The steward can take the "
     "question over, with its answers."
@@ -72,6 +86,7 @@ REPORTS = {
     "unchecked": N_("cannot be checked from here"),
     "contests": N_("contests the totals of this seat"),
 }
+"""What is known about the totals that a seat has reported."""
 _VERDICTS = {
     rules.PASSED: N_("Passed"),
     rules.REJECTED: N_("Rejected"),
@@ -79,6 +94,7 @@ _VERDICTS = {
     rules.NOTHING: N_("Nothing was chosen"),
     rules.NOT_MET: N_("Not enough came together"),
 }
+"""The verdicts whose sentence names no option."""
 _CAUTIONS = {
     "asked-again": STREET_REFUSALS["asked-again"],
     "not-due": N_("The deadline has not passed. Everybody will see that you closed it early."),
@@ -117,6 +133,7 @@ _CAUTIONS = {
         "who were members until after the deadline."
     ),
 }
+"""The reasons not to close a poll yet, except those that ``caution`` gives with numbers."""
 
 
 def caution(note: api.Note) -> Phrase:
@@ -133,33 +150,39 @@ def caution(note: api.Note) -> Phrase:
 
 
 class Wording:
-    """Writes plain text in one language. ``name`` returns what a person is called.
+    """Writes plain text in one language. Templates know it as ``say``.
 
-    With ``now_s``, dates are short.
+    ``name`` returns what a person is called. With the present time as ``now_s``, dates are written
+    in a short form; without it, in full.
     """
 
     def __init__(
-        self, words: Words, name: Callable[[FeedId], str], now_s: float | None = None
+        self, translator: Words, name: Callable[[FeedId], str], now_s: float | None = None
     ) -> None:
         self._today = None if now_s is None else moment_at(now_s).date()
-        self._words = words
+        self._translator = translator
         self._name = name
-        self._say = words.translate
+        self._translate = translator.translate
 
     def people(self, feeds: Sequence[FeedId]) -> str:
-        """Return the names of some people, and the number of the rest."""
-        words = self._words
-        names = words.comma.join(words.isolate(self._name(feed)) for feed in feeds[:NAMES_MAX])
+        """Return the names of up to ``NAMES_MAX`` people, and the number of the rest."""
+        translator = self._translator
+        # ``isolate`` keeps a name in a right-to-left script from reordering the text around it.
+        names = translator.comma.join(
+            translator.isolate(self._name(feed)) for feed in feeds[:NAMES_MAX]
+        )
         more = len(feeds) - NAMES_MAX
-        return self._say(N_("{names} and {n} more", names=names, n=more)) if more > 0 else names
+        return (
+            self._translate(N_("{names} and {n} more", names=names, n=more)) if more > 0 else names
+        )
 
     def circle(self, name: str) -> str:
-        """Return the name of a circle, which may be empty or unknown."""
-        return name or self._say(N_("Another circle"))
+        """Return a circle's name, or a stand-in if that is empty or unknown."""
+        return name or self._translate(N_("Another circle"))
 
     def kind(self, kind: Kind) -> str:
         """Return the name of a kind of poll."""
-        return self._say(texts_of(kind).name)
+        return self._translate(texts_of(kind).name)
 
     def icon(self, kind: Kind) -> str:
         """Return the name of the icon for a kind of poll."""
@@ -172,56 +195,59 @@ class Wording:
 
     def role(self, role: str) -> str:
         """Return the sentence for the owner's role in a circle."""
-        return self._say(ROLES[role])
+        return self._translate(ROLES[role])
 
     def duty(self, duty: str) -> str:
         """Return the label of the owner's duty in a poll."""
-        return self._say(DUTIES[duty])
+        return self._translate(DUTIES[duty])
 
     def refusal(self, code: Refusal) -> str:
         """Return why the owner cannot answer."""
-        return self._say(CANNOT_ANSWER[code])
+        return self._translate(CANNOT_ANSWER[code])
 
     def title(self, poll: api.PollSummary) -> str:
-        """Return the title of a poll."""
+        """Return the title of a poll, corrected if that applies, or else the name of its kind."""
         return (poll.seen_correction or poll).title or self.kind(poll.kind)
 
     def rule(self, applied: Sequence[str], quorum: int, *, has_seats: bool = False) -> str:
-        """Describe the rules and the quorum that a proposal must meet."""
-        strict = [each for each in applied if each != MAJORITY] or [MAJORITY]
-        parts = [RULE_NAMES[each] for each in strict]
+        """Describe the rules that a proposal must meet, and its quorum in percent."""
+        # The other rules imply a majority, so that is named only if it is the only one.
+        strict = [rule for rule in applied if rule != MAJORITY] or [MAJORITY]
+        parts = [RULE_NAMES[rule] for rule in strict]
         if quorum:
             parts.append(N_("At least {share}% of the members answer", share=quorum))
         if quorum and has_seats:
             parts.append(N_("Each circle with a seat counts as one member"))
-        return "; ".join(map(self._say, parts))
+        return "; ".join(map(self._translate, parts))
 
     # Options and answers
 
     def number(self, poll: api.PollSummary, number: int) -> str:
-        """Return a number of people, or an amount with no decimals or two."""
+        """Return a number of people, or hundredths of the poll's unit with no decimals or two."""
         from babel.numbers import format_decimal  # noqa: PLC0415 (slow to import)
 
         if poll.unit and number % PARTS:
-            return format_decimal(number / PARTS, "#,##0.00", self._words.tag.partition("-")[0])
-        return self._words.number(number // PARTS if poll.unit else number)
+            return format_decimal(
+                number / PARTS, "#,##0.00", self._translator.tag.partition("-")[0]
+            )
+        return self._translator.number(number // PARTS if poll.unit else number)
 
     def amount(self, poll: api.PollSummary, number: int) -> str:
         """Return a step or a total of a pledge, with its unit."""
         if poll.unit:
             return self.with_unit(poll, self.number(poll, number))
-        return self._say(N_many("{n} person", "{n} people", number))
+        return self._translate(N_many("{n} person", "{n} people", number))
 
     def with_unit(self, poll: api.PollSummary, number: str) -> str:
         """Return a written number, or a placeholder for one, with the unit of a pledge."""
-        return with_unit(number, poll.unit, self._words)
+        return with_unit(number, poll.unit, self._translator)
 
     def option(self, poll: api.PollSummary, index: int) -> str:
         """Return the label of an option."""
         option = poll.options[index]
         match poll.kind:
             case Kind.PROPOSAL | Kind.TASK:
-                return self._say(texts_of(poll.kind).labels[index])
+                return self._translate(texts_of(poll.kind).labels[index])
             case Kind.CHOICE:
                 return option.label
             case Kind.DATE:
@@ -234,6 +260,7 @@ class Wording:
                 assert_never(poll.kind)
 
     def _slot(self, option: api.Option, zone_name: str) -> str:
+        """Return a slot's label; for a shift, its name and its date in the reader's language."""
         if option.start_ms is None:
             return option.label
         return ", ".join(filter(None, [slot_name(option.label), self.date(option, zone_name)]))
@@ -243,34 +270,42 @@ class Wording:
         return "; ".join(self.option(poll, index) for index in indexes)
 
     def date(self, option: api.Option, zone_name: str) -> str:
-        """Return a date or a shift with its weekday and its end. A foreign zone is named."""
+        """Return a date or a shift with its weekday and its end, in the poll's time zone.
+
+        That zone is named if its clocks differ from the reader's at that time.
+        """
         zone = zone_of(zone_name)
         is_day = option.is_day
         start_s = (option.start_ms or option.number or 0) // 1000
         start = moment_at(start_s, zone.rules)
+        # The poll does not say which options are whole days, so one at the start of a day is.
         if is_day is None:
             is_day = moment_at(start_s - 1, zone.rules).day != start.day
         if is_day and not option.end_ms:
-            return self._words.date(start.date(), self._today)
+            return self._translator.date(start.date(), self._today)
         end = moment_at(option.end_ms // 1000, zone.rules) if option.end_ms else None
-        text = self._words.span(start, end, self._today)
+        text = self._translator.span(start, end, self._today)
         is_local = start.utcoffset() == start.astimezone(zone_of("").rules).utcoffset()
         return text if is_local else f"{text} ({zone.name})"
 
     def deadline(self, at_ms: float) -> str:
-        """Return a deadline; only its day if it is at the end of one for the reader."""
+        """Return a deadline; only its day if it is the last minute of one in the reader's zone."""
         at_s = at_ms / 1000
+        # A deadline at midnight belongs to the day that it ends.
         day = moment_at(at_s - 1).date()
         if moment_at(at_s + 60).date() != day:
-            return self._words.date(day, self._today)
+            return self._translator.date(day, self._today)
         if self._today is None:
-            return self._words.moment(at_s)
-        return self._words.span(moment_at(at_s), None, self._today)
+            return self._translator.moment(at_s)
+        return self._translator.span(moment_at(at_s), None, self._today)
 
     def remark(self, option: api.Option) -> str:
-        """Return that a shift is locked, or how many have not answered a date; else nothing."""
+        """Return how many have not answered an added date, or that a shift has begun or is over.
+
+        It is empty otherwise. A whole day counts as begun only once it has ended.
+        """
         if option.unseen:
-            return self._say(
+            return self._translate(
                 N_many(
                     "{n} has not answered this date",
                     "{n} have not answered this date",
@@ -279,25 +314,29 @@ class Wording:
             )
         if not option.has_begun:
             return ""
-        return self._say(N_("Is over") if option.is_over or option.is_day else N_("Has begun"))
+        return self._translate(
+            N_("Is over") if option.is_over or option.is_day else N_("Has begun")
+        )
 
     def shift(self, poll: api.PollSummary) -> str:
-        """Return the owner's next shift in a rota, or nothing."""
+        """Return the next shift of the owner or their guests in a rota, or ""."""
         if poll.next_shift is None:
             return ""
-        return self._say(N_("Your shift: {shift}", shift=self.option(poll, poll.next_shift)))
+        return self._translate(N_("Your shift: {shift}", shift=self.option(poll, poll.next_shift)))
 
     def total(self, poll: api.PollSummary, index: int) -> str:
-        """Return the total of an option."""
+        """Return the total of an option; for a step or a slot, with the number that it needs."""
         option = poll.options[index]
-        number = self._words.number
+        number = self._translator.number
         if poll.kind.traits.takes_maybe and option.maybe:
-            return self._say(
+            return self._translate(
                 N_("{yes} yes, {maybe} if need be", yes=option.total, maybe=option.maybe)
             )
         if poll.kind.traits.has_targets:
-            some, needed = (self.number(poll, each or 0) for each in (option.total, option.number))
-            return self._say(N_("{some} of {all}", some=some, all=needed))
+            reached, needed = (
+                self.number(poll, count or 0) for count in (option.total, option.number)
+            )
+            return self._translate(N_("{some} of {all}", some=reached, all=needed))
         return number(option.total)
 
     def total_now(self, poll: api.PollSummary, index: int) -> str:
@@ -308,64 +347,68 @@ class Wording:
         option = poll.options[index]
         if not poll.kind.traits.can_join_late or option.latest == option.total:
             return ""
-        return self._say(N_("now {total}", total=self.number(poll, option.latest)))
+        return self._translate(N_("now {total}", total=self.number(poll, option.latest)))
 
     def totals(self, poll: api.PollSummary, totals: Sequence[int]) -> str:
         """Return reported totals, each with its option. Vetoes are named only if there are any."""
         return "; ".join(
-            f"{self.option(poll, index)}{self._words.colon}{self.number(poll, total)}"
+            f"{self.option(poll, index)}{self._translator.colon}{self.number(poll, total)}"
             for index, total in enumerate(totals[: len(poll.options)])
             if total or not (poll.kind.traits.has_pass_rule and index == rules.VETO)
         )
 
     def report(self, state: str) -> str:
         """Return what is known about the totals that a seat has reported."""
-        return self._say(REPORTS[state])
+        return self._translate(REPORTS[state])
 
     def answer(self, poll: api.PollSummary, row: api.AnswerRow) -> str:
-        """Describe an answer in one line."""
+        """Describe an answer in one line: a delegate's report, a pledge, or the chosen options."""
         if row.is_withdrawn:
-            return self._say(N_("Withdrawn"))
+            return self._translate(N_("Withdrawn"))
         if row.report is not None:
             parts = [self.totals(poll, row.totals or ()), self.report(row.report)]
         elif poll.kind.traits.has_steps:
             parts = self.pledge_parts(poll, row.amount, row.choices)
             if row.companions:
                 parts.append(
-                    self._say(N_("only with {people}", people=self.people(row.companions)))
+                    self._translate(N_("only with {people}", people=self.people(row.companions)))
                 )
         else:
             maybe = N_("if need be: {dates}", dates=self.options(poll, row.maybe))
-            parts = [self.options(poll, row.choices), self._say(maybe) if row.maybe else ""]
+            parts = [self.options(poll, row.choices), self._translate(maybe) if row.maybe else ""]
             if row.unseen:
                 unseen = N_("not answered: {dates}", dates=self.options(poll, row.unseen))
-                parts.append(self._say(unseen))
-        return " · ".join(filter(None, parts)) or self._say(N_("None of these"))
+                parts.append(self._translate(unseen))
+        return " · ".join(filter(None, parts)) or self._translate(N_("None of these"))
 
     def pledge_parts(
         self, poll: api.PollSummary, amount: int | None, choices: Sequence[int]
     ) -> list[str]:
         """Return the amount of a pledge, if it has one, and its condition."""
-        condition = self._say(N_("if it reaches {step}", step=self.options(poll, choices)))
+        condition = self._translate(N_("if it reaches {step}", step=self.options(poll, choices)))
         return [self.amount(poll, amount), condition] if amount else [condition]
 
     def answer_groups(
         self, poll: api.PollSummary, rows: Sequence[api.AnswerRow]
     ) -> list[tuple[str, Sequence[api.AnswerRow]]]:
-        """Return answers under headings. A closed pledge lists what its close counted apart."""
+        """Return answers under headings.
+
+        A pledge still takes answers after its close, so those that the close counted are listed
+        apart.
+        """
         counted = [row for row in rows if row.is_counted]
         others = [row for row in rows if not row.is_counted]
         if poll.kind.traits.can_join_late and poll.state != rules.OPEN and counted and others:
             return [
-                (self._say(N_("Counted at the close")), counted),
-                (self._say(N_("Changed since, or not counted")), others),
+                (self._translate(N_("Counted at the close")), counted),
+                (self._translate(N_("Changed since, or not counted")), others),
             ]
-        return [(self._say(N_("Answers")), rows)]
+        return [(self._translate(N_("Answers")), rows)]
 
     def completing(self, poll: api.PollSummary, amount: int) -> str:
         """Return the question before the owner's amount completes a pledge."""
-        words = N_("{amount} completes this. Is that right?", amount=self.amount(poll, amount))
-        return self._say(words)
+        question = N_("{amount} completes this. Is that right?", amount=self.amount(poll, amount))
+        return self._translate(question)
 
     # Results
 
@@ -373,77 +416,79 @@ class Wording:
         """Return a verdict in a few words."""
         if verdict.name == rules.TIE and poll.settled is not None:
             option = self.option(poll, poll.settled)
-            return self._say(N_("Chosen after a tie: {option}", option=option))
-        named = self.options(poll, verdict.choices)
+            return self._translate(N_("Chosen after a tie: {option}", option=option))
+        labels = self.options(poll, verdict.choices)
         phrases = {
-            rules.CHOSEN: N_("Chosen: {option}", option=named),
-            rules.TIE: N_("A tie: {options}", options=named),
-            rules.MET: N_("Met at {step}", step=named),
+            rules.CHOSEN: N_("Chosen: {option}", option=labels),
+            rules.TIE: N_("A tie: {options}", options=labels),
+            rules.MET: N_("Met at {step}", step=labels),
             **_VERDICTS,
         }
-        return self._say(phrases[verdict.name])
+        return self._translate(phrases[verdict.name])
 
     def status(self, poll: api.PollSummary, now_ms: float) -> str:
         """Return the state of a poll in one line."""
         if poll.is_withdrawn:
-            return self._say(N_("Withdrawn"))
+            return self._translate(N_("Withdrawn"))
         if poll.task is not None:
             return self.task(poll.task, now_ms)
         if poll.verdict is not None:
             verdict = self.verdict(poll, poll.verdict)
             if poll.is_cancelled:
-                verdict += " · " + self._say(N_("The gathering is cancelled"))
+                verdict += " · " + self._translate(N_("The gathering is cancelled"))
             if poll.has_fallen_short:
-                verdict += " · " + self._say(N_("Has fallen short since"))
+                verdict += " · " + self._translate(N_("Has fallen short since"))
+            # "reported": the close is here, but not yet all that is needed to count it again.
             unchecked = N_("{result} (not checked yet)", result=verdict)
-            return self._say(unchecked) if poll.state == rules.REPORTED else verdict
+            return self._translate(unchecked) if poll.state == rules.REPORTED else verdict
         if poll.is_reached:
-            return self._say(N_("Enough have pledged (not final yet)"))
+            return self._translate(N_("Enough have pledged (not final yet)"))
         match poll.state:
             case State.OPEN if poll.has_result_so_far and poll.so_far:
                 return f"{self._so_far(poll, poll.so_far)} · {self.open_until(poll, now_ms)}"
             case State.OPEN:
                 return self.open_until(poll, now_ms)
             case State.REPORTED | State.CHECKED:  # only a copy is closed without a verdict
-                return self._say(N_("Waiting for the result of the wider circle"))
+                return self._translate(N_("Waiting for the result of the wider circle"))
             case State.INVALID:
-                return self._say(N_("The result is invalid"))
+                return self._translate(N_("The result is invalid"))
             case _:
                 assert_never(poll.state)
 
     def _so_far(self, poll: api.PollSummary, verdict: rules.Verdict) -> str:
-        """Return what a close of a proposal, choice or date poll would give, as undecided."""
-        named = self.options(poll, verdict.choices)
+        """Return the verdict that closing a proposal, choice or date poll now would give."""
+        labels = self.options(poll, verdict.choices)
         phrases = {
             rules.PASSED: N_("Result so far: it would pass"),
             rules.REJECTED: N_("Result so far: it would be rejected"),
             rules.NO_QUORUM: N_("Result so far: too few have answered"),
-            rules.CHOSEN: N_("Ahead so far: {option}", option=named),
-            rules.TIE: N_("A tie so far: {options}", options=named),
+            rules.CHOSEN: N_("Ahead so far: {option}", option=labels),
+            rules.TIE: N_("A tie so far: {options}", options=labels),
             rules.NOTHING: N_("Result so far: nothing would be chosen"),
         }
-        return self._say(phrases[verdict.name])
+        return self._translate(phrases[verdict.name])
 
     def open_until(self, poll: api.PollSummary, now_ms: float) -> str:
         """Return the deadline of an open poll as a sentence."""
         if poll.deadline_ms is None:
-            return self._say(N_("Open, without a deadline"))
+            return self._translate(N_("Open, without a deadline"))
         when = self.deadline(poll.deadline_ms)
         if poll.deadline_ms < now_ms:
-            return self._say(N_("The deadline was {time}", time=when))
-        return self._say(N_("Open until {time}", time=when))
+            return self._translate(N_("The deadline was {time}", time=when))
+        return self._translate(N_("Open until {time}", time=when))
 
     def task(self, task: board.Task, now_ms: float) -> str:
-        """Return who has a task, or how many want it done."""
+        """Return who has done or taken a task, or how many want it done."""
         if task.status == board.DONE:
-            return self._say(N_("Done by {people}", people=self.people(task.by)))
+            return self._translate(N_("Done by {people}", people=self.people(task.by)))
         if task.status == board.TAKEN:
+            # Each person's claim lapses by itself, and the task is taken until the last one does.
             until = self.deadline(max(task.lapses_ms.values()))
-            return self._say(
+            return self._translate(
                 N_("Taken by {people} until {time}", people=self.people(task.by), time=until)
             )
-        last = self._words.ago(task.last_ms / 1000, now_ms / 1000)
-        return self._say(
+        last = self._translator.ago(task.last_ms / 1000, now_ms / 1000)
+        return self._translate(
             N_many(
                 "Wanted by {n} person, last: {time}",
                 "Wanted by {n} people, last: {time}",
@@ -453,16 +498,17 @@ class Wording:
         )
 
     def progress(self, poll: api.PollSummary) -> str:
-        """Return how near the next step of an open pledge is."""
+        """Return which step an open pledge has reached, and what the next needs; or ""."""
         parts = []
         if poll.so_far and poll.so_far.choices:
             step = self.options(poll, poll.so_far.choices)
             parts.append(N_("Enough so far for {step}.", step=step))
         if poll.need is not None:
             parts.append(self._need(poll, poll.need))
-        return " ".join(map(self._say, parts))
+        return " ".join(map(self._translate, parts))
 
     def _need(self, poll: api.PollSummary, need: Need) -> Phrase:
+        """Return what a step lacks: a number, or people on whom others' pledges depend."""
         step = self.option(poll, need.step)
         more = self.amount(poll, need.more)
         people = self.people(need.people)
@@ -488,25 +534,30 @@ class Wording:
 
     def note(self, note: api.Note) -> str:
         """Return the sentence of a note."""
-        return self._say(_notes(self.people(note.people), note.count)[note.code])
+        return self._translate(_notes(self.people(note.people), note.count)[note.code])
 
     def hosts(self, poll: api.PollSummary, shares: Sequence[api.HostShare] | None = None) -> str:
-        """Return how many answers came through some hosts, by default all; empty if none did."""
+        """Return how many answers came through some hosts, by default all; empty if none did.
+
+        A host's computer keeps the keys of other members, and signs their answers.
+        """
+        if shares is None:
+            shares = poll.hosts
         sentences = (
             N_many(
                 "Through {name}'s computer: {some} of {n} answer",
                 "Through {name}'s computer: {some} of {n} answers",
                 poll.answer_count,
-                name=self.people([each.host]),
-                some=each.count,
+                name=self.people([share.host]),
+                some=share.count,
             )
-            for each in (poll.hosts if shares is None else shares)
+            for share in shares
         )
-        return " · ".join(map(self._say, sentences))
+        return " · ".join(map(self._translate, sentences))
 
     def move(self, move: api.Move) -> str:
-        """Return how many members have moved to a new circle."""
-        return self._say(
+        """Return how many members of an old circle were admitted to its continuation."""
+        return self._translate(
             N_("{some} of {all} have moved.", some=move.moved, all=move.old.remaining_count)
         )
 
@@ -515,31 +566,33 @@ class Wording:
         if row.poll is not None:
             title = self.title(row.poll)
             result = self.status(row.poll, now_ms)
-            return self._say(N_("“{title}”: {result}", title=title, result=result))
+            return self._translate(N_("“{title}”: {result}", title=title, result=result))
         if row.event == "replaced":
-            return self._say(replaced_sentence(*(self.people([each]) for each in row.people)))
+            return self._translate(replaced_sentence(*(self.people([feed]) for feed in row.people)))
         people = self.people(row.people)
         name = self.circle(row.text)
+        # The text of the event "rule" is the rule's name and the quorum, such as "majority 50".
         rule, _, quorum = row.text.partition(" ")
-        needs = self.rule([rule], int(quorum)) if row.event == "rule" else ""
-        return self._say(event_sentences(people, name, row.text, needs)[row.event])
+        described_rule = self.rule([rule], int(quorum)) if row.event == "rule" else ""
+        return self._translate(event_sentences(people, name, row.text, described_rule)[row.event])
 
 
-def _notes(who: str, n: int) -> dict[str, Phrase]:
+def _notes(names: str, count: int) -> dict[str, Phrase]:
+    """Return the sentence for each code of a note, given its people's names and its count."""
     return {
-        **circle_notes(who),
+        **circle_notes(names),
         "no-circle": CANNOT_ANSWER["no-circle"],
         "asked-again": _CAUTIONS["asked-again"],
         "removed": N_("The steward has removed you."),
         "pin-edited": N_(
             "{people} has edited the pinned notice. It is not shown until you pin it again.",
-            people=who,
+            people=names,
         ),
         "asker-left": ASKER_LEFT,
-        "steward-withdrew": N_("{people} withdrew this question as the steward.", people=who),
+        "steward-withdrew": N_("{people} withdrew this question as the steward.", people=names),
         "slot-lost": N_("A slot that you had taken was changed or removed. Please choose again."),
         "new-dates": N_("Your answer holds only for the dates that stayed. Answer the new ones."),
-        "companion-gone": N_("You pledged only with {people}, who cannot take part.", people=who),
+        "companion-gone": N_("You pledged only with {people}, who cannot take part.", people=names),
         "decided-again": N_(
             "A deputy had continued the circle and asked this again. The result there is the one "
             "that the circle lists."
@@ -547,42 +600,42 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
         "companion-replaced": N_(
             "Your pledge names {people}, who has a new identity. To renew it, choose Save under "
             "“Only if certain people take part”, or give the same answer again.",
-            people=who,
+            people=names,
         ),
         "seat-lost": N_(
             "The circle of {people} has lost its seat here, so its answers do not count.",
-            people=who,
+            people=names,
         ),
         "corrected": N_("You answered before the correction. Your answer stays as it is."),
         "not-carried": N_("Answers to an earlier version of this question are not counted here."),
         "also-closed": N_(
-            "Another version of this question, asked by {people}, is closed.", people=who
+            "Another version of this question, asked by {people}, is closed.", people=names
         ),
-        "outsider": N_("{people} asked this without being a member of the circle.", people=who),
-        "waiting": N_("Waiting for {people} to close it.", people=who),
+        "outsider": N_("{people} asked this without being a member of the circle.", people=names),
+        "waiting": N_("Waiting for {people} to close it.", people=names),
         "answers-missing": N_(
             "Answers that could change the result are missing from: {people}. They can still "
             "answer if the deadline is extended.",
-            people=who,
+            people=names,
         ),
-        "running": N_("This stays a running count unless {people} closes it.", people=who),
+        "running": N_("This stays a running count unless {people} closes it.", people=names),
         "unchecked": N_many(
             "{n} counted answer is not here, so the result cannot be checked yet.",
             "{n} counted answers are not here, so the result cannot be checked yet.",
-            n,
+            count,
         )
-        if n
+        if count
         else N_("The member list is not complete here, so the result cannot be checked yet."),
-        "early": N_("{people} closed this before its deadline.", people=who),
+        "early": N_("{people} closed this before its deadline.", people=names),
         "arrived-early": N_(
             "This result arrived before the deadline. The date may be wrong on the computer of "
             "{people}, or on yours.",
-            people=who,
+            people=names,
         ),
         "rule-changed": _CAUTIONS["rule-changed"],
         "members-changed": _CAUTIONS["members-changed"],
         "seat-public": N_(
-            "This private question cannot reach the public circles of: {people}", people=who
+            "This private question cannot reach the public circles of: {people}", people=names
         ),
         "left-out": N_("The wider circle closed this question without the answers given here."),
         "no-seat": N_(
@@ -590,36 +643,36 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
             "Lichen can report the totals and bring back the result."
         ),
         "overfull": N_("More people signed up than are needed. Nobody loses a place."),
-        "withdrawn": N_("Counted, but withdrawn since: {people}", people=who),
+        "withdrawn": N_("Counted, but withdrawn since: {people}", people=names),
         "broken": N_(
             "This pledge was met when it closed, but has fallen short since. Agree with the others "
             "whether to go ahead."
         ),
-        "not-counted": N_many("{n} answer is not counted.", "{n} answers are not counted.", n),
+        "not-counted": N_many("{n} answer is not counted.", "{n} answers are not counted.", count),
         "would-change": N_many(
             "{n} answer is not counted, and would change the result.",
             "{n} answers are not counted, and would change the result.",
-            n,
+            count,
         ),
         "totals-public": N_("The totals of this circle will be reported in public."),
         "totals-private": N_(
             "Everybody who can read the wider circle will see the totals of this one. "
             "If all answer alike, these show your answer."
         ),
-        "report-differs": N_("{people} reported other totals to the wider circle.", people=who),
+        "report-differs": N_("{people} reported other totals to the wider circle.", people=names),
         "result-matches": N_("This result matches the one of the widest circle."),
         "result-differs": N_(
-            "{people} gave another result than the widest circle did.", people=who
+            "{people} gave another result than the widest circle did.", people=names
         ),
         "result-unchecked": N_(
             "{people} brought this result from the wider circle. It cannot be checked from here.",
-            people=who,
+            people=names,
         ),
-        rules.MALFORMED: N_("The result that {people} published cannot be read.", people=who),
-        rules.NOT_AN_ANSWER: N_("{people} counted something that is no answer.", people=who),
-        rules.NOT_A_MEMBER: N_("{people} counted somebody who could not answer.", people=who),
-        rules.TWICE: N_("{people} counted somebody twice.", people=who),
+        rules.MALFORMED: N_("The result that {people} published cannot be read.", people=names),
+        rules.NOT_AN_ANSWER: N_("{people} counted something that is no answer.", people=names),
+        rules.NOT_A_MEMBER: N_("{people} counted somebody who could not answer.", people=names),
+        rules.TWICE: N_("{people} counted somebody twice.", people=names),
         rules.WRONG_TOTALS: N_(
-            "The totals that {people} gave do not match the answers.", people=who
+            "The totals that {people} gave do not match the answers.", people=names
         ),
     }

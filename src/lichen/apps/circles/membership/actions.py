@@ -1,4 +1,23 @@
-"""The owner's actions in circles. Each checks the minutes, then publishes under their lock."""
+"""The owner's actions in circles: founding, joining, leaving, inviting, admitting, removing.
+
+The *owner* is the person who uses this peer. A circle's *minutes* are a chain of entries that say
+who is a member, and only its *steward* writes them. Everybody else publishes a request to join or a
+notice of leaving, which the steward then records. A private circle lives in a *group*, whose key
+lets people read; being invited to it is not yet being admitted.
+
+Each entry names the one before it, and of two entries that name the same one, only the first
+counts. So an action takes ``peer.circles.lock``, reads the newest minutes with ``stewarded``, and
+writes with ``record`` before it releases the lock. The lock is not re-entrant.
+
+A *seat* is a circle's vote in a wider circle. The members who hold it there are its *delegates*,
+and the two circles are called *child* and *parent*. A *continuation* is a new circle that carries
+on an old one. If the old circle's *deputy* founds it, the members follow automatically, and
+removing that deputy for good *undoes* it.
+
+``service.py`` offers the actions as API methods, and pages and ``duties.py`` call them too. They
+raise ApiError if they refuse. Their result lists what was published, which is nothing if there was
+nothing to change.
+"""
 
 import asyncio
 import time
@@ -32,9 +51,14 @@ from lichen.words import N_
 PEOPLE_PER_ENTRY = 25
 """The number of people who fit into a group message, with their seats."""
 PEOPLE_PER_INVITATION = 15
+"""An encrypted message has 16 slots for recipients, and the group's key takes one."""
 INVITED = "invited"
-"""The note that lists whom the owner has invited to which circle, as keyed hashes."""
+"""The name of the local setting that lists whom the owner has invited to which circle.
+
+It holds keyed hashes, which reveal neither. ``expected`` looks applicants up in it.
+"""
 INVITED_MAX = 2_000
+"""How many invitations are remembered. Somebody with an older one is admitted by hand."""
 
 
 async def create(peer: Peer, request: api.Create) -> api.Done:
@@ -42,26 +66,33 @@ async def create(peer: Peer, request: api.Create) -> api.Done:
     old = None if request.continues is None else await peer.circles.find(request.continues)
     if old is not None and peer.id not in old.ever_members:
         raise ApiError("refused", N_("Only somebody who was in a circle can continue it."))
-    name = _name(request.name)
+    name = _parse_name(request.name)
     people = [feed for feed in parse_people(request.people) if feed != peer.id]
-    root: Content = {"type": CIRCLE, "name": name}
+    founding: Content = {"type": CIRCLE, "name": name}
     if old is not None:
-        root |= {"continues": old.id, "pass": old.rule, "quorum": old.quorum}
-    root |= _settings(request.rule, request.quorum)
+        founding |= {"continues": old.id, "pass": old.rule, "quorum": old.quorum}
+    founding |= _parse_settings(request.rule, request.quorum)
     group = request.group
-    if people and group is None and not (request.private or (old and old.group)):
+    # The continuation of a private circle is private too.
+    is_private = bool(request.private or (old and old.group))
+    if people and group is None and not is_private:
         raise ApiError("usage", _PUBLIC_INVITE, _PUBLIC_INVITE_HINT)
+    # The people are checked before anything is published, so that the action does not stop halfway.
     if reason := next(filter(None, map(peer.groups.why_not_invite_to_new, people)), None):
         raise ApiError("refused", reason)
     await check_newcomers(peer.id, people)
-    if group is None and (request.private or (old and old.group)):
-        info = await peer.groups.create(lambda key: {"type": "about", "about": key, "name": name})
-        group = info.id
+    if group is None and is_private:
+        new_group = await peer.groups.create(
+            lambda root_id: {"type": "about", "about": root_id, "name": name}
+        )
+        group = new_group.id
     elif group is not None and peer.groups.get(group) is None:
         raise ApiError("not-found", N_("You are not in this group."))
+    # Only a deputy's continuation with the same readers takes the old circle's place in the wider
+    # one.
     if old is not None and old.parent and (old.deputy, old.group) == (peer.id, group):
-        root["parent"] = old.parent
-    (stored,) = await peer.publish([addressed(root, group or "")])
+        founding["parent"] = old.parent
+    (stored,) = await peer.publish([addressed(founding, group or "")])
     if group is not None:
         await _say_what_founder_reads(peer, stored.key, group)
     if old is not None and old.hidden and old.group == group:
@@ -70,46 +101,55 @@ async def create(peer: Peer, request: api.Create) -> api.Done:
     return api.Done(stored.key, [stored.key, *(invited.messages if invited else ())])
 
 
-async def _keep_hidden(peer: Peer, circle: MsgId, keys: Sequence[MsgId]) -> None:
+async def _keep_hidden(peer: Peer, circle_id: MsgId, message_ids: Sequence[MsgId]) -> None:
     """Hide in a continuation what the old circle hides."""
-    parts = (keys[at : at + HIDDEN_PER_ENTRY] for at in range(0, len(keys), HIDDEN_PER_ENTRY))
-    entries: list[Content] = [{"hide": dict.fromkeys(part, True)} for part in parts]
+    batches = (
+        message_ids[start : start + HIDDEN_PER_ENTRY]
+        for start in range(0, len(message_ids), HIDDEN_PER_ENTRY)
+    )
+    entries: list[Content] = [{"hide": dict.fromkeys(batch, True)} for batch in batches]
     async with peer.circles.lock:
-        await record(peer, await indexed(peer, circle), entries)
+        await record(peer, await indexed(peer, circle_id), entries)
 
 
-async def _say_what_founder_reads(peer: Peer, circle: MsgId, group: str) -> None:
-    """Publish ``reads`` for a founder, who makes no request to join that could carry it."""
-    await peer.publish([addressed({"type": MEMBER, "circle": circle, "reads": READS}, group)])
+async def _say_what_founder_reads(peer: Peer, circle_id: MsgId, group: str) -> None:
+    """Publish ``reads``, which tells the members that this peer can follow a change of key.
+
+    Others send it with their request to join, but a founder makes no such request.
+    """
+    await peer.publish([addressed({"type": MEMBER, "circle": circle_id, "reads": READS}, group)])
 
 
 async def change(peer: Peer, request: api.Change) -> api.Done:
     """Change the name or the rules of a circle."""
-    wanted = _settings(request.rule, request.quorum)
+    wanted = _parse_settings(request.rule, request.quorum)
     if request.name is not None:
-        wanted["name"] = _name(request.name)
+        wanted["name"] = _parse_name(request.name)
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
-        now = {"name": circle.name, "pass": circle.rule, "quorum": circle.quorum}
-        changes = {name: value for name, value in wanted.items() if value != now[name]}
+        present_settings = {"name": circle.name, "pass": circle.rule, "quorum": circle.quorum}
+        changes = {name: value for name, value in wanted.items() if value != present_settings[name]}
         await _check_open_proposals(peer, circle, request)
         return await record(peer, circle, [changes] if changes else [])
 
 
 async def _check_open_proposals(peer: Peer, circle: Circle, request: api.Change) -> None:
-    """Raise ApiError if new rules have to wait for an open proposal."""
+    """Raise ApiError if new rules have to wait for an open proposal.
+
+    New rules apply to open proposals too, and a steward must not tip a running vote with them.
+    """
     rule = circle.rule if request.rule is None else one_of(request.rule, RULES)
     quorum = circle.quorum if request.quorum is None else request.quorum
     await folded(peer)
     for tally in await asyncio.to_thread(queries.in_circle, peer, circle, time.time() * 1000):
         is_open = queries.is_open(tally, time.time() * 1000)
         if is_open and proposals.holds_back(tally, rule, quorum):
-            words = N_("An open proposal depends on the present rules.")
-            raise ApiError("refused", words, N_("Change them once it is closed."))
+            message = N_("An open proposal depends on the present rules.")
+            raise ApiError("refused", message, N_("Change them once it is closed."))
 
 
 async def join(peer: Peer, request: api.Join) -> api.Done:
-    """Ask to join a circle, perhaps as the delegate of another."""
+    """Ask to join a circle, perhaps as the delegate of the owner's circle ``request.seat``."""
     circle = await peer.circles.find(request.circle)
     if await asyncio.to_thread(access.is_excluded, peer, circle):
         raise ApiError("refused", EXCLUDED)
@@ -120,30 +160,41 @@ async def join(peer: Peer, request: api.Join) -> api.Done:
         stored = await peer.circles.join(circle.id)
         return api.Done(circle.id, [stored.key] if stored else [])
     async with peer.circles.lock:
-        circle, child = await peer.circles.find(circle.id), await peer.circles.find(request.seat)
+        circle = await peer.circles.find(circle.id)  # read again, under the lock
+        child = await peer.circles.find(request.seat)
+        # The circle, such as the child's predecessor, whose seat should move to the child.
         old_seat = await asyncio.to_thread(delegation.earlier_seat, peer, circle, child)
         await asyncio.to_thread(delegation.check_seat, peer, circle, child.id, [peer.id], old_seat)
         if child.group and not circle.group:
-            words = N_("A private circle can have a seat only in a private circle.")
-            raise ApiError("refused", words, N_("Its totals could reveal how its members vote."))
+            message = N_("A private circle can have a seat only in a private circle.")
+            raise ApiError("refused", message, N_("Its totals could reveal how its members vote."))
         check_room(circle, peer.id not in circle.members)
-        asked = circle.requests.get(peer.id)
-        made = []
-        is_same = asked and asked.seat == child.id and old_seat in (None, asked.continues)
-        if not (asked and is_same and asked.is_joined and not asked.is_refused):
+        published = []
+        if not _has_asked_for_seat(circle, peer.id, child.id, old_seat):
             content = await asyncio.to_thread(peer.circles._request, circle)
             content |= {"seat": child.id, "name": child.name}
             if old_seat:
                 content["continues"] = old_seat
-            made.append((await peer.circles.publish(content, circle)).key)
+            published.append((await peer.circles.publish(content, circle)).key)
         # The minutes of a public circle never name a private one.
         is_nameable = bool(child.group) == bool(circle.group)
         if child.steward == peer.id and child.parent != circle.id and is_nameable:
             child = await stewarded(peer, child.id)
-            made += (await record(peer, child, [{"parent": circle.id}])).messages
+            published += (await record(peer, child, [{"parent": circle.id}])).messages
+    # A steward grants their own request. ``admit`` takes the lock itself.
     if circle.steward == peer.id and circle.seats.get(peer.id) != child.id:
-        made += (await admit(peer, api.Admit(circle.id, [peer.id]))).messages
-    return api.Done(circle.id, made)
+        published += (await admit(peer, api.Admit(circle.id, [peer.id]))).messages
+    return api.Done(circle.id, published)
+
+
+def _has_asked_for_seat(
+    circle: Circle, feed: FeedId, child_id: MsgId, old_seat: MsgId | None
+) -> bool:
+    """Return whether somebody's latest request asks for this very seat, and was not declined."""
+    request = circle.requests.get(feed)
+    if request is None or not request.is_joined or request.is_refused:
+        return False
+    return request.seat == child_id and old_seat in (None, request.continues)
 
 
 async def leave(peer: Peer, request: api.Leave) -> api.Done:
@@ -151,17 +202,21 @@ async def leave(peer: Peer, request: api.Leave) -> api.Done:
     async with peer.circles.lock:
         circle = await peer.circles.find(request.circle)
         if await asyncio.to_thread(finality.needs_heir, peer, circle):
-            words = N_("You are the steward of this circle.")
-            raise ApiError("refused", words, N_("Hand it over to another member first."))
-        made: list[MsgId] = []
-        for each in await asyncio.to_thread(left_with, peer, circle):
-            if results.role_of(each, peer.id) != "outsider":
-                made += await _leave(peer, each)
-        return api.Done(circle.id, made)
+            message = N_("You are the steward of this circle.")
+            raise ApiError("refused", message, N_("Hand it over to another member first."))
+        published: list[MsgId] = []
+        for to_leave in await asyncio.to_thread(left_with, peer, circle):
+            if results.role_of(to_leave, peer.id) != "outsider":
+                published += await _leave(peer, to_leave)
+        return api.Done(circle.id, published)
 
 
 def left_with(peer: Peer, circle: Circle) -> list[Circle]:
-    """Return the circles that are left together. An undone continuation is left alone."""
+    """Return the circles that are left with one. Members see it and its continuations as one.
+
+    These are its earlier and later circles by deputies, including the undone ones. But leaving an
+    undone continuation leaves no other circle.
+    """
     if is_undone(peer, circle):
         return [circle]
     community = peer.circles.community(circle)
@@ -169,24 +224,33 @@ def left_with(peer: Peer, circle: Circle) -> list[Circle]:
 
 
 async def _leave(peer: Peer, circle: Circle) -> list[MsgId]:
+    """Publish a notice of leaving in one circle, and return the ids of what was published."""
     content = encode_request(circle.id, circle.founder, circle.last, is_joined=False)
-    made = [(await peer.circles.publish(content, circle)).key]
+    published = [(await peer.circles.publish(content, circle)).key]
     child = await asyncio.to_thread(peer.circles.get, circle.seats.get(peer.id, ""))
-    is_last = list(circle.seats.values()).count(child.id) == 1 if child else False
+    # If a seat loses its last delegate, who is also the child's steward, the child has no parent.
+    is_last = child is not None and list(circle.seats.values()).count(child.id) == 1
     if child and is_last and child.steward == peer.id and child.parent == circle.id:
         child = await stewarded(peer, child.id)
-        made += (await record(peer, child, [{"parent": None}])).messages
-    return made
+        published += (await record(peer, child, [{"parent": None}])).messages
+    return published
 
 
 async def admit(peer: Peer, request: api.Admit) -> api.Done:
-    """Admit people who have asked to join, with the seats that they asked for."""
+    """Admit people who have asked to join, with the seats that they asked for.
+
+    ``request.everybody`` leaves out whoever may be a member already, and refuses to move a seat on
+    an applicant's word alone. The steward confirms such a move by naming the applicant.
+    """
     people = parse_people(request.people)
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
         waiting = results.applicants_of(peer, circle)
-        if people:  # a block keeps nobody from following a deputy
-            waiting += {*await asyncio.to_thread(expected, peer, circle)} & {*people} - {*waiting}
+        if people:
+            # ``waiting`` leaves out blocked people, but a block keeps nobody from following a
+            # deputy into a continuation.
+            expected_people = await asyncio.to_thread(expected, peer, circle)
+            waiting += {*expected_people} & {*people} - {*waiting}
         waiting += [feed for feed in access.declined_unawares(circle) if feed in people]
         if any(feed not in waiting and feed not in circle.members for feed in people):
             hint = N_("Send them a link to the circle.")
@@ -195,30 +259,34 @@ async def admit(peer: Peer, request: api.Admit) -> api.Done:
         if not request.as_new:
             wanted = await asyncio.to_thread(_without_second_keys, peer, circle, wanted, people)
         unnamed = [feed for feed in wanted if feed not in people]
-        await asyncio.to_thread(delegation.check_unnamed, peer, circle, unnamed)
-        chosen = await asyncio.to_thread(_admissible, peer, circle, wanted)
-        if wanted and not chosen:
+        await asyncio.to_thread(delegation.check_moves_confirmed, peer, circle, unnamed)
+        admissible = await asyncio.to_thread(_admissible, peer, circle, wanted)
+        if wanted and not admissible:
             raise ApiError("refused", _MUST_UPDATE)
-        check_room(circle, len({*chosen} - {*circle.members}))
-        entries = await _admissions(peer, circle, chosen)
-        made = (await record(peer, circle, entries)).messages
-    return api.Done(circle.id, made + (await send_keys(peer, circle)).messages)
+        check_room(circle, len({*admissible} - {*circle.members}))
+        entries = await _admissions(peer, circle, admissible)
+        published = (await record(peer, circle, entries)).messages
+    return api.Done(circle.id, published + (await send_keys(peer, circle)).messages)
 
 
 def _without_second_keys(
     peer: Peer, circle: Circle, wanted: Sequence[FeedId], named: Sequence[FeedId]
 ) -> list[FeedId]:
-    """Leave out who may be a member already. Raises ApiError if one is named, or nobody is left."""
-    others = {feed: old for feed in wanted if (old := results.other_key(peer, circle, feed))}
-    kept = [feed for feed in wanted if feed not in others]
-    for feed, old in others.items():
-        if feed in named or not kept:
+    """Return ``wanted`` without those who may be a member already, under another key.
+
+    They would count twice. Raises ApiError if the steward has ``named`` one of them, or nobody else
+    is left to admit.
+    """
+    old_keys = {feed: old for feed in wanted if (old := results.other_key(peer, circle, feed))}
+    newcomers = [feed for feed in wanted if feed not in old_keys]
+    for feed, old in old_keys.items():
+        if feed in named or not newcomers:
             command = f"lichen circle admit {circle.id[:9]} {feed[:9]} --in-place-of {old[:9]}"
             hint = N_("So that they count once: {command}. Otherwise add --new.", command=command)
             raise ApiError(
                 "refused", N_("This person may be a member with another identity."), hint
             )
-    return kept
+    return newcomers
 
 
 async def _admissions(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[Content]:
@@ -228,27 +296,32 @@ async def _admissions(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> l
     if seats:
         await folded(peer)
         reporters = await asyncio.to_thread(results.reporters_of, peer, circle)
-    entries = await asyncio.to_thread(delegation.moves, peer, circle, seats, reporters)
+    # A seat that moves to a continuation gets an entry of its own, which also admits its delegates.
+    entries = await asyncio.to_thread(delegation.move_entries, peer, circle, seats, reporters)
     moved = {feed for entry in entries for feed in feeds_in(entry["add"])}
-    for part in parts([feed for feed in people if feed not in moved], PEOPLE_PER_ENTRY):
-        entries.append({"add": [feed for feed in part if feed not in circle.members]})
-        if seated := [feed for feed in part if feed in seats]:
+    for batch in in_batches([feed for feed in people if feed not in moved], PEOPLE_PER_ENTRY):
+        entries.append({"add": [feed for feed in batch if feed not in circle.members]})
+        if seated := [feed for feed in batch if feed in seats]:
             entries[-1]["seats"] = {feed: seats[feed] for feed in seated}
     return entries
 
 
 async def remove(peer: Peer, request: api.Remove) -> api.Done:
-    """Remove members, also those who have yet to follow from a continued circle, or decline."""
+    """Remove members or decline applicants, but not for good: they keep the group's key.
+
+    It also removes the members of a continued circle who have yet to join this one. Anybody else is
+    skipped.
+    """
     people = parse_people(request.people)
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
         if peer.id in people:
-            words = N_("You are the steward of this circle.")
-            raise ApiError("refused", words, N_("Hand it over to another member first."))
-        street = [circle, *await asyncio.to_thread(_continued, peer, circle)]
+            message = N_("You are the steward of this circle.")
+            raise ApiError("refused", message, N_("Hand it over to another member first."))
+        circles = [circle, *await asyncio.to_thread(_earlier_circles, peer, circle)]
         applicants = circle.applicants()
-        known = [feed for feed in people if feed in applicants or last_listing(street, feed)]
-        return await record(peer, circle, removals(known))
+        removable = [feed for feed in people if feed in applicants or last_listing(circles, feed)]
+        return await record(peer, circle, removals(removable))
 
 
 async def unseat(peer: Peer, request: api.Unseat) -> api.Done:
@@ -256,9 +329,10 @@ async def unseat(peer: Peer, request: api.Unseat) -> api.Done:
     people = parse_people(request.people)
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
-        known = [feed for feed in people if feed in (*circle.seats, *circle.applicants())]
-        chunks = parts(known, PEOPLE_PER_ENTRY)
-        return await record(peer, circle, [{"seats": dict.fromkeys(each)} for each in chunks])
+        delegates = [feed for feed in people if feed in (*circle.seats, *circle.applicants())]
+        # A null seat ends the seat, and leaves its delegate a member.
+        batches = in_batches(delegates, PEOPLE_PER_ENTRY)
+        return await record(peer, circle, [{"seats": dict.fromkeys(batch)} for batch in batches])
 
 
 async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
@@ -266,8 +340,10 @@ async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
     (heir,) = parse_people([request.to])
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
+        # ``record`` checks this too, but here its refusal comes before those below.
         await asyncio.to_thread(finality.check_entries, peer, circle, [{"steward": heir}])
         members = await asyncio.to_thread(present, peer, circle)
+        # Being listed is not enough: a steward can list anybody, without their consent.
         if heir not in members or not circle.has_joined(heir):
             raise ApiError("refused", N_("Only a member can become the steward."))
         if obstacles := await asyncio.to_thread(obstacles_of, peer, circle, [heir]):
@@ -276,35 +352,40 @@ async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
 
 
 async def invite(peer: Peer, request: api.Invite) -> api.Done:
-    """Send people the key of a private circle, and remember to admit them."""
+    """Send people the key of a private circle, and remember to admit them when they ask."""
     circle = await peer.circles.find(request.circle)
     await asyncio.to_thread(finality.check_not_undone, peer, circle)
     people = parse_people(request.people)
-    info = peer.groups.get(circle.group) if circle.group else None
-    if info is None:
+    group = peer.groups.get(circle.group) if circle.group else None
+    if group is None:
         raise ApiError("usage", _PUBLIC_INVITE, _PUBLIC_INVITE_HINT)
     if not people:
         raise ApiError("usage", N_("Choose at least one person to invite."))
     await asyncio.to_thread(peer.circles.check_inviter, circle)
     check_room(circle, len({*people} - {*circle.members}))
-    keyless = [feed for feed in people if feed not in (info.creator, peer.id)]
+    keyless = [feed for feed in people if feed not in (group.creator, peer.id)]
     await asyncio.to_thread(invitations.check_invitable, peer, circle, keyless)
     await check_newcomers(peer.id, people)
-    marks = [*_invited(peer), *(_mark(peer, circle, feed) for feed in people)]
-    peer.set_note(INVITED, [*dict.fromkeys(marks[-INVITED_MAX:])])
-    made = []
-    for part in parts(keyless, PEOPLE_PER_INVITATION):
-        # ``check_invitable`` has required the follow of everybody who needs it.
-        sent = await peer.groups.invite(info.id, part, results.name_of(circle), is_lichen=True)
-        made.append(sent.key)
+    hashes = [*_invitation_hashes(peer), *(_invitation_hash(peer, circle, feed) for feed in people)]
+    peer.set_note(INVITED, [*dict.fromkeys(hashes[-INVITED_MAX:])])
+    published = []
+    for batch in in_batches(keyless, PEOPLE_PER_INVITATION):
+        # ``is_lichen`` skips the check that a person follows the group's creator, since
+        # ``check_invitable`` has made it for everybody who needs it.
+        sent = await peer.groups.invite(group.id, batch, results.name_of(circle), is_lichen=True)
+        published.append(sent.key)
+    # Whoever could not read that they were declined will not ask again, so inviting admits them.
     declined = [feed for feed in access.declined_unawares(circle) if feed in people]
     if declined and circle.steward == peer.id:
-        made += (await admit(peer, api.Admit(circle.id, [*declined]))).messages
-    return api.Done(circle.id, made + (await send_keys(peer, circle)).messages)
+        published += (await admit(peer, api.Admit(circle.id, [*declined]))).messages
+    return api.Done(circle.id, published + (await send_keys(peer, circle)).messages)
 
 
 async def send_keys(peer: Peer, circle: Circle) -> api.Done:
-    """Send the later keys of a circle's group to those who should get them from the owner."""
+    """Send the later keys of a circle's group to those who should get them from the owner.
+
+    An invitation carries only the group's first key. Each removal for good leads to a later one.
+    """
     if circle.group is None:
         return api.Done(circle.id, [])
     await peer.circles.folded()
@@ -312,35 +393,47 @@ async def send_keys(peer: Peer, circle: Circle) -> api.Done:
 
 
 def expected(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return the applicants whom the steward has invited, or who are in the continued circle.
+    """Return the applicants whom the steward's peer admits without asking its owner.
 
-    A delegate there is expected only with the same seat, so that it keeps one vote.
+    These are the people whom the owner has invited, and the members of the circle that this one
+    continues. Somebody who has been a member here before is never among them.
     """
-    new = [feed for feed in circle.applicants() if feed not in circle.ever_members]
-    if not new:
+    newcomers = [feed for feed in circle.applicants() if feed not in circle.ever_members]
+    if not newcomers:
         return []
-    invited = set(_invited(peer))
+    invitation_hashes = set(_invitation_hashes(peer))
     unblocked = results.applicants_of(peer, circle)
-    continued = _continued(peer, circle)
+    continued = _earlier_circles(peer, circle)
     is_by_deputy = bool(peer.circles.community(circle).before(circle))
 
     def is_expected(feed: FeedId) -> bool:
         seat = circle.requests[feed].seat
+        # The steward has declined this person before, or has to confirm that a seat moves.
         if feed in circle.refused or delegation.claimed_seat(peer, circle, feed):
             return False
+        # They may be a member already, and would count twice.
         if results.other_key(peer, circle, feed):
             return False
         if old := last_listing(continued, feed):
-            return seat == old.seats.get(feed) if is_by_deputy else not seat and feed in unblocked
-        if any(feed in each.replaced for each in continued):
+            if is_by_deputy:
+                # A delegate must come with the same seat, so that the seat keeps one vote.
+                return seat == old.seats.get(feed)
+            return not seat and feed in unblocked
+        # Another key has taken this one's place in an earlier circle.
+        if any(feed in earlier.replaced for earlier in continued):
             return False
-        return not seat and feed in unblocked and _mark(peer, circle, feed) in invited
+        if seat or feed not in unblocked:
+            return False
+        return _invitation_hash(peer, circle, feed) in invitation_hashes
 
-    return [*filter(is_expected, _admissible(peer, circle, new))]
+    return [*filter(is_expected, _admissible(peer, circle, newcomers))]
 
 
-def _continued(peer: Peer, circle: Circle) -> list[Circle]:
-    """Return the circle that anybody continues with this one, and then its earlier ones."""
+def _earlier_circles(peer: Peer, circle: Circle) -> list[Circle]:
+    """Return the circle that this one continues, and the ones that deputies continued before.
+
+    The latest comes first. It does not matter whether a deputy or another member founded this one.
+    """
     old = peer.circles.get(circle.continues) if circle.continues else None
     return [old, *peer.circles.community(old).before(old)] if old else []
 
@@ -348,33 +441,40 @@ def _continued(peer: Peer, circle: Circle) -> list[Circle]:
 def removals(people: Sequence[FeedId], *, have_left: bool = False) -> list[Content]:
     """Return the entries that remove people, or record that they have left."""
     cause: Content = {"left": True} if have_left else {}
-    return [{"remove": [*each], **cause} for each in parts(people, PEOPLE_PER_ENTRY)]
+    return [{"remove": [*batch], **cause} for batch in in_batches(people, PEOPLE_PER_ENTRY)]
 
 
-async def indexed(peer: Peer, circle: str) -> Circle:
-    """Return a circle with all that the owner has written in it. Raises ApiError."""
-    found = await peer.circles.find(circle)
+async def indexed(peer: Peer, id_or_name: str) -> Circle:
+    """Return a circle with all that the owner has written in it. Raises ApiError.
+
+    It refuses while own messages are not indexed, since a new entry could then overlook the last.
+    """
+    circle = await peer.circles.find(id_or_name)
     if not await asyncio.to_thread(peer.circles.has_feed, peer.id):
         raise ApiError("refused", STILL_INDEXING, TRY_LATER)
-    return await peer.circles.find(found.id)  # now with all that was indexed
+    return await peer.circles.find(circle.id)  # now with all that was indexed
 
 
-async def stewarded(peer: Peer, circle: str) -> Circle:
+async def stewarded(peer: Peer, id_or_name: str) -> Circle:
     """Return a circle with its newest minutes. Raises ApiError unless the owner is its steward."""
-    found = await indexed(peer, circle)
-    if found.steward != peer.id:
+    circle = await indexed(peer, id_or_name)
+    if circle.steward != peer.id:
         raise ApiError("refused", N_("Only the steward of the circle can do this."))
-    return found
+    return circle
 
 
 async def record(peer: Peer, circle: Circle, entries: Sequence[Content]) -> api.Done:
-    """Append entries to the minutes. The caller holds their lock. Raises ApiError."""
+    """Append entries to the minutes. Raises ApiError.
+
+    The caller holds ``peer.circles.lock``, and has read ``circle`` while holding it. Each entry is
+    published by itself, so an error can leave the first ones in place.
+    """
     await asyncio.to_thread(finality.check_entries, peer, circle, entries)
-    made: list[MsgId] = []
+    published: list[MsgId] = []
     for changes in entries:
-        entry = encode_entry(circle.id, made[-1] if made else circle.last, changes)
-        made.append((await peer.circles.publish(entry, circle)).key)
-    return api.Done(circle.id, made)
+        entry = encode_entry(circle.id, published[-1] if published else circle.last, changes)
+        published.append((await peer.circles.publish(entry, circle)).key)
+    return api.Done(circle.id, published)
 
 
 HIDDEN_PER_ENTRY = 50
@@ -387,29 +487,32 @@ _PUBLIC_INVITE_HINT = N_("Make a link to it, or tell people its id.")
 
 
 def _admissible(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[FeedId]:
+    """Return those who are not removed for good, and whose peer can use the group's newest key."""
     return [feed for feed in people if peer.circles.can_admit(circle, feed)]
 
 
-def _name(text: str) -> str:
+def _parse_name(text: str) -> str:
     if not (name := parse_line(text, NAME_CHARACTERS_MAX, is_pinned=False)):
         raise ApiError("usage", N_("A circle needs a name."), N_("You can change it later."))
     return name
 
 
-def _settings(rule: str | None, quorum: int | None) -> Content:
+def _parse_settings(rule: str | None, quorum: int | None) -> Content:
+    """Return the fields of an entry for a pass rule and a quorum. None leaves a field out."""
     settings: Content = {} if rule is None else {"pass": one_of(rule, RULES)}
     return settings if quorum is None else settings | {"quorum": check_quorum(quorum)}
 
 
-def _invited(peer: Peer) -> list[str]:
-    marks = peer.note(INVITED)
-    return [*map(str, marks)] if isinstance(marks, list) else []
+def _invitation_hashes(peer: Peer) -> list[str]:
+    hashes = peer.note(INVITED)
+    return [*map(str, hashes)] if isinstance(hashes, list) else []
 
 
-def _mark(peer: Peer, circle: Circle, feed: FeedId) -> str:
+def _invitation_hash(peer: Peer, circle: Circle, feed: FeedId) -> str:
+    """Return what stands for an invitation in the setting ``INVITED``."""
     return peer.private.mark_of(f"invited {circle.id} {feed}".encode())[:17]
 
 
-def parts(people: Sequence[FeedId], size: int) -> Iterator[Sequence[FeedId]]:
+def in_batches(people: Sequence[FeedId], size: int) -> Iterator[Sequence[FeedId]]:
     """Split people into runs that each fit into a message."""
     return (people[start : start + size] for start in range(0, len(people), size))

@@ -1,7 +1,13 @@
-"""Naming a deputy, continuing as one, and following one.
+"""Naming a deputy, continuing a circle as its deputy, and following a deputy.
 
-A deputy never writes the old minutes: silence cannot be told from being apart, so the steward may
-still be writing them. The continuation is a circle of its own, and members stay in both.
+Only a circle's *steward* writes its *minutes*, the record of its members. The *deputy* is the
+member who may take over if the steward is gone. But a steward who is gone cannot be told from one
+who is offline and still writing, so a deputy never writes the old minutes. They found a
+*continuation* instead: a new circle with the same name, rules and readers, whose steward they are.
+
+The peer of each member then *follows*, which means that it asks to join the continuation;
+``duties.py`` does that without asking its owner. Members stay in the old circle too. A *delegate*,
+who holds the *seat* of a smaller circle there, asks for the same seat again.
 """
 
 import asyncio
@@ -20,15 +26,17 @@ from lichen.sdk import ApiError, Circle, Peer
 from lichen.words import N_
 
 CONTINUATION_LOCK = "continue circle"
+"""Held while a continuation is set up. Automatic admissions in ``duties.py`` wait for it."""
 
 
 async def name_deputy(peer: Peer, request: api.NameDeputy) -> api.Done:
-    """Name a deputy, or none."""
+    """Name a deputy, or leave the circle without one."""
     deputy = None if request.deputy is None else parse_people([request.deputy])[0]
     async with peer.circles.lock:
         circle = await actions.stewarded(peer, request.circle)
         if deputy == circle.deputy:
             return api.Done(circle.id, [])
+        # ``record`` checks this too, but here its refusal comes before those of ``_check_deputy``.
         await asyncio.to_thread(finality.check_entries, peer, circle, [{"deputy": deputy}])
         if deputy is not None:
             await asyncio.to_thread(_check_deputy, peer, circle, deputy)
@@ -40,36 +48,44 @@ async def continue_circle(peer: Peer, request: api.Continue) -> api.Done:
     async with peer.lock(CONTINUATION_LOCK):
         old = await deputised(peer, request.circle)
         new = await asyncio.to_thread(peer.circles.continuation, old)
-        made: list[MsgId] = []
+        published: list[MsgId] = []
         if new is not None and new.founder != peer.id:
             raise ApiError("refused", finality.CONTINUED)
         if new is None:
             founding = api.Create(results.name_of(old), group=old.group, continues=old.id)
             founded = await actions.create(peer, founding)
-            made += founded.messages
+            published += founded.messages
             new = await peer.circles.find(founded.id)
-        made += (await follow(peer, old, new)).messages
-        made += (await pins.carry_over(peer, old, new.id)).messages
-        made += await _ask_again(peer, new)
-        return api.Done(new.id, made)
+        # The founder is a member already, but a delegate still has to get their seat.
+        published += (await follow(peer, old, new)).messages
+        published += (await pins.carry_over(peer, old, new.id)).messages
+        published += await _ask_again(peer, new)
+        return api.Done(new.id, published)
 
 
 def to_follow(peer: Peer, old: Circle) -> Circle | None:
-    """Return the deputy's continuation, unless the owner has ever joined it or been declined."""
+    """Return the continuation that the owner's peer should ask to join, or None.
+
+    It asks once at most: not if the owner has ever joined, left or been turned away from a later
+    circle, and not if they are no longer a member of the old one.
+    """
     community = peer.circles.community(old)
     later = community.after(old)
-    if not later or any(_has_decided(each, peer.id) for each in later):
+    if not later or any(_has_decided(new, peer.id) for new in later):
         return None
+    # The owner may not have been admitted to ``old`` yet, and be listed only in an earlier circle.
     listing = last_listing([old, *community.before(old)], peer.id)
     if listing is None:
         return None
     # Without the seat, a delegate who is out of their own circle would vote as a person.
     child = peer.circles.get(listing.seats.get(peer.id, ""))
-    return None if child and not peer.circles.community(child).is_here(peer.id) else later[0]
+    if child and not peer.circles.community(child).is_here(peer.id):
+        return None
+    return later[0]
 
 
 def _has_decided(new: Circle, feed: FeedId) -> bool:
-    """Return whether somebody has founded, joined or left a circle, or was removed or replaced."""
+    """Return whether somebody founded a circle, asked to join or left it, or was turned away."""
     return feed == new.founder or feed in new.requests or feed in new.refused
 
 
@@ -80,24 +96,31 @@ async def follow(peer: Peer, old: Circle, new: Circle) -> api.Done:
 
 
 def _own_seat(peer: Peer, old: Circle) -> MsgId | None:
+    """Return the id of the circle whose delegate the owner is; None if they are no longer in it."""
     listing = last_listing([old, *peer.circles.community(old).before(old)], peer.id)
     child = peer.circles.get(listing.seats.get(peer.id, "")) if listing else None
     return child.id if child and peer.circles.community(child).is_here(peer.id) else None
 
 
 def _check_deputy(peer: Peer, circle: Circle, feed: FeedId) -> None:
+    """Raise ApiError unless somebody can become the deputy."""
     if feed == peer.id or feed not in present(peer, circle) or not circle.has_joined(feed):
         raise ApiError("refused", N_("Only another member can become the deputy."))
+    # Any member can continue a circle on their own. Naming its founder would turn such a circle
+    # into a deputy's continuation, which every member's peer joins.
     for new in peer.circles.successors(circle):
         if new.founder == feed and new.group == circle.group and new.remaining():
-            words = N_("This person already continues the circle, so everybody would move at once.")
-            raise ApiError("refused", words)
+            message = N_(
+                "This person already continues the circle, so everybody would move at once."
+            )
+            raise ApiError("refused", message)
 
 
-async def deputised(peer: Peer, name: str) -> Circle:
+async def deputised(peer: Peer, id_or_name: str) -> Circle:
     """Return the circle whose deputy the owner is. Raises ApiError."""
-    circle = await actions.indexed(peer, name)
-    if circle.founder == peer.id and circle.deputy != peer.id:  # both have the same name
+    circle = await actions.indexed(peer, id_or_name)
+    # Once the owner has continued a circle, its name finds the continuation. So go back one.
+    if circle.founder == peer.id and circle.deputy != peer.id:
         old = await asyncio.to_thread(peer.circles.get, circle.continues or "")
         circle = old or circle
     if circle.deputy != peer.id or not circle.has_joined(peer.id):
@@ -107,15 +130,20 @@ async def deputised(peer: Peer, name: str) -> Circle:
 
 
 async def _ask_again(peer: Peer, new: Circle) -> list[MsgId]:
-    """Ask the open votes, dates and sign-ups again, except what spans several circles."""
+    """Ask the old circle's open votes, date polls and sign-ups again, the oldest first.
+
+    It leaves out polls whose dates have all passed, and those that count the people of the circles
+    with a seat, whose copies there depend on the original.
+    """
     await folded(peer)
     now_ms = poll_actions.now_ms()
     tallies = await asyncio.to_thread(left_behind, peer, new, now_ms)
-    made = []
-    for poll in (each.poll for each in reversed(tallies)):
+    published = []
+    for poll in (tally.poll for tally in reversed(tallies)):
         is_past = bool(poll.times) and max(poll.times) <= now_ms
         if poll.kind.traits.is_asked_again and not (poll.counts_people or is_past):
-            with suppress(ApiError):  # it must not hold up the others, and the page still lists it
+            # A refusal must not hold up the others, and the circle's page still lists the poll.
+            with suppress(ApiError):
                 again = api.AskAgain(poll.key, circle=new.id)
-                made += (await poll_actions.ask_again(peer, again)).messages
-    return made
+                published += (await poll_actions.ask_again(peer, again)).messages
+    return published

@@ -1,4 +1,10 @@
-"""Who is invited to a circle, and who cannot be. Thread-safe."""
+"""Who is invited to a circle, and who cannot be. Thread-safe.
+
+An invitation to a private circle sends somebody the key of its group, which lets them read. They
+become a member only when they ask to join and the steward admits them. A public circle has no key,
+so there an invited person is one who has used a member's link. ``actions.invite`` sends the
+invitations.
+"""
 
 from collections.abc import Iterable
 
@@ -11,30 +17,34 @@ _NEEDS_LINK = N_("This person does not follow the founder. Send them a link to t
 
 
 def invited_to(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return who was invited and has not asked to join. Declining is private, so they stay.
+    """Return who was invited and has not asked to join.
 
-    The members of the street's earlier and later circles were invited to those, and are not listed.
+    Nobody learns that an invitation was declined, so those people stay listed. Members of the
+    circles that this one continues, or that continue it, were invited to those, and are left out.
     """
     answered = {*circle.ever_members, *circle.requests, *circle.refused}
     answered.update(*(other.ever_members for other in peer.circles.community(circle).line))
-    info = peer.groups.get(circle.group) if circle.group else None
-    if info is None:
+    group = peer.groups.get(circle.group) if circle.group else None
+    if group is None:
         return sorted(circle.invited - answered)
-    others = (feed for feed in info.members if feed not in answered)
+    others = (feed for feed in group.members if feed not in answered)
+    # A group can hold several circles, and its key may have been sent for another one.
     return [feed for feed in others if peer.circles.was_invited(circle, feed)]
 
 
 def why_not_invite(peer: Peer, circle: Circle, feed: FeedId) -> Phrase | None:
     """Return why somebody cannot be sent the key of a private circle, or None if they can."""
-    info = peer.groups.get(circle.readers)
-    if info is None or info.is_left:
+    group = peer.groups.get(circle.readers)
+    if group is None or group.is_left:
         return CLOSED
-    if feed in (info.creator, peer.id):
+    if feed in (group.creator, peer.id):
         return N_("This person can read the circle already.")
-    is_lichen = _succeeds(peer, feed, info.creator)
-    if peer.groups.why_not_invite(info.id, feed, is_lichen=is_lichen) is None:
+    # An invited person normally has to follow the group's creator, to get the creator's messages.
+    has_creators_feed = _is_successor_of(peer, feed, group.creator)
+    if peer.groups.why_not_invite(group.id, feed, is_lichen=has_creators_feed) is None:
         return None
-    if feed in info.former or feed in peer.groups.keys.status(info.id).removed:
+    # The group refuses. Find out why, to say it in the terms of a circle.
+    if feed in group.former or feed in peer.groups.keys.status(group.id).removed:
         return N_("This person has left or was removed for good.")
     return peer.groups.why_not_invite_to_new(feed) or _NEEDS_LINK
 
@@ -48,7 +58,7 @@ def check_invitable(peer: Peer, circle: Circle, people: Iterable[FeedId]) -> Non
             raise ApiError("refused", reason, hint if reason is _NEEDS_LINK else "")
 
 
-def _succeeds(peer: Peer, feed: FeedId, creator: FeedId) -> bool:
+def _is_successor_of(peer: Peer, feed: FeedId, creator: FeedId) -> bool:
     """Return whether the owner has accepted that a group's creator has moved to a feed.
 
     That identity has the creator's messages, so it need not follow its own old key to get them.

@@ -1,7 +1,15 @@
-"""What a member leaves behind in a street, under the present key and under earlier ones.
+"""What a member would leave behind in a circle: promises, open polls and posts. Thread-safe.
 
-Only the key that signed a message can delete or withdraw it. So what an earlier key has left is
-named apart: the owner can only tell the others, or have the steward hide a post. Thread-safe.
+It is shown before the *owner*, the person who uses this peer, leaves or moves away. Nothing is
+published here. It covers the circle's whole *community*: the circle with those that it continues or
+that continue it.
+
+The owner may have been a member under *earlier keys*, such as that of a lost phone. Only the key
+that signed a message can delete or withdraw it. So what an earlier key has left is listed apart:
+the owner can only tell the others, or have the steward hide a post.
+
+A ``Tally`` is a poll with its answers. A *promise* is an answer that commits its author to act: in
+a pledge ("I will if others do"), a task, or a *slot* of a sign-up, such as a shift.
 """
 
 from collections.abc import Collection, Sequence
@@ -26,43 +34,49 @@ POSTS_MAX = 20
 
 
 def preview(peer: Peer, circle: Circle, left: Sequence[Circle], now_ms: float) -> api.Leaving:
-    """Return what the owner leaves behind. ``left`` has the circles that go with ``circle``."""
+    """Return what the owner would leave behind. ``left`` has all circles that would be left."""
     community = peer.circles.community(circle)
     ever_members = {feed for listed in listed_circles(community) for feed in listed.ever_members}
-    keys = own_earlier_keys(peer, [circle]) & ever_members
+    earlier_keys = own_earlier_keys(peer, [circle]) & ever_members
     own_polls = polls_in(peer, left, now_ms)
-    street_polls = polls_in(peer, listed_circles(community), now_ms) if keys else []
+    community_polls = polls_in(peer, listed_circles(community), now_ms) if earlier_keys else []
     promises = queries.select(peer, own_polls, "promises", now_ms)
-    posts = _posts_of(peer, keys, circle.group) if keys and circle.group else []
-    hiding = hiding_circle(peer, circle.readers) if posts else None
+    posts = _posts_of(peer, earlier_keys, circle.group) if earlier_keys and circle.group else []
+    moderating = hiding_circle(peer, circle.readers) if posts else None
     return api.Leaving(
         circle=circle.id,
         is_deputy=community.latest.deputy == peer.id,
+        # The page for moving away lists the owner's slots separately, with ``held_slots``.
         promises=[_matter(tally) for tally in promises if not tally.poll.kind.traits.has_slots],
         questions=_open_questions(own_polls, [peer.id], now_ms),
-        earlier_keys=sorted(keys),
+        earlier_keys=sorted(earlier_keys),
         earlier_promises=[
-            _matter(tally) for tally in street_polls if _has_promised(peer, tally, keys, now_ms)
+            _matter(tally)
+            for tally in community_polls
+            if _has_promised(peer, tally, earlier_keys, now_ms)
         ],
-        earlier_questions=_open_questions(street_polls, keys, now_ms),
+        earlier_questions=_open_questions(community_polls, earlier_keys, now_ms),
         earlier_posts=[
             api.Matter(post.stored.key, title_of(read_entry(post.stored, post.content)))
             for post in posts[:POSTS_MAX]
         ],
         earlier_post_count=len(posts),
-        hiding_circle=hiding.id if hiding else None,
-        hiding_steward=hiding.steward if hiding else None,
+        hiding_circle=moderating.id if moderating else None,
+        hiding_steward=moderating.steward if moderating else None,
     )
 
 
 def listed_circles(community: Community) -> list[Circle]:
-    """Return the circles of a community that hold and share its readers, the latest first."""
+    """Return a community's circles that have the same readers, the latest first.
+
+    A continuation that was undone is not among them.
+    """
     listed_ids = community.ids
     return [circle for circle in community.history if circle.id in listed_ids]
 
 
 def polls_in(peer: Peer, circles: Sequence[Circle], now_ms: float) -> list[Tally]:
-    """Return the recent polls of some circles, except those that were asked again."""
+    """Return the recent polls of some circles, except those that a continuation has asked again."""
     tallies = (tally for circle in circles for tally in queries.in_circle(peer, circle, now_ms))
     return [tally for tally in tallies if not queries.asked_again(peer, tally)]
 
@@ -70,13 +84,15 @@ def polls_in(peer: Peer, circles: Sequence[Circle], now_ms: float) -> list[Tally
 def held_slots(
     peer: Peer, tally: Tally, keys: Collection[FeedId], now_ms: float
 ) -> dict[str, set[int]]:
-    """Return the coming slots that some keys have, or could still keep, by guest.
+    """Return the indexes of the coming slots that some keys have or could still keep, by guest.
 
-    The guest is empty for a person's own slots.
+    A member can sign up a named guest. The name is empty for the member's own slots.
     """
     if not tally.poll.kind.traits.has_slots or tally.withdrawal:
         return {}
     held = [(answer, slot) for answer in tally.latest.answers for slot in rota.slots_of(answer)]
+    # A slot from before the circle was continued, or the key replaced, has to be confirmed with a
+    # new answer. That is possible while the slot has a free place.
     free = queries.free_places(tally)
     for slot, answers in moves.earlier_holders(peer, tally).items():
         held += [(answer, slot) for answer in answers if free[slot]]
@@ -95,9 +111,12 @@ def _has_promised(peer: Peer, tally: Tally, keys: Collection[FeedId], now_ms: fl
         return False
     if traits.has_slots:
         return bool(held_slots(peer, tally, keys, now_ms))
+    # The owner has answered with the present key, and that answer is the one to go by.
     if queries.own_answer(tally, peer.id) is not None:
         return False
-    answers = rules.latest_answers(each for each in tally.messages.answers if each.author in keys)
+    answers = rules.latest_answers(
+        answer for answer in tally.messages.answers if answer.author in keys
+    )
     return any(_is_expected(tally, answer, now_ms) for answer in answers)
 
 
@@ -105,22 +124,25 @@ def _is_expected(tally: Tally, answer: SignedAnswer, now_ms: float) -> bool:
     """Return whether an answer to a pledge or a task is still to be carried out."""
     if answer.vote is None or answer.is_done:
         return False
+    # Only tasks are on the board.
     if tally.poll.kind.traits.is_on_board:
         return is_live_claim(tally, answer, now_ms)
+    # A pledge without a result may still be met, unless its deadline is long past.
     if tally.verdict is None:
         return tally.state == rules.OPEN and not queries.is_overdue(tally.poll, now_ms - STALE_MS)
-    is_counted = any(each.author == answer.author for each in tally.count.answers)
+    is_counted = any(counted.author == answer.author for counted in tally.count.answers)
     return tally.verdict.name == rules.MET and is_counted
 
 
 def _open_questions(
     tallies: Sequence[Tally], askers: Collection[FeedId], now_ms: float
 ) -> list[api.Matter]:
-    asked = (tally for tally in tallies if tally.poll.asker in askers)
-    return [_matter(tally) for tally in asked if queries.is_open(tally, now_ms)]
+    of_askers = (tally for tally in tallies if tally.poll.asker in askers)
+    return [_matter(tally) for tally in of_askers if queries.is_open(tally, now_ms)]
 
 
 def _matter(tally: Tally) -> api.Matter:
+    """Return a poll's id and title, as the preview lists it."""
     return api.Matter(tally.poll.key, tally.shown_text.title)
 
 

@@ -1,7 +1,17 @@
 """Carries out the plan of a member who moves away from a private circle.
 
-The profile, the offers and the posts come first, since nothing can be signed for a chat that was
-left. Each attempt starts from the beginning, and signs only what the own feed lacks.
+The form in ``pages/moving_away.py`` saves a ``Plan``. While its stage is "running", this module
+clears the owner's profile, lets each app withdraw things such as offers, deletes the owner's posts
+if the plan says so, and then leaves the circle and perhaps its chat. Leaving comes last, since
+nothing can be signed for a chat that was left. If the owner is *hosted*, which means that somebody
+else's computer runs their peer, the stage "ends hosting" then tells that host to stop.
+
+The plan records no progress. Each attempt starts from the beginning, and signs only what the
+owner's feed lacks, so a restart signs nothing twice. ``app.py`` runs ``watch`` while the peer
+serves, and ``attempt`` during ``lichen sync``.
+
+A *continuation* is a new circle that carries on an earlier one. A deputy's takes the old circle's
+place, unless it is *undone*. An ordinary member's stands beside its *original*.
 """
 
 import asyncio
@@ -22,24 +32,28 @@ from lichen.sdk import ApiError, Circle, Duty, Peer, StoreError, delete_private,
 from lichen.words import N_
 
 RETRY_S = 5.0
-"""The pause after a refusal. Indexing can end, and publishing be allowed, without a message."""
+"""The pause before a failed attempt is repeated.
+
+Indexing can end, and publishing be allowed again, without any event to wait for.
+"""
 
 
 class Progress:
-    """What the page says about the running attempt."""
+    """What the page says about the running attempt. ``peer.shared`` keeps one for each peer."""
 
     def __init__(self, _peer: Peer) -> None:
         self.deleted = 0
         self.to_delete = 0
         self.obstacle: ApiError | None = None
+        """Why the last attempt was refused; None once the plan moves on."""
 
 
 def left_circles(peer: Peer, circle: Circle) -> list[Circle]:
     """Return the circles that moving away from a circle leaves, the latest first. Thread-safe.
 
     These include the originals of a member's continuation in the same group, where the owner would
-    otherwise keep a vote and shifts after leaving the chat. An original is not left if it needs an
-    heir, or if the owner has followed its deputy into another continuation.
+    otherwise keep a vote and shifts after leaving the chat. An original is not left if the owner
+    must first hand it over as its steward, or has followed its deputy into another continuation.
     """
     community = peer.circles.community(circle)
     listed_ids = community.ids
@@ -59,7 +73,10 @@ def other_circles(peer: Peer, circle: Circle) -> list[Circle]:
 
 
 def offered_circles(peer: Peer) -> list[Circle]:
-    """Return the owner's private circles, except those that are left with another. Thread-safe."""
+    """Return the private circles from which the owner can choose to move away. Thread-safe.
+
+    A circle that would be left along with another one is not offered by itself.
+    """
     private = (circle for circle in peer.circles.current() if circle.group)
     in_force = [circle for circle in private if not is_undone(peer, circle)]
     left_along = {
@@ -74,12 +91,12 @@ def offered_circles(peer: Peer) -> list[Circle]:
 def check_no_steward(peer: Peer, circle: Circle) -> None:
     """Raise ApiError if the owner has to hand a circle over. Thread-safe."""
     if finality.needs_heir(peer, circle):
-        words = N_("You are the steward of this circle.")
-        raise ApiError("refused", words, N_("Hand it over to another member first."))
+        message = N_("You are the steward of this circle.")
+        raise ApiError("refused", message, N_("Hand it over to another member first."))
 
 
 def duties(peer: Peer) -> list[Duty]:
-    """Return the plan as a duty while it runs."""
+    """Return a line for Home's list of what the peer would sign by itself, while a plan runs."""
     plan = read_plan(peer)
     return [Duty(N_("Finish moving away"), MOVING_AWAY)] if plan and plan.stage == "running" else []
 
@@ -87,6 +104,7 @@ def duties(peer: Peer) -> list[Duty]:
 async def watch(peer: Peer) -> None:
     """Carry out each plan, also one that a restart has interrupted."""
     while True:
+        # The event is fetched first, so that a plan that is saved during the attempt is not missed.
         changed = next_change(peer)
         is_over = await attempt(peer)
         with suppress(TimeoutError):
@@ -95,12 +113,13 @@ async def watch(peer: Peer) -> None:
 
 
 async def attempt(peer: Peer) -> bool:
-    """Go on with the plan. Return False if something stands in its way."""
+    """Go on with the plan. Return False to be tried again, and True if nothing is left to do."""
     progress = peer.shared(Progress)
     async with peer.lock("circles.moving-away"):
         plan = read_plan(peer)
         try:
             if plan and plan.stage == "running":
+                # A limit on the rate of messages does not apply to taking back earlier ones.
                 with unmetered():
                     await _carry_out(peer, plan)
         except ApiError as error:
@@ -116,12 +135,13 @@ async def attempt(peer: Peer) -> bool:
 
 async def _carry_out(peer: Peer, plan: Plan) -> None:
     circle = await _indexed(peer, plan)
+    # If the owner has left the chat, perhaps in an earlier attempt, only the last step remains.
     if await asyncio.to_thread(peer.circles.is_open, circle):
         await asyncio.to_thread(check_no_steward, peer, circle)
         await _clear_profile(peer, plan)
-        for app, its_peer in peer.apps():
+        for app, app_peer in peer.apps():
             if app.on_moving_away is not None:
-                await app.on_moving_away(its_peer, circle)
+                await app.on_moving_away(app_peer, circle)
         if plan.deletes_posts:
             await _delete_posts(peer, plan, circle.readers)
         if read_plan(peer) != plan:
@@ -130,8 +150,9 @@ async def _carry_out(peer: Peer, plan: Plan) -> None:
             await actions.leave(peer, api.Leave(left.id))
         if plan.leaves_chat and not await _is_chat_needed(peer, circle):
             await peer.groups.leave(circle.readers)
-    has_others = await asyncio.to_thread(other_circles, peer, await _indexed(peer, plan))
-    ends_hosting = plan.ends_hosting and not has_others
+    circles_stayed_in = await asyncio.to_thread(other_circles, peer, await _indexed(peer, plan))
+    # The owner still needs the host for any other circle.
+    ends_hosting = plan.ends_hosting and not circles_stayed_in
     if read_plan(peer) == plan:
         save_plan(peer, replace(plan, stage="ends hosting" if ends_hosting else "done"))
 
@@ -143,22 +164,27 @@ async def _indexed(peer: Peer, plan: Plan) -> Circle:
 
 
 async def _clear_profile(peer: Peer, plan: Plan) -> None:
-    """Clear it in the earlier circles too, whose pages show their own."""
+    """Clear the owner's profile, also in the earlier circles, whose pages show their own copy."""
     async with peer.circles.lock:
         community = await asyncio.to_thread(peer.circles.community, await _indexed(peer, plan))
-        for each in listed_circles(community):
-            has_profile = each.profiles.get(peer.id, MemberProfile()) != MemberProfile()
-            if has_profile and await asyncio.to_thread(peer.circles.is_open, each):
+        for circle in listed_circles(community):
+            has_profile = circle.profiles.get(peer.id, MemberProfile()) != MemberProfile()
+            if has_profile and await asyncio.to_thread(peer.circles.is_open, circle):
                 cleared = {"type": MEMBER, **encode_profile(MemberProfile())}
-                await peer.circles.publish(cleared, each)
+                await peer.circles.publish(cleared, circle)
 
 
 async def _delete_posts(peer: Peer, plan: Plan, group: str) -> None:
-    """Delete one by one: messages that are signed together would all be named by the next ones."""
+    """Delete the owner's posts in a group, unless the plan is stopped or changed meanwhile.
+
+    Each deletion is published by itself. A message to a group names the latest ones before it, so
+    the next message would have to name all that were signed together.
+    """
     progress = peer.shared(Progress)
-    seen = None
-    while seen != (last := peer.log.received(peer.id)):  # another tab may have posted meanwhile
-        seen = last
+    checked_sequence = None
+    # Repeat until the owner's feed has stopped growing, since another tab may post meanwhile.
+    while checked_sequence != (last_sequence := peer.log.received(peer.id)):
+        checked_sequence = last_sequence
         posts = await asyncio.to_thread(standing_posts, peer, group)
         if posts:
             progress.deleted = 0
@@ -174,4 +200,4 @@ async def _delete_posts(peer: Peer, plan: Plan, group: str) -> None:
 async def _is_chat_needed(peer: Peer, circle: Circle) -> bool:
     """Return whether the owner has joined another circle in the same group since the plan."""
     others = await asyncio.to_thread(other_circles, peer, circle)
-    return any(each.group == circle.group for each in others)
+    return any(other.group == circle.group for other in others)

@@ -1,4 +1,13 @@
-"""The members of a circle with their profiles, and changes to the owner's."""
+"""The members of a circle with their profiles, and changes to the owner's own profile.
+
+In a private circle, each member can have a profile that only the circle's readers see: a ``place``
+such as a house number, a line of text, and a photo. Each new profile replaces the whole of the last
+one. A member's name is no part of it, and is published as a separate *introduction*, since it can
+apply to several circles.
+
+The *owner* is the person who uses this peer. A ``Face`` is the name and picture under which
+somebody is shown. ``service.py`` and ``pages/people.py`` call these functions.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
@@ -32,17 +41,20 @@ async def list_people(peer: Peer, request: api.ListPeople) -> AsyncIterator[api.
     circle = await peer.circles.find(request.circle)
     await peer.folded()
     faces = await asyncio.to_thread(member_faces, peer, circle.members, circle)
-    for each in await asyncio.to_thread(people_of, peer, circle, faces):
-        yield each
+    for person in await asyncio.to_thread(people_of, peer, circle, faces):
+        yield person
 
 
 def people_of(peer: Peer, circle: Circle, faces: Mapping[FeedId, Face]) -> list[api.Person]:
-    """Return the members by house number and name. A blocked or muted one has no line."""
+    """Return the members who have not left, sorted by house number and name.
+
+    The profile's text is left out for somebody whom the owner blocks or mutes.
+    """
     hidden = network_of(peer, peer.id).hidden
     hosts = peer.circles.hosts() if circle.group else {}
     names = peer.circles.names()  # faces lack them in a peer that is offline
     profiles = peer.circles.community(circle).profiles()
-    found = []
+    people = []
     for feed in circle.remaining():
         profile = profiles.get(feed, MemberProfile())
         person = api.Person(
@@ -53,8 +65,11 @@ def people_of(peer: Peer, circle: Circle, faces: Mapping[FeedId, Face]) -> list[
             image=profile.image or None,
             host=hosts.get(feed),
         )
-        found.append(person)
-    return sorted(found, key=lambda e: (place_order(e.place), normalize("NFKD", e.name).casefold()))
+        people.append(person)
+    return sorted(
+        people,
+        key=lambda person: (place_order(person.place), normalize("NFKD", person.name).casefold()),
+    )
 
 
 async def set_profile(peer: Peer, request: api.SetProfile) -> api.Done:
@@ -64,33 +79,40 @@ async def set_profile(peer: Peer, request: api.SetProfile) -> api.Done:
 
 
 async def change(peer: Peer, request: api.SetProfile, photo: bytes | None) -> api.Done:
-    """Publish what differs, with the file of a new photo. Raises ApiError."""
-    key = (await with_own_profile(peer, request.circle)).id
-    changes = _changes(request)
-    name = _name(request.name)
+    """Publish those parts of the owner's profile and name that differ. Raises ApiError.
+
+    ``photo`` is the file of a new photo. With None, the old one stays unless the request removes
+    it.
+    """
+    # The checks come before the photo is stored. The circle is read again under the lock.
+    circle_id = (await with_own_profile(peer, request.circle)).id
+    changes = _changed_fields(request)
+    name = _parse_name(request.name)
     link = None if photo is None else await store_photo(peer, photo)
     if link is not None:
         changes["image"] = encode_unbox_link(link)
-    made: list[MsgId] = []
+    published: list[MsgId] = []
     async with peer.circles.lock:
-        circle = await with_own_profile(peer, key)
+        circle = await with_own_profile(peer, circle_id)
         old = circle.profiles.get(peer.id, MemberProfile())
         if (new := replace(old, **changes)) != old:
             stored = await peer.circles.publish({"type": MEMBER, **encode_profile(new)}, circle)
-            made.append(stored.key)
+            published.append(stored.key)
+        # The photo was stored without being offered to other peers.
         if link is not None and is_blob_id(link.target):
             peer.blobs.share(link.target)
-        for each in await asyncio.to_thread(_to_be_told, peer, circle, name) if name else ():
-            introduction = await peer.circles.introduce(each, name)
-            if introduction is not None:
-                made.append(introduction.key)
+        if name:
+            for renamed in await asyncio.to_thread(_circles_to_tell, peer, circle, name):
+                introduction = await peer.circles.introduce(renamed, name)
+                if introduction is not None:
+                    published.append(introduction.key)
         await peer.circles.folded()
-    return api.Done(circle.id, made)
+    return api.Done(circle.id, published)
 
 
-async def with_own_profile(peer: Peer, name: str) -> Circle:
+async def with_own_profile(peer: Peer, id_or_name: str) -> Circle:
     """Return a circle in which the owner can have a profile. Raises ApiError."""
-    circle = await indexed(peer, name)
+    circle = await indexed(peer, id_or_name)
     if circle.group is None:
         raise ApiError("refused", N_("Only a private circle has profiles."))
     if not circle.has_joined(peer.id) or await asyncio.to_thread(is_excluded, peer, circle):
@@ -100,51 +122,63 @@ async def with_own_profile(peer: Peer, name: str) -> Circle:
 
 def private_circles(peer: Peer) -> list[Circle]:
     """Return the owner's private circles."""
-    return [each for each in peer.circles.current() if each.group]
+    return [circle for circle in peer.circles.current() if circle.group]
 
 
 def renamed_with(peer: Peer, circle: Circle) -> list[Circle]:
-    """Return the circles in which the owner's name changes if it does in one.
+    """Return the circles in which the owner's name changes if it changes in one.
 
-    Without a public name, that is all private ones. With one, a circle of another group may know
-    the owner only by that.
+    The circles of one group have the same readers, and so share a name. Without a public name, the
+    owner has one name in all private circles. With a public name, a circle of another group may
+    know the owner only by that, so it is not told.
     """
     has_public_name = own_name_for(peer, peer.id, peer.id)
-    others = (each for each in private_circles(peer) if each.id != circle.id)
-    return [circle, *(each for each in others if each.group == circle.group or not has_public_name)]
+    others = (other for other in private_circles(peer) if other.id != circle.id)
+    return [
+        circle,
+        *(other for other in others if other.group == circle.group or not has_public_name),
+    ]
 
 
-def _to_be_told(peer: Peer, circle: Circle, name: str) -> list[Circle]:
-    """Return the circles that get a name. Giving the public name keeps it when that changes."""
+def _circles_to_tell(peer: Peer, circle: Circle, name: str) -> list[Circle]:
+    """Return the circles to which a typed name is published; none if the circle knows it already.
+
+    The public name does not count as known. So typing it fixes it in the circle, where it stays if
+    the public name changes later.
+    """
     is_known = name == peer.circles.names_in(circle).get(peer.id)
     return [] if is_known else renamed_with(peer, circle)
 
 
-def _changes(request: api.SetProfile) -> dict[str, str]:
-    found = {"image": ""} if request.image == "" else {}
+def _changed_fields(request: api.SetProfile) -> dict[str, str]:
+    """Return the profile's fields that a request sets. None keeps a field, and "" clears it."""
+    fields = {"image": ""} if request.image == "" else {}
     if request.place is not None:
-        found["place"] = _line(request.place, PLACE_CHARACTERS_MAX)
+        fields["place"] = _parse_line(request.place, PLACE_CHARACTERS_MAX)
     if request.text is not None:
-        found["text"] = _line(request.text, TEXT_CHARACTERS_MAX)
-    return found
+        fields["text"] = _parse_line(request.text, TEXT_CHARACTERS_MAX)
+    return fields
 
 
-def _name(typed: str | None) -> str:
+def _parse_name(typed: str | None) -> str:
     """Return a name as one line, or nothing if none was typed. Raises ApiError."""
     if typed is None:
         return ""
-    name = clean_line(_line(typed, ASKED_NAME_CHARACTERS_MAX), ASKED_NAME_CHARACTERS_MAX)
+    name = clean_line(_parse_line(typed, ASKED_NAME_CHARACTERS_MAX), ASKED_NAME_CHARACTERS_MAX)
     if not name:
         raise ApiError("usage", N_("Choose a name, so that people know you."))
     return name
 
 
-def _line(typed: str, characters_max: int) -> str:
+def _parse_line(typed: str, characters_max: int) -> str:
+    """Return a typed text as one line. Raises ApiError if it is too long."""
     line = join_lines(typed)
     if len(line) > characters_max:
-        text = clean_line(line, PLACE_CHARACTERS_MAX)
-        words = N_(
-            "“{text}” is too long. Use at most {most} characters.", text=text, most=characters_max
+        excerpt = clean_line(line, PLACE_CHARACTERS_MAX)
+        message = N_(
+            "“{text}” is too long. Use at most {most} characters.",
+            text=excerpt,
+            most=characters_max,
         )
-        raise ApiError("usage", words)
+        raise ApiError("usage", message)
     return line

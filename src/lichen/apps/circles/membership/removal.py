@@ -1,11 +1,17 @@
-"""Removal for good, in a group's own circle.
+"""Removal for good, which shuts somebody out of a private circle and its group.
 
-    1. An entry of the minutes removes the person, and hides their later messages.
-    2. ``group/exclude-member`` tells peers that know only the first key.
-    3. Once all remaining members have updated, the key changes.
+An ordinary removal leaves a person the group's key, so they can still read. That key cannot be
+taken away, so the others need a new one. Only the steward of the group's *own circle*, the first
+that the group's creator founded there, can arrange that:
 
-The last two follow from the minutes, so the steward's peer takes them later if they have to wait
-or are interrupted.
+    1. An entry of the minutes removes the person. Its ``until`` gives the last sequence of their
+       feed that is still shown, and their later messages are hidden.
+    2. ``group/exclude-member`` tells programs that do not read the minutes.
+    3. The key changes, once every remaining member's peer has said that it can follow a change.
+       One that cannot would no longer see the others' answers.
+
+The last two follow from the minutes, so ``duties.py`` takes them later if they have to wait or are
+interrupted. The new key also shuts out every other reader who is not a member.
 """
 
 import asyncio
@@ -27,27 +33,29 @@ _FEED_MISSING = N_(
     "You do not have their messages, so all that they wrote here would be hidden for everybody. "
     "Unblock them and sync first."
 )
+"""Without any message of a person, ``until`` would be 0."""
 
 
 async def remove_for_good(peer: Peer, request: api.RemoveForGood) -> api.Done:
-    """Remove and silence people, and change the key if nobody is awaited."""
+    """Remove people and hide their later messages, and change the key if no member must update."""
     named = parse_people(request.people)
     async with peer.circles.lock:
         circle = await actions.stewarded(peer, request.circle)
         people = [feed for feed in named if feed not in circle.removals.excluded]
-        await asyncio.to_thread(_check, peer, circle, people)
+        await asyncio.to_thread(_check_removable, peer, circle, people)
         if not request.anyway:
             check_settled(await unsettled(peer, circle, people, are_replaced=request.is_replaced))
         entries: list[Content] = []
+        # ``is_replaced``: they will return with new keys, and somebody else may have the old ones.
         # Their host must sign them out now, although the new keys may not come for days.
         theft = {"stolen": True} if request.is_replaced else {}
-        for part in actions.parts(people, actions.PEOPLE_PER_ENTRY):
-            until = await asyncio.to_thread(peer.groups.keys.until, circle.readers, part)
-            entries.append({"remove": [*part], "until": until, **theft})
-        made = (await actions.record(peer, circle, entries)).messages
+        for batch in actions.in_batches(people, actions.PEOPLE_PER_ENTRY):
+            until = await asyncio.to_thread(peer.groups.keys.until, circle.readers, batch)
+            entries.append({"remove": [*batch], "until": until, **theft})
+        published = (await actions.record(peer, circle, entries)).messages
     with suppress(ApiError):  # the person is removed, and the duties try the rest again
-        made += (await finish(peer, circle.id)).messages
-    return api.Done(circle.id, made)
+        published += (await finish(peer, circle.id)).messages
+    return api.Done(circle.id, published)
 
 
 def key_change(peer: Peer, circle: Circle, people: Sequence[FeedId] = ()) -> api.KeyChange:
@@ -56,47 +64,54 @@ def key_change(peer: Peer, circle: Circle, people: Sequence[FeedId] = ()) -> api
         return api.KeyChange(obstacle)
     later = peer.circles.community(circle).after(circle)
     removable = [feed for feed in circle.remaining() if feed != circle.steward]
+    # Removing a deputy undoes the circle with which they continued this one, and any after that.
+    # The keys that were replaced only there are then members again.
     returning = {
-        new.founder: [old for old in removable if any(old in e.replaced for e in later[at:])]
-        for at, new in enumerate(later)
+        new.founder: [
+            old for old in removable if any(old in undone.replaced for undone in later[index:])
+        ]
+        for index, new in enumerate(later)
     }
     return api.KeyChange(None, access.other_readers(peer, circle), returning)
 
 
-async def finish(peer: Peer, key: MsgId) -> api.Done:
-    """Take the steps that follow the entry, as far as they are possible."""
+async def finish(peer: Peer, circle_id: MsgId) -> api.Done:
+    """Announce the removals to the group and change its key, as far as each is due and possible."""
     async with peer.circles.lock:
-        circle = await actions.stewarded(peer, key)
+        circle = await actions.stewarded(peer, circle_id)
         status = await asyncio.to_thread(peer.groups.keys.status, circle.readers)
-        made: list[MsgId] = []
+        published: list[MsgId] = []
         if status.unannounced:
-            made += await peer.groups.exclude(circle.readers, status.unannounced)
+            published += await peer.groups.exclude(circle.readers, status.unannounced)
         if status.is_change_due and not status.awaited:
-            made += await peer.groups.keys.change(circle.readers)
-        return api.Done(key, made)
+            published += await peer.groups.keys.change(circle.readers)
+        return api.Done(circle_id, published)
 
 
-async def say_updated(peer: Peer, key: MsgId) -> api.Done:
+async def say_updated(peer: Peer, circle_id: MsgId) -> api.Done:
     """Tell a circle, once, that this peer can follow a change of key."""
     async with peer.circles.lock:
-        circle = await actions.indexed(peer, key)
+        circle = await actions.indexed(peer, circle_id)
         if peer.id in circle.updated:
-            return api.Done(key, [])
+            return api.Done(circle_id, [])
         stored = await peer.circles.publish({"type": MEMBER, "reads": READS}, circle)
-        return api.Done(key, [stored.key])
+        return api.Done(circle_id, [stored.key])
 
 
 async def unsettled(
     peer: Peer, circle: Circle, people: Sequence[FeedId], *, are_replaced: bool = False
 ) -> list[Phrase]:
-    """Return a sentence for each open matter of those who would lose the key with some people.
+    """Return a sentence for each open matter, such as a debt, of those who would lose the key.
 
-    These include the readers who are no members. Whoever stays with a new key is left out, and so
-    are the people themselves if they ``are_replaced``.
+    These are ``people``, and the readers who are no members. Whoever stays with a new identity is
+    left out, and so are ``people`` themselves if they ``are_replaced`` by new identities. A last
+    sentence warns if the messages of one of ``people`` are missing here.
     """
     others = await asyncio.to_thread(access.other_readers, peer, circle)
     staying = {*circle.members, *people} if are_replaced else {*circle.members} - {*people}
-    losing = [f for f in dict.fromkeys((*people, *others)) if circle.newest_key(f) not in staying]
+    losing = [
+        feed for feed in dict.fromkeys((*people, *others)) if circle.newest_key(feed) not in staying
+    ]
     faces = await peer.faces(losing, circle=circle)
     # The matters of a newest key include those of the keys that it has replaced.
     by_person = {
@@ -120,16 +135,18 @@ def check_settled(matters: Sequence[Phrase]) -> None:
 
 
 def check_obstacle(peer: Peer, circle: Circle, people: Sequence[FeedId] = ()) -> None:
-    """Raise ApiError if there is a ``removal_obstacle``."""
+    """Raise ApiError if the circle cannot remove people for good; see ``removal_obstacle``."""
     if obstacle := access.removal_obstacle(peer, circle, people):
         raise refusal_of(obstacle, circle.id)
 
 
-def _check(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> None:
+def _check_removable(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> None:
+    """Raise ApiError unless the owner can remove these people for good."""
     if peer.id in people:
-        words = N_("You are the steward of this circle.")
-        raise ApiError("refused", words, N_("Hand it over to another member first."))
+        message = N_("You are the steward of this circle.")
+        raise ApiError("refused", message, N_("Hand it over to another member first."))
     check_obstacle(peer, circle, people)
+    # Whoever was sent the group's key can be shut out, even if they never asked to join.
     holders = peer.groups.keys.status(circle.readers).holders
     if not {*people} <= {*holders, *circle.ever_members, *circle.requests}:
         raise ApiError("refused", N_("This person has never been in the circle."))

@@ -1,4 +1,8 @@
-"""The ``circles.*`` methods of the local API. ``api/circles.py`` documents them."""
+"""The ``circles.*`` methods of the local API. ``api/circles.py`` documents them.
+
+``method_table`` finds each function's method by the type of its request. The methods that only read
+are here, and first wait (``folded``) until the newest messages are indexed.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -24,11 +28,13 @@ from lichen.sdk import Peer, method_table
 
 
 async def list_circles(peer: Peer, request: api.ListCircles) -> AsyncIterator[api.CircleSummary]:
-    """Yield circles by name."""
+    """Yield the owner's circles by name, or with ``request.others`` the other known ones."""
     await peer.circles.folded()
-    found = await asyncio.to_thread(peer.circles.others if request.others else peer.circles.joined)
-    for each in sorted(found, key=lambda each: each.name.casefold()):
-        yield results.circle_summary(peer, each)
+    circles = await asyncio.to_thread(
+        peer.circles.others if request.others else peer.circles.joined
+    )
+    for circle in sorted(circles, key=lambda circle: circle.name.casefold()):
+        yield results.circle_summary(peer, circle)
 
 
 async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
@@ -39,7 +45,8 @@ async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
         await notices.folded(peer, circle)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
     if circle.steward == peer.id:
-        # The caller may remove a deputy, which fewer obstacles prevent than any other removal.
+        # It is not known whom the caller wants to remove for good, so ask about the deputies. Their
+        # removal has the fewest obstacles: those whom they admitted may be shut out with them.
         deputies_ever = [*circle.ever_deputies]
         change = await asyncio.to_thread(removal.key_change, peer, circle, deputies_ever)
         details = replace(details, key_change=change)
@@ -54,15 +61,17 @@ async def _preview_leave(peer: Peer, request: api.PreviewLeave) -> api.Leaving:
     circle = await peer.circles.find(request.circle)
     await folded(peer)
     await notices.folded(peer, circle)
-    left = await asyncio.to_thread(actions.left_with, peer, circle)
-    return await asyncio.to_thread(leaving.preview, peer, circle, left, poll_actions.now_ms())
+    circles_to_leave = await asyncio.to_thread(actions.left_with, peer, circle)
+    return await asyncio.to_thread(
+        leaving.preview, peer, circle, circles_to_leave, poll_actions.now_ms()
+    )
 
 
 async def _minutes(peer: Peer, request: api.Minutes) -> AsyncIterator[api.MinutesRow]:
     circle = await peer.circles.find(request.circle)
     await folded(peer)
-    for each in await asyncio.to_thread(minutes.rows_of, peer, circle, poll_actions.now_ms()):
-        yield each
+    for row in await asyncio.to_thread(minutes.rows_of, peer, circle, poll_actions.now_ms()):
+        yield row
 
 
 METHODS = method_table(

@@ -1,7 +1,17 @@
 """Whether a circle's steward can still act, and who goes on otherwise. Thread-safe.
 
+Only the *steward* writes a circle's *minutes*, its record of members. A steward can *hand over* to
+another member. If they are gone instead, the *deputy* founds a *continuation*: a new circle that
+takes the old one's place, and that the members' peers join by themselves. Any other member can
+continue a circle too, but that circle stands beside the original.
+
 A circle and its continuations by deputies are one *street* to their members: ``Community.line``.
-A continuation that was undone is no part of it, and its community is the street that holds again.
+Removing a deputy *for good*, which also takes away the key of the private group, *undoes* their
+continuation. It is then no part of the street, and its ``community`` is the street that holds
+again.
+
+A street can have a *seat*, which is its vote in a wider circle, its ``parent``. The *owner* is the
+person who uses this peer. A ``Note`` is a code for a sentence in ``wording.py``.
 """
 
 from lichen.apps.circles.api import Note
@@ -12,17 +22,19 @@ from lichen.sdk import Circle, MinutesEntry, Peer, network_of, successions
 
 def present(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return the members who have left neither the circle nor its group."""
-    info = peer.groups.get(circle.group) if circle.group else None
-    gone = set(info.former if info else ())
-    if info is not None and info.is_left:
+    group = peer.groups.get(circle.group) if circle.group else None
+    gone = set(group.former if group else ())
+    # ``former`` lists only other people than the owner.
+    if group is not None and group.is_left:
         gone.add(peer.id)
     return [feed for feed in circle.remaining() if feed not in gone]
 
 
 def can_write(peer: Peer, circle: Circle, feed: FeedId) -> bool:
-    """Return whether somebody is still in a circle's group, if it has one.
+    """Return whether somebody is still in a circle's group; always True for a public circle.
 
-    A steward who has left only the circle can still write its minutes. One who moved away cannot.
+    A steward who has left only the circle can still write its minutes. One who has left the group
+    too, as by moving away, cannot.
     """
     if circle.group is None:
         return True
@@ -30,14 +42,17 @@ def can_write(peer: Peer, circle: Circle, feed: FeedId) -> bool:
         return False
     if feed == peer.id:
         return peer.circles.is_open(circle)
-    info = peer.groups.get(circle.group)
-    return info is None or feed not in info.former
+    group = peer.groups.get(circle.group)
+    return group is None or feed not in group.former
 
 
 def last_hand_over(circle: Circle) -> MinutesEntry | None:
-    """Return the entry that made the steward; None if the founder has never handed over."""
+    """Return the entry that made the present steward; None if the founder has never handed over.
+
+    That is the last entry by anybody else, since only the steward writes entries.
+    """
     entries = reversed(circle.minutes)
-    return next((each for each in entries if each.statement.author != circle.steward), None)
+    return next((entry for entry in entries if entry.statement.author != circle.steward), None)
 
 
 def has_steward_left(peer: Peer, circle: Circle) -> bool:
@@ -54,7 +69,10 @@ def is_undone(peer: Peer, circle: Circle | None) -> bool:
 
 
 def superseded(peer: Peer, circle: Circle) -> list[MsgId]:
-    """Return the circles whose seats belong to a circle: its earlier and its undone ones."""
+    """Return the ids of the circles whose seat should move to a circle.
+
+    These are the earlier circles of its street, and its undone continuations.
+    """
     if is_undone(peer, circle):
         return []
     community = peer.circles.community(circle)
@@ -73,11 +91,13 @@ def not_moved(peer: Peer, circle: Circle) -> list[FeedId]:
     community = peer.circles.community(circle)
     if not community.before(circle):
         return []
-    return [f for f in community.here() if f != peer.id and f not in circle.ever_members]
+    return [
+        feed for feed in community.here() if feed != peer.id and feed not in circle.ever_members
+    ]
 
 
 def followed(peer: Peer, circle: Circle) -> Circle | None:
-    """Return the latest continuation of a circle that the owner has joined."""
+    """Return the latest continuation by a deputy that the owner has joined, or None."""
     if not peer.circles.is_continued(circle):
         return None
     later = peer.circles.community(circle).after(circle)
@@ -111,21 +131,28 @@ def own_circles_and_continuations(peer: Peer) -> list[Circle]:
 
 
 def lacks_seat(peer: Peer, circle: Circle) -> bool:
-    """Return whether the owner has taken on a circle with a parent, and not asked for its seat."""
+    """Return whether the owner should be told to ask for their circle's seat in its parent.
+
+    Only a steward who is also a delegate can pass the parent's questions down. So it concerns
+    somebody who has become the steward by a hand-over or a continuation, and has not asked yet.
+    """
     if circle.steward != peer.id or circle.parent is None:
         return False
     if not circle.has_joined(peer.id) or peer.circles.is_continued(circle):
         return False
     if _is_seat_left_behind(peer, circle):
         return True
-    taken = last_hand_over(circle) or (circle.minutes[0] if circle.continues else None)
-    if taken is None or taken.state.parent != circle.parent:
+    taking_office = last_hand_over(circle) or (circle.minutes[0] if circle.continues else None)
+    # A parent that was named later is the owner's own doing, and came with a request for the seat.
+    if taking_office is None or taking_office.state.parent != circle.parent:
         return False
     parent = peer.circles.get(circle.parent)
+    # The parent is not stored here, so the owner has not joined it.
     if parent is None:
         return True
     parent = followed(peer, parent) or parent
     request = parent.requests.get(peer.id)
+    # The owner has asked for this seat already, or has left the parent.
     has_decided = request is not None and (request.seat == circle.id or not request.is_joined)
     return not has_decided and may_ask_seat(peer, parent, circle)
 
@@ -133,51 +160,67 @@ def lacks_seat(peer: Peer, circle: Circle) -> bool:
 def _is_seat_left_behind(peer: Peer, circle: Circle) -> bool:
     """Return whether an undone continuation has a circle's seat, and nobody has asked for it."""
     parent = peer.circles.get(circle.parent or "")
-    if parent is None or any(parent.requests[f].seat == circle.id for f in parent.applicants()):
+    if parent is None or any(
+        parent.requests[feed].seat == circle.id for feed in parent.applicants()
+    ):
         return False
-    return any(each.id in parent.seats.values() for each in peer.circles.community(circle).undone)
+    return any(
+        undone.id in parent.seats.values() for undone in peer.circles.community(circle).undone
+    )
 
 
 def may_ask_seat(peer: Peer, parent: Circle, child: Circle) -> bool:
-    """Return whether the owner has no seat in a circle, or one that should move to ``child``."""
+    """Return whether the owner holds no seat in ``parent``, or one that should move to ``child``.
+
+    One person can hold only one seat in a circle.
+    """
     held = parent.seats.get(peer.id)
     return held is None or held in superseded(peer, child)
 
 
 def vacancy_notes(peer: Peer, circle: Circle) -> list[Note]:
-    """Return that the steward has left or moved, and the way on."""
+    """Return notes if the steward has left or has a new identity, and on who can go on."""
     if has_steward_left(peer, circle):
+        # A steward who can still write the minutes can end the vacancy by handing over.
         if circle.steward == peer.id and can_write(peer, circle, peer.id):
             return [Note("hand-on")]
-        return [Note("steward-left", [circle.steward]), *_way_on(peer, circle)]
+        return [Note("steward-left", [circle.steward]), *_who_continues_notes(peer, circle)]
     if _has_moved(peer, circle.steward) and not peer.circles.is_continued(circle):
-        return [Note("steward-moved", [circle.steward]), *_way_on(peer, circle)]
+        return [Note("steward-moved", [circle.steward]), *_who_continues_notes(peer, circle)]
     return []
 
 
 def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
-    """Return what keeps the steward from acting, here or in the wider circle."""
+    """Return notes on what keeps the steward from acting, here or in the wider circle.
+
+    In a circle that a deputy has continued, they only tell its old steward how to undo that, if it
+    is possible.
+    """
     if later := peer.circles.community(circle).after(circle):
         deputies = [new.founder for new in later]
         if circle.steward != peer.id or removal_obstacle(peer, circle, deputies):
             return []
         if not can_write(peer, circle, peer.id):
             return []
-        has_left = [] if peer.id in present(peer, circle) else [Note("undo-left")]
-        return [Note("undo", deputies), *has_left]
+        leave_notes = [] if peer.id in present(peer, circle) else [Note("undo-left")]
+        return [Note("undo", deputies), *leave_notes]
     if vacancy := vacancy_notes(peer, circle):
         return vacancy
     return [Note("ask-seat")] if lacks_seat(peer, circle) else []
 
 
-def _way_on(peer: Peer, circle: Circle) -> list[Note]:
+def _who_continues_notes(peer: Peer, circle: Circle) -> list[Note]:
     if circle.deputy is not None and circle.deputy in present(peer, circle):
         return [Note("deputy-continues", [circle.deputy])]
     return [Note("member-continues")]
 
 
 def _has_moved(peer: Peer, feed: FeedId) -> bool:
-    """Return whether the owner or the old key confirms a move. Anybody can merely claim one."""
+    """Return whether somebody has moved to a new identity, by more than the new key's word.
+
+    Anybody can claim a move. It counts if the owner has accepted it, or if the old key has signed
+    it and the owner has not decided yet. ``own_ids[1:]`` are the owner's own earlier identities.
+    """
     return feed in peer.private.own_ids[1:] or any(
         claim.state == "accepted" or (claim.is_signed and claim.state == "open")
         for succession in successions(peer, network_of(peer, peer.id), [feed])

@@ -1,4 +1,10 @@
-"""The sentences about a circle's members and minutes, for ``Wording``."""
+"""The sentences about a circle's members and minutes, which pages and commands share.
+
+Results carry codes instead of texts: a ``Note`` is a code with the people whom it concerns, and a
+row of the *minutes*, the steward's record, has an event. The tables here give the sentence for
+each, and ``Wording`` in ``circles/wording.py`` looks them up. ``N_`` only marks a text and keeps
+its arguments, so that the caller can translate it into the reader's language.
+"""
 
 from collections.abc import Iterable
 from functools import reduce
@@ -13,6 +19,7 @@ ROLES = {
     "listed": N_("The steward lists you as a member, but you have not joined."),
     "outsider": N_("You are not a member."),
 }
+"""The sentence for each result of ``results.role_of``."""
 UNDONE = N_(
     "This continuation was undone, because the deputy was removed for good. "
     "Everything goes on in the old circle."
@@ -22,6 +29,7 @@ HIDING = (
     N_("Members see that you hid it, and can still open it. You can undo this."),
     N_("Whoever still uses Lichen 0.3.0 keeps seeing it."),
 )
+"""What a steward is told before hiding a message."""
 CONTINUING = (
     N_(
         "If the steward is gone, become the steward of a new circle with the same name, rules and "
@@ -32,7 +40,7 @@ CONTINUING = (
         "This cannot be undone."
     ),
 )
-"""What a deputy confirms."""
+"""What a deputy confirms before continuing the circle as a new one."""
 ASKED_AGAIN = N_("This question was asked again in the new circle.")
 CLOSED_BEFORE = N_("This question already has a result in the old circle.")
 STREET_REFUSALS = {
@@ -41,36 +49,39 @@ STREET_REFUSALS = {
     "undone": UNDONE,
     "seat-left": N_("You are no longer in the circle whose seat you hold, so you cannot answer."),
 }
-"""Why somebody cannot answer a question, after what has happened in another circle."""
+"""Why somebody cannot answer a question, after what has happened in another circle.
+
+That is the circle which theirs continues, one that continues it, or the one that they represent.
+"""
 
 
-def circle_notes(who: str) -> dict[str, Phrase]:
-    """Return the sentence of each note about these people."""
+def circle_notes(names: str) -> dict[str, Phrase]:
+    """Return the sentence for each code of a note. ``names`` is the text that names its people."""
     return {
-        "blocked": N_("You block {people}, so their answers do not arrive here.", people=who),
+        "blocked": N_("You block {people}, so their answers do not arrive here.", people=names),
         "blocks-you": N_(
             "You are blocked by {people}, whose answers cannot reach you. Only they can end the "
             "block.",
-            people=who,
+            people=names,
         ),
         "own-host-blocked": N_(
             "There is a public block between your host and {people}, so their answers may not "
             "arrive here.",
-            people=who,
+            people=names,
         ),
         "their-host-blocked": N_(
             "Answers from {people} may not arrive here, because of a public block between their "
             "host and your Lichen.",
-            people=who,
+            people=names,
         ),
         "steward-blocks": N_(
             "The steward blocks {people} in public, which cuts them off from the circle.",
-            people=who,
+            people=names,
         ),
         "heir-blocks": N_(
             "This member blocks {people} in public. Handing over would cut those who are blocked "
             "off from the circle.",
-            people=who,
+            people=names,
         ),
         "steward-blocks-you": N_(
             "The steward blocks you in public, so their new notices, questions and results do not "
@@ -79,45 +90,47 @@ def circle_notes(who: str) -> dict[str, Phrase]:
         "you-block-steward": N_(
             "You block the steward, {people}, in public, so your requests and answers cannot reach "
             "them. Unblock them, or block them privately instead.",
-            people=who,
+            people=names,
         ),
         "paused": N_(
-            "New answers from {people} are not fetched: a size limit is reached.", people=who
+            "New answers from {people} are not fetched: a size limit is reached.", people=names
         ),
         "forked": N_(
             "The messages of {people} have split in two. New ones no longer arrive here, and "
             "others may see a different result.",
-            people=who,
+            people=names,
         ),
-        "unreached": unreached_words(who),
-        **_removal_notes(who),
+        "unreached": unreached_words(names),
+        **_removal_notes(names),
         "hand-on": N_(
             "You have left, but are the steward. Hand the circle to a member, or join again."
         ),
-        "old-heir": N_("{people} may have to update Lichen to see who asks by poster.", people=who),
+        "old-heir": N_(
+            "{people} may have to update Lichen to see who asks by poster.", people=names
+        ),
         "left": N_(
             "No longer in the circle: {people}. The minutes record that once the overdue questions "
             "are closed, or after two days.",
-            people=who,
+            people=names,
         ),
-        "counted-former": N_("Counted, but no longer in the circle: {people}", people=who),
+        "counted-former": N_("Counted, but no longer in the circle: {people}", people=names),
         "counted-replaced": N_(
             "Counted, but pledged with an old identity, and so can no longer be changed. Ask "
             "whether it still holds: {people}",
-            people=who,
+            people=names,
         ),
         "asker-gone": N_("The person who asked is no longer a member, or has a new identity."),
         "overdue-answer": N_(
             "{people} answered a question whose deadline has passed. That answer counts only if "
             "the question is closed before the removal.",
-            people=who,
+            people=names,
         ),
         "signed-up": N_(
-            "Still signed up for a shift or a slot, which would become free: {people}", people=who
+            "Still signed up for a shift or a slot, which would become free: {people}", people=names
         ),
-        "steward-left": N_("The steward, {people}, has left without handing over.", people=who),
-        "steward-moved": N_("The steward, {people}, has moved to a new identity.", people=who),
-        "deputy-continues": N_("The deputy, {people}, can continue the circle.", people=who),
+        "steward-left": N_("The steward, {people}, has left without handing over.", people=names),
+        "steward-moved": N_("The steward, {people}, has moved to a new identity.", people=names),
+        "deputy-continues": N_("The deputy, {people}, can continue the circle.", people=names),
         "member-continues": N_("Any member can continue the circle."),
         "ask-seat": N_(
             "To pass questions down, ask for this circle's seat in the wider circle. "
@@ -127,7 +140,7 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "Removing {people} for good undoes their continuation of this circle, and any later "
             "one. Everybody who was admitted there loses their messages and votes. Answers and "
             "shifts return to what they were before.",
-            people=who,
+            people=names,
         ),
         "undo-left": N_("You have left, so you would then have to hand the circle over."),
         "undone": UNDONE,
@@ -135,91 +148,100 @@ def circle_notes(who: str) -> dict[str, Phrase]:
         "seat-reclaimed": N_(
             "Somebody asks for the seat of {people}, and says that the continuation of their "
             "circle was undone. That cannot be checked from here, so ask before you admit them.",
-            people=who,
+            people=names,
         ),
         "seat-claimed": N_(
             "Somebody asks for the seat of {people}, and says that their circle has been "
             "continued. That cannot be checked from here, so ask before you admit them.",
-            people=who,
+            people=names,
         ),
-        "seat-moves": N_("Admitting {people} moves the seat of their old circle.", people=who),
-        "seat-returns": N_("Admitting {people} moves the seat back to their circle.", people=who),
-        "seat-keeps": N_("When the seat moves, {people} stays a delegate.", people=who),
+        "seat-moves": N_("Admitting {people} moves the seat of their old circle.", people=names),
+        "seat-returns": N_("Admitting {people} moves the seat back to their circle.", people=names),
+        "seat-keeps": N_("When the seat moves, {people} stays a delegate.", people=names),
         "seat-drops": N_(
             "Moving the seat removes {people} from this circle. A seat has at most two delegates, "
             "who must belong to the circle that holds it.",
-            people=who,
+            people=names,
         ),
         "seat-drops-votes": N_(
-            "Once the seat has moved, open questions lose the answers of {people}.", people=who
+            "Once the seat has moved, open questions lose the answers of {people}.", people=names
         ),
         "delegate-above": N_(
-            "Removal here does not end the seat that {people} has in the wider circle.", people=who
+            "Removal here does not end the seat that {people} has in the wider circle.",
+            people=names,
         ),
         "ask-above": N_(
             "Ask {people}, the steward of the wider circle, to remove that delegate from it.",
-            people=who,
+            people=names,
         ),
         "maybe-delegate": N_(
             "If {people} is a delegate in the wider circle, ask its steward to remove them there.",
-            people=who,
+            people=names,
         ),
         "closed-before": CLOSED_BEFORE,
-        "had-slots": N_("Signed up earlier, and has not confirmed it yet: {people}", people=who),
+        "had-slots": N_("Signed up earlier, and has not confirmed it yet: {people}", people=names),
         "reported": N_(
             "An open question loses the totals that {people} reported, unless another delegate "
             "reports them before it closes.",
-            people=who,
+            people=names,
         ),
         "old-copy": N_(
             "This question was passed down to the old circle. Answers given there count only if "
             "{people} closes it while the old circle has the seat.",
-            people=who,
+            people=names,
         ),
         "two-copies": N_(
             "This question was passed down to both the old circle and the new one. If you have "
             "answered in the old one, withdraw that answer. You can answer in the new one once "
             "the withdrawal has reached {people}.",
-            people=who,
+            people=names,
         ),
     }
 
 
-def _removal_notes(who: str) -> dict[str, Phrase]:
+def _removal_notes(names: str) -> dict[str, Phrase]:
+    """Return the sentences about removal for good, which gives a private circle a new key."""
     return {
         "public": N_("Nobody can be shut out of a public circle."),
         "shared-group": N_("Nobody can be shut out: this circle shares its chat with others."),
         "continued": N_("Nobody can be shut out: a continued circle cannot get a new key."),
         "bystanders": N_(
             "A new key would also shut out readers who were never in this circle: {people}",
-            people=who,
+            people=names,
         ),
-        "still-reads": N_("Until the key has changed, {people} can still read along.", people=who),
+        "still-reads": N_(
+            "Until the key has changed, {people} can still read along.", people=names
+        ),
         "host-reads": N_(
             "Removal does not shut out {people}: as a host, they can read and write through "
             "members whose keys they have.",
-            people=who,
+            people=names,
         ),
-        "awaited": N_("The new key waits for {people} to update Lichen and sync.", people=who),
-        "key-due": N_("The new key waits for {people} to sync.", people=who),
+        "awaited": N_("The new key waits for {people} to update Lichen and sync.", people=names),
+        "key-due": N_("The new key waits for {people} to sync.", people=names),
         "not-switched": N_(
             "The new key may not have reached {people} yet. "
             "Until it does, removed people can read what they write.",
-            people=who,
+            people=names,
         ),
         "others-ahead": N_(
             "You may be missing a new key, so wait before you write. "
             "To get it, connect to {people}.",
-            people=who,
+            people=names,
         ),
-        "must-update": N_("{people} can be admitted after updating Lichen.", people=who),
+        "must-update": N_("{people} can be admitted after updating Lichen.", people=names),
         "lacks-key": N_("You cannot see what is new here: the circle has a new key for members."),
         "excluded": EXCLUDED,
     }
 
 
-def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, Phrase]:
-    """Return the sentence of each event in the minutes."""
+def event_sentences(people: str, name: str, text: str, rule: str) -> dict[str, Phrase]:
+    """Return the sentence for each event in the minutes.
+
+    ``people`` names those whom the row concerns, and ``text`` is the row's own text. ``name`` is
+    that text as the name of another circle, with a stand-in if it is unknown. ``rule`` describes
+    what a proposal needs to pass.
+    """
     return {
         "founded": N_("{people} founded the circle.", people=people),
         "admitted": N_("Admitted: {people}", people=people),
@@ -231,7 +253,7 @@ def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, 
         "declined": N_("Not admitted: {people}", people=people),
         "steward": N_("{people} became the steward.", people=people),
         "name": N_("The circle is called “{name}”.", name=text),
-        "rule": N_("A proposal passes if: {rule}", rule=needs),
+        "rule": N_("A proposal passes if: {rule}", rule=rule),
         "seated": N_("Delegate of {name}: {people}", name=name, people=people),
         "unseated": N_("No longer a delegate: {people}", people=people),
         "parent": N_("The circle is part of {name}.", name=name)
@@ -251,14 +273,17 @@ def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, 
 
 
 def replaced_sentence(new: str, old: str) -> Phrase:
-    """Return the sentence of an entry that admits somebody in a person's place."""
+    """Return the sentence for a new identity in place of an old one, given the names of both."""
     if new == old:
         return N_("{name} has a new identity, in place of their old one.", name=new)
     return N_("{new} was admitted in place of {old}.", new=new, old=old)
 
 
 def sign_in_offer(name: str, host: str) -> Phrase:
-    """Return the advice that comes before replacing somebody whose host still runs."""
+    """Return the advice to try a sign-in link before replacing somebody whose host still runs.
+
+    The host's computer has the person's key, so a new phone can go on with the same identity.
+    """
     return N_(
         "{name} is hosted by {host}, whose computer still runs. A sign-in link brings back "
         "everything, private chats too, and lets them sign a lost phone out.",
@@ -272,21 +297,33 @@ REPLACING = N_(
     "ever written here. Private chats do not come along. Offers have to be made again, and a "
     "running loan is ended by the other person. All members see this in the minutes."
 )
+"""What a steward is told before admitting a new identity in place of an old one."""
 MAY_BE_STOLEN = N_("Could somebody else have the old phone or key?")
+"""The question that decides whether the old identity is also removed for good."""
 STILL_READS = N_("If somebody else has the old phone or key, they can go on reading here.")
+"""Said instead of that question if the circle cannot remove anybody for good."""
 
 
 def replacement_cautions(*, was_removed: bool, leaves_balance: bool) -> list[Phrase]:
-    """Return what a steward may not expect of a replacement."""
-    removed = N_("This person was removed from the circle. Admitting them brings them back.")
-    balance = N_("A balance in the old circle's account stays with the old identity.")
-    return [
-        each for each, applies in ((removed, was_removed), (balance, leaves_balance)) if applies
-    ]
+    """Return warnings about the effects of a replacement that a steward may not expect.
+
+    ``leaves_balance``: the circle continues another one, whose account does not come along.
+    """
+    cautions = []
+    if was_removed:
+        cautions.append(
+            N_("This person was removed from the circle. Admitting them brings them back.")
+        )
+    if leaves_balance:
+        cautions.append(N_("A balance in the old circle's account stays with the old identity."))
+    return cautions
 
 
 def hiding_advice(steward: str | None, *, is_own: bool) -> Phrase:
-    """Return who can hide the posts of the owner's earlier keys. ``steward`` is None if nobody."""
+    """Return who can hide the posts of the owner's earlier keys, which the owner cannot delete.
+
+    ``steward`` is that person's name, or None if nobody can. ``is_own`` says that it is the owner.
+    """
     if steward is None:
         return N_("Nobody can hide these messages, because the chat has no steward now.")
     if is_own:
@@ -295,14 +332,14 @@ def hiding_advice(steward: str | None, *, is_own: bool) -> Phrase:
 
 
 def closed_first(title: str) -> Phrase:
-    """Return that a question is closed before a replacement."""
+    """Return the warning that an overdue question is closed before a replacement."""
     return N_(
         "If you go ahead, “{title}” is closed first, so that the old answer counts.", title=title
     )
 
 
 def joined(sentences: Iterable[Phrase]) -> Phrase:
-    """Return one or more sentences as a single text."""
+    """Return one or more sentences as a single text, whose parts are still to be translated."""
     return reduce(_both, sentences)
 
 
