@@ -67,7 +67,7 @@ async def _run_duties(peer: Peer, involved: asyncio.Event) -> None:
     Looking for duties reads all current polls. So if nothing was due, the loop waits until their
     *basis* changes, a value that reflects the messages on which they depend. If something was due,
     it may have had to wait, and is tried again after any message. A phone that tells the time also
-    ends the wait, since a poll closes only once a second clock is past its deadline.
+    ends the wait, since the close of a poll may wait for a second clock to confirm its deadline.
     """
     await asyncio.sleep(PAUSE_S)
     while True:
@@ -110,7 +110,7 @@ async def _wait_for_change(
         await _wait_for_any((log_grown, phone_time))
         await asyncio.sleep(PAUSE_S)
         log_grown = peer.growth()
-        # The caller's timeout goes by a monotonic clock, and deadlines by this one.
+        # The caller's timeout goes by a monotonic clock, but deadlines go by the time of day.
         has_clock_jumped = abs(time.time() - started_s) > CHECK_S
         if idle_basis is None or phone_time.is_set() or has_clock_jumped:
             return

@@ -1,8 +1,7 @@
 """Parses what people type into polls and answers: options, amounts, dates and deadlines.
 
-Forms, commands and API methods all come here before anything is signed. A signed poll cannot simply
-be retyped, so doubtful input is refused and not guessed at. Errors are ApiError, and name the
-cause. ``docs/reference/input.md`` lists the accepted spellings.
+Forms, commands and API methods come here before anything is signed. Errors are ApiError, and name
+the cause. ``docs/reference/input.md`` lists the accepted spellings of dates and shifts.
 
 What an option is depends on the kind of poll, which the code asks through ``kind.traits``:
 

@@ -3,8 +3,8 @@
 The *minutes* are a chain of *entries* that only the steward writes. One entry can change several
 things, and gets a row for each. A decision is a poll's *close*, which names in ``after`` the last
 entry that its author knew. The steward closes proposals and choices, and those closes are entries
-themselves. A date poll or a pledge is closed by its asker, outside the chain. Either way, the row
-is placed behind the entry that the close names.
+themselves. A date poll or a pledge is closed by its asker, whose close is no entry unless they are
+the steward. Either way, the row is placed behind the entry that the close names.
 
 A poll has to be *counted* into a ``Tally`` to tell whether it has a valid close, and with what
 result. That is slow for a long history, so ``page_of`` counts as few polls as it can.

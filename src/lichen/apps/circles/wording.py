@@ -5,11 +5,11 @@ language, so that the web app and the terminal say the same. ``N_`` only marks a
 translation. A ``Note`` is a code from ``codes.py`` with the people and the count that it concerns,
 and ``membership/wording.py`` has the sentences about members.
 
-A poll ends with a *close*, which lists the answers that count and leads to a *verdict*. A *pledge*
-("I will if others do") has *steps*, the totals at which people will act. These are numbers of
-people, or hundredths of the poll's ``unit``. A *sign-up* has *slots*, which are *shifts* if they
-have dates. A circle with a *seat* in a wider one can answer a *copy* of that circle's poll, and
-*reports* its totals. The *owner* is the person who uses this peer.
+A poll ends with a *close*, which lists the answers that count and leads to a *verdict*; sign-ups
+and tasks have none. A *pledge* ("I will if others do") has *steps*, the totals at which people will
+act. These are numbers of people, or hundredths of the poll's ``unit``. A *sign-up* has *slots*,
+which are *shifts* if they have dates. A circle with a *seat* in a wider one can answer a *copy* of
+that circle's poll, and *reports* its totals. The *owner* is the person who uses this peer.
 """
 
 from collections.abc import Callable, Sequence

@@ -35,8 +35,8 @@ def is_excluded(peer: Peer, circle: Circle) -> bool:
 def excluded_members(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return the members who were removed for good in another circle of the group.
 
-    The steward's peer removes them from this circle too. The steward is left out, because no entry
-    of the minutes can remove the steward.
+    The steward's peer removes them from this circle too. The steward is left out, because the
+    minutes keep the steward a member until they hand over.
     """
     removed = peer.groups.keys.status(circle.group).removed if circle.group else frozenset()
     return [feed for feed in circle.members if feed in removed and feed != circle.steward]

@@ -239,8 +239,9 @@ async def _leave(peer: Peer, circle: Circle) -> list[MsgId]:
 async def admit(peer: Peer, request: api.Admit) -> api.Done:
     """Admit people who have asked to join, with the seats that they asked for.
 
-    ``request.everybody`` leaves out whoever may be a member already, and refuses to move a seat on
-    an applicant's word alone. The steward confirms such a move by naming the applicant.
+    Whoever may be a member already, under another key, is admitted only with ``request.as_new``.
+    ``request.everybody`` refuses to move a seat on an applicant's word alone. The steward confirms
+    such a move by naming the applicant.
     """
     people = parse_people(request.people)
     async with peer.circles.lock:

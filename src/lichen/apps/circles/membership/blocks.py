@@ -45,9 +45,8 @@ def block_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
     hosts = peer.hosts()
 
     def has_public_block(first: FeedId, second: FeedId) -> bool:
-        return replication.blocks_publicly(first, second) or replication.blocks_publicly(
-            second, first
-        )
+        blocks = replication.blocks_publicly
+        return blocks(first, second) or blocks(second, first)
 
     # A computer is named by the feed of its owner. ``hosts`` has the host of each hosted person.
     own_computer = peer.host or own_id

@@ -152,8 +152,8 @@ def _move_entry(
     It removes the old delegates who do not move along, since each would get a vote of their own.
     """
     staying, surplus = _staying_and_surplus(peer, parent, old_id, new_id, people)
-    # No entry can remove the steward. So the move is refused if the steward belongs to the new
-    # circle but finds no place. A steward who does not belong to it only loses the seat.
+    # The parent's steward cannot be removed while in office. So the move is refused if they belong
+    # to the new circle but find no place. A steward who does not belong to it only loses the seat.
     if parent.steward in surplus and _may_stay(peer, parent, old_id, new_id, parent.steward):
         raise ApiError("refused", _FULL)
     seats: Content = dict.fromkeys((*people, *staying), new_id)

@@ -132,8 +132,8 @@ async def deputised(peer: Peer, id_or_name: str) -> Circle:
 async def _ask_again(peer: Peer, new: Circle) -> list[MsgId]:
     """Ask the old circle's open votes, date polls and sign-ups again, the oldest first.
 
-    It leaves out polls whose dates have all passed, and those that count the people of the circles
-    with a seat, whose copies there depend on the original.
+    It leaves out polls whose dates have all begun, and those that span several circles: copies from
+    a wider circle, and polls that count the people of the circles with a seat.
     """
     await folded(peer)
     now_ms = poll_actions.now_ms()

@@ -107,8 +107,9 @@ def _steward_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
 def _due_leavers(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return the members whose notice of leaving the steward should record now.
 
-    A close can count only recorded members. So a leave waits for the open polls whose deadline had
-    passed before it, if recording it would alter them; but for ``LEAVE_WAIT_MS`` at most.
+    A close counts only the members whom the minutes still list. So a leave waits for the open polls
+    whose deadline had passed before it, if recording it would alter them; but for
+    ``LEAVE_WAIT_MS`` at most.
     """
     now = now_ms()
     leaves = [circle.requests[feed].statement for feed in finality.departures(peer, circle)]

@@ -7,8 +7,9 @@ somebody else may have the old key, the steward can remove it *for good*, which 
 circle's group.
 
 The old key's answers stop counting, as those of any removed member do, since peers of released
-versions check a poll's close that way. The new key can answer open polls again, but not those whose
-deadline has passed. So the steward's own *overdue* polls with such an answer are closed first.
+versions check a poll's close that way. The new key can answer open polls again, but that does not
+count in one that is *overdue*, past its deadline. So if the old key has answered an overdue poll
+that the steward has to close, it is closed first.
 """
 
 import asyncio

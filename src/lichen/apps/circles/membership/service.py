@@ -1,7 +1,7 @@
 """The ``circles.*`` methods of the local API. ``api/circles.py`` documents them.
 
-``method_table`` finds each function's method by the type of its request. The methods that only read
-are here, and first wait (``folded``) until the newest messages are indexed.
+``method_table`` finds each function's method by the type of its request. The functions in this
+module only read. ``folded`` waits briefly until the newest messages are indexed.
 """
 
 import asyncio
