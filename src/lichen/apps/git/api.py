@@ -1,7 +1,15 @@
 """The requests and results of the ``git.*`` methods for repositories.
 
+``service.py`` and ``team/service.py`` answer them, and the docstrings become the API's reference.
+``IS_PRIVATE`` says that a method publishes nothing unencrypted, so it need not refuse ``recps``.
+
 ``repo`` is always a repository's URL, id, id prefix or name. Progress, warnings and notes are
 phrases in the form that ``lichen.words.parse_phrase`` reads.
+
+The *user* is this peer's owner, and the *owner* the repository's. The pushes of *maintainers* move
+refs, and any other is a *proposal*. A push publishes *updates* (messages) and *packs* (files of git
+objects). A peer *keeps* a repository by fetching all its packs, and storing them for others. A
+*scratch* repository is a temporary one that borrows the objects of the peer's bare repository.
 """
 
 from typing import Annotated, Literal
@@ -37,6 +45,7 @@ class ListedRepo(Repo, frozen=True, kw_only=True):
     """A repository, and whether this peer keeps it."""
 
     is_kept: bool
+    """The user has created, cloned or starred it, so the peer fetches all its pushes."""
 
 
 class CreatedRepo(Repo, frozen=True):
@@ -52,7 +61,7 @@ class ForkedRepo(Repo, frozen=True, kw_only=True):
 
 
 class StarredRepo(Repo, frozen=True, kw_only=True):
-    """A repository, and whether the owner has starred it."""
+    """A repository, and whether the user has starred it."""
 
     is_starred: bool
 
@@ -83,6 +92,7 @@ class Branch(msgspec.Struct, frozen=True):
     """The default branch, if there is one, and the updates that the call published."""
 
     branch: str | None
+    """The name without ``refs/heads/``; null if that branch does not exist yet."""
     updates: list[MsgId]
 
 
@@ -99,28 +109,31 @@ class People(msgspec.Struct, frozen=True):
     named: tuple[FeedId, ...]
     """The maintainers on the owner's list."""
     added: tuple[FeedId, ...]
-    """Those on the viewer's own list."""
+    """The maintainers on the user's own list, which applies only on this peer."""
     counted: tuple[FeedId, ...]
-    """All of them who are not blocked."""
+    """The owner, ``named`` and ``added``, without blocked people. Their pushes move refs."""
     threshold: int
+    """How many maintainers must push a commit before a branch moves."""
     pushers: list[FeedId]
+    """The people who have pushed a ref, whether that counts or not."""
     proposals: list[Proposal]
     """The last 500."""
     conflicts: list[Conflict]
     withheld: list[FeedId]
     """People whose packs exceed the allowance for strangers."""
     holders: dict[FeedId, float]
-    """The peers that confirmed a full copy, and when."""
+    """The peers that confirmed a full copy, and when (ms)."""
     warnings: list[Json]
     former: list[FeedId] = []
     """Former maintainers, whose earlier work still counts."""
     checkers: tuple[FeedId, ...] = ()
+    """The bots whose reviews are shown as checks."""
     readers: list[Reader] = []
     """Everybody who is known to have a key, if it is private."""
     moved: Refs = {}
     """The new value of each ref that the call's change moves; null if it disappears."""
     notes: list[Json] = []
-    """What that change undoes and keeps."""
+    """What the call's change undoes and keeps."""
     feeds: list[FeedId] = []
     """Whose messages a clone needs: all owners, and maintainers who are not republished."""
 
@@ -155,10 +168,14 @@ class Synced(msgspec.Struct, frozen=True, rename="camel"):
     """How much of a repository is stored, and which connected peers have a copy."""
 
     packs: int
+    """How many packs the repository needs."""
     missing: int
+    """How many of the needed packs are not stored."""
     id: MsgId
     is_complete: bool
+    """Nothing is known to be missing that could move a ref."""
     holders: list[FeedId]
+    """The peers that have confirmed a full copy during this call."""
     warnings: list[Json]
 
 
@@ -170,7 +187,7 @@ class Status(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class Republished(msgspec.Struct, frozen=True, rename="camel"):
-    """What a republication has published."""
+    """What a republication has published: a maintainer's copy of former maintainers' work."""
 
     people: list[FeedId]
     """The former maintainers and others on whose pushes the repository builds."""
@@ -195,10 +212,11 @@ class Opening(msgspec.Struct, frozen=True, omit_defaults=True):
     progress: list[Json] | None = None
     warnings: list[Json] | None = None
     path: str | None = None
+    """The bare repository on which to run git, on the peer's machine."""
     scratch: bool = False
     """``path`` was made for this fetch, and the caller removes it."""
     unmerged: list[Json] | None = None
-    """Before a push, those of ``warnings`` that it may end."""
+    """Before a push, those of ``warnings`` that it may end: about conflicts and late pushes."""
     cancelled: list[str] | None = None
     """With ``path``, commits that the owner has cancelled and that the default branch lacks."""
 
@@ -208,10 +226,10 @@ class Pushed(msgspec.Struct, frozen=True):
 
     updates: list[MsgId]
     reported: dict[str, str]
-    """For each ref below ``refs/for/``, the ref that git reports instead."""
+    """For each ref below ``refs/for/``, which opens a pull request, the ref that git reports."""
     notes: list[Json]
     unmerged: list[Json] = []
-    """Warnings about the conflicts and late pushes that are left."""
+    """Warnings about the conflicts that are left, and pushes that a change of the team undid."""
 
 
 class RepoChange[Result](Request[Result], kw_only=True):
@@ -223,8 +241,8 @@ class RepoChange[Result](Request[Result], kw_only=True):
     def check_recps(self, repo: Repo) -> None:
         """Raise ApiError if the caller expects encryption, and the repository is public."""
         if self.recps and not repo.is_private:
-            words = N_("{method} cannot encrypt, so it takes no recps.", method=self.METHOD)
-            raise ApiError("usage", words)
+            message = N_("{method} cannot encrypt, so it takes no recps.", method=self.METHOD)
+            raise ApiError("usage", message)
 
 
 class CreateRepo(Request[CreatedRepo]):
@@ -234,7 +252,7 @@ class CreateRepo(Request[CreatedRepo]):
     name: str
     description: str = ""
     recps: list[FeedId] | None = None
-    """Makes it private, for these readers and the owner. They cannot be changed later."""
+    """Makes it private, for these readers and the user. They cannot be changed later."""
     circle: str = ""
     """Makes it private, for all who have or get the key of this private circle."""
 
@@ -262,8 +280,9 @@ class ListRepos(StreamRequest[ListedRepo]):
     METHOD = "git.list"
     IS_PRIVATE = True
     owner: FeedId | None = None
+    """Only those that this person owns."""
     kept: bool = False
-    """Only those that the owner created, cloned or starred."""
+    """Only those that the user created, cloned or starred."""
     limit: Count = 100
     before: Count | None = None
     """The ``receivedNo`` below which the list continues."""
@@ -354,10 +373,11 @@ class HandOver(RepoChange[People]):
     anyway: bool = False
     """Allows a hosted person, or a key that has no messages here or is not yet in the circle."""
     dry_run: bool = False
+    """Returns the result of the change, but publishes nothing."""
 
 
 class Republish(RepoChange[Republished]):
-    """Publish in the own feed what clones need of former maintainers. It moves no ref.
+    """Publish in the user's feed what clones need of former maintainers. It moves no ref.
 
     Any maintainer can do this; with a threshold, only the owner.
     """
@@ -404,12 +424,13 @@ class Sync(StreamRequest[Progress | Synced]):
     """Without ``wait``: seconds to wait after the last byte of a pack; by default 10."""
 
     def _parse_result(self, value: Json) -> Progress | Synced:
+        """Tell the two kinds of item apart, which have no tag."""
         is_progress = isinstance(value, dict) and "progress" in value
         return msgspec.convert(value, Progress) if is_progress else msgspec.convert(value, Synced)
 
 
 class Forget(Request[Repo]):
-    """Remove the peer's copy of a repository. Refused if the owner created or starred it."""
+    """Remove the peer's copy of a repository. Refused if the user created or starred it."""
 
     METHOD = "git.forget"
     IS_PRIVATE = True
@@ -433,9 +454,10 @@ class Open(StreamRequest[Opening]):
     push: bool = False
     """Returns a scratch repository to push to, which the caller removes."""
     wait: float | None = None
-    """Seconds to wait at most for the next pack; by default until 10 after its last byte."""
+    """Seconds to wait at most for the next pack; by default until 10 seconds after its last byte.
+    """
     tracked: list[str] = []
-    """Branches to offer even if they are only the owner's proposals; ``refs/heads/*`` is all."""
+    """Branches to offer even if they are only the user's proposals; ``refs/heads/*`` is all."""
 
 
 class PublishPush(RepoChange[Pushed]):
@@ -445,7 +467,7 @@ class PublishPush(RepoChange[Pushed]):
     repo: str
     path: str = ""
     commands: list[tuple[str, str, str]] = []
-    """The old value, new value and name of each ref."""
+    """The old value, new value and name of each ref. An id of zeros means that there is none."""
     options: list[str] = []
     """The push options, as ``NAME`` or ``NAME=VALUE``."""
     branch: str = ""

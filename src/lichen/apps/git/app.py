@@ -1,4 +1,12 @@
-"""The git app: repositories, issues, pull requests and releases."""
+"""The git app: repositories, issues, pull requests and releases.
+
+``APP`` declares its views, methods, pages and hooks to the peer. Every peer loads this module, but
+most have no repository. So the rest of the app is named with ``later``, which imports it on first
+use, and the hooks first check cheaply whether there is a repository at all.
+
+A *kept* repository is one that the user created, cloned or starred; the background task fetches its
+new pushes. In ``view.read``, True selects the tables of private repositories.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
@@ -42,11 +50,12 @@ _show_repos = later("lichen.apps.git.pages.circle:show_part")
 @asynccontextmanager
 async def update_repos(peer: Peer) -> AsyncIterator[None]:
     """Update the kept repositories while the peer runs."""
-    async with app_loop("git-updates", partial(_watch, peer)):
+    async with app_loop("git-updates", partial(_update_forever, peer)):
         yield
 
 
-async def _watch(peer: Peer) -> None:
+async def _update_forever(peer: Peer) -> None:
+    """Refresh the kept repositories, once the peer has any repository."""
     updater = None
     while True:
         await asyncio.sleep(LOOK_S)
@@ -62,8 +71,11 @@ async def _watch(peer: Peer) -> None:
             await asyncio.sleep(FAILED_S)
 
 
-async def _count_use(visit: Visit) -> int:
-    """Return 1 if the owner has created, pushed to or stored a repository, or has a private one."""
+async def _is_used(visit: Visit) -> int:
+    """Return 1 if the user has created, pushed to or stored a repository, or has a private one.
+
+    The menu shows Repositories by itself from then on. Otherwise the answer is 0.
+    """
     peer = visit.peer
     if not view.read_both(peer, _ANY_REPO):
         return 0
@@ -79,13 +91,17 @@ def _has_repos(peer: Peer) -> bool:
 
 
 async def _list_news(peer: Peer, now_ms: float) -> list[ActivityItem]:
-    """Import the rest of the app only on a peer that has a repository."""
+    """Return the app's items for Activity.
+
+    ``cached`` asks for a repository again only after one of the two views has changed.
+    """
     changes = peer.views.changes(view.ReposView.name)
     private_changes = peer.private.views.changes(view.PrivateReposView.name)
     return await _news(peer, now_ms) if cached(peer, _has_repos, changes, private_changes) else []
 
 
 async def _circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
+    """Return the list of repositories for a private circle's page; None if it gets none."""
     peer = visit.peer
     if circle is None or circle.group is None:
         return None
@@ -99,6 +115,7 @@ def _has_private_repos(peer: Peer) -> bool:
 
 
 def _repo_title(content: Mapping[str, JsonValue]) -> str:
+    """Return the title of a message: the refs of a push, or else its name or title."""
     if isinstance(refs := content.get("refs"), dict):
         return ", ".join(name.split("/", 2)[-1] for name in refs)
     title = content.get("name") or content.get("title")
@@ -124,16 +141,22 @@ _issue_title = later("lichen.apps.git.issues.content:title_of")
 _private_issue_path = later("lichen.apps.git.issues.pages:path_of_message")
 _PAGES = later("lichen.apps.git.pages.routes:PAGES")
 _WATCHES = later("lichen.apps.git.pages.routes:WATCHES")
-_USED = Watch("git.used", _count_use, is_everyday=True)
+_USED = Watch("git.used", _is_used, is_everyday=True)
 
 
 def _private_path(peer: Peer, opened: Opened) -> str | None:
+    """Return the path of the page for a private message of this app; None for any other."""
     is_in_repo = any(kind.type == opened.content.get("type") for kind in _REPO_KINDS)
     issue: str | None = _private_issue_path(peer, opened)
     return issue or (_message_path(opened.stored.key) if is_in_repo else None)
 
 
 def _purpose_of(content: Mapping[str, JsonValue]) -> Purpose:
+    """Return whether a private message may go to the old key of somebody who has moved.
+
+    Only a ``continuation`` may. The readers of a repository are fixed when it is created, so its
+    later messages could not go to the new key.
+    """
     return "beginning" if content.get("type") == "git-repo" else "continuation"
 
 
@@ -170,7 +193,8 @@ APP = App(
     open_in_group=later("lichen.apps.git.team.matters:open_in_group"),
     open_with_member=later("lichen.apps.git.team.matters:open_with_member"),
 )
-if not HAS_SHELL:  # its messages are still passed on, and shown by their titles
-    _UNLINKED = tuple(replace(each, template="", path=None) for each in APP.kinds)
+# Git hosting does not work on Windows. Its messages are still passed on, and shown by their titles.
+if not HAS_SHELL:
+    _UNLINKED = tuple(replace(kind, template="", path=None) for kind in APP.kinds)
     APP = replace(APP, places=(), work=None, kinds=_UNLINKED, private_path=None)
     APP = replace(APP, activity=None, circle_part=None)

@@ -1,4 +1,12 @@
-"""Limits for repositories, each with its unit and reason."""
+"""Limits for repositories, each with its unit and reason.
+
+A *pack* is a file of git objects that a push publishes as a blob, which must stay below 5 MiB. A
+*bare repository* is this peer's copy for git. A *stranger* is somebody whose packs are fetched
+only within an allowance (``rules.py``), and a *proposal* is a push that does not move a ref by
+itself. A *republication* describes former maintainers' pushes in *stand-ins* (``stand_ins.py``). A
+*threshold* is how many maintainers must push a commit. ``docs/reference/technical-limits.md``
+states many of these numbers for users.
+"""
 
 QUOTA_BYTES = 2_000_000_000  # all bare repositories together, unless the owner sets another quota
 OBJECT_BYTES_MAX = 100 << 20  # one file: git holds several of this size to resolve deltas
@@ -31,4 +39,4 @@ WAIT_S = 10.0  # after the last byte of a pack, git proceeds without it
 SYNC_WAIT_S = 60.0  # the same for `git sync`, whose purpose is to wait
 INDEXING_S_MAX = 20.0  # how long a command waits for the log to be indexed
 SCRATCH_S_MAX = 86_400  # the age at which leftovers of a killed push are removed
-UNKEPT_S_MAX = 7 * 86_400  # the same for a repository that was only viewed
+UNKEPT_S_MAX = 7 * 86_400  # a repository that was only viewed is removed this long after a change

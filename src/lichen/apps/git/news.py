@@ -1,9 +1,18 @@
 """The app's items in Activity: issues, pull requests, changes of a team, and pushes that wait.
 
+Activity is the page of news for this peer's *user*. It asks ``items`` for all current ones on every
+page, to count them, so they are cached. An item is listed for as long as it is returned.
+
 Maintainers hear of what is opened and merged. Whoever has written in an issue, or is mentioned or
 assigned there, hears of the rest. Activity itself lists public comments, and the chat has those of
-a repository with fixed readers. A public review is such a comment, except for the author of the
-pull request, who gets an item with its verdict instead.
+a repository with fixed readers. So only a private circle's repository, which has a ``group``, gets
+items for comments. A public review is such a comment, except for the author of the pull request,
+who gets an item with its verdict instead.
+
+An ``Issue`` is also a pull request if it has ``pull``; a *revision* is a push to that. A *proposal*
+is a push that does not move its ref, and a *list* is an owner's message that names the maintainers.
+An item that ``is_request`` is from somebody whom the user does not know, and goes under Requests
+without a notification.
 """
 
 import asyncio
@@ -35,14 +44,16 @@ from lichen.sdk import ActivityItem, LogPage, Peer, cached, feed_mark, network_o
 from lichen.words import N_, Phrase
 
 NEWS_MS = 30 * 86_400_000
-"""How long an item about an issue is listed."""
+"""How long an item is listed, except one about a push of the user's that a branch lacks."""
 ISSUES_MAX = 200
 """The number of last changed issues that are read, of public and of private repositories."""
 EVENTS_MAX = 50
 """The number of an issue's newest events that are listed, and of a repository's proposals."""
 
 _PRIVATE_VIEWS = (PrivateInvolvedView, PrivateReposView)
-_CONCERNING = """
+# The issues in which the user (?1) appears, and all of the repositories that they maintain (?2).
+# Each row has the last ``received_no``, the number of rows about it, its id and its repository's.
+_ISSUES_OF_USER = """
 SELECT max(involved.received_no), count(*), subject, issue.repo FROM git_involved involved
 CROSS JOIN git_issues issue ON issue.key = subject
 WHERE subject IN (
@@ -51,6 +62,7 @@ WHERE subject IN (
 GROUP BY subject ORDER BY 1 DESC LIMIT ?3
 """
 
+# ``{name}`` stays a placeholder, which Activity fills with the name of the item's author.
 _OPENS_ISSUE = N_("{name} opened an issue", name="{name}")
 _OPENS_PULL = N_("{name} opened a pull request", name="{name}")
 _MENTIONS = N_("{name} mentioned you", name="{name}")
@@ -82,190 +94,231 @@ class _IssueNews(msgspec.Struct, frozen=True):
     """The items of an issue, with what they depend on."""
 
     basis: object
+    """What the items were read from. The issue is read again when that differs."""
     items: list[ActivityItem] = []
     pull: Issue | None = None
-    """The issue, if it is an open pull request in which the owner appears."""
+    """The issue, if it is an open pull request in which the user appears."""
 
 
 class _Memory:
-    """The news of each issue. Every page counts them."""
+    """The cached news of each issue, by its id."""
 
     def __init__(self, _peer: Peer) -> None:
         self.issues: dict[object, _IssueNews] = {}
         self.own_pulls: list[MsgId] = []
-        """The owner's open public pull requests. Their reviews are in no view of this app."""
+        """The user's open public pull requests.
+
+        Their reviews are in no view of this app, so ``items`` notices a new one by ``_last_link``.
+        """
 
 
 async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     """Return the news of all repositories."""
     await peer.folded(InvolvedView.name, "index")
     await peer.private.folded(*(view.name for view in _PRIVATE_VIEWS))
-    mirrors = [each.mirror for each in builders_of(peer).values() if each.mirror]
+    # Proposals and conflicts are known only for the bare repositories that are in memory.
+    mirrors = [builder.mirror for builder in builders_of(peer).values() if builder.mirror]
 
     def read() -> list[ActivityItem]:
         changes = [peer.views.changes(view.name) for view in (InvolvedView, ReposView)]
         changes += [peer.private.views.changes(view.name) for view in _PRIVATE_VIEWS]
         changes += [_last_link(peer, key) for key in peer.shared(_Memory).own_pulls]
-        found = cached(peer, _read_news, changes, network_of(peer, peer.id).hidden)
-        proposed = [item for each in mirrors for item in _of_proposals(peer, each)]
-        recent = [each for each in (*found, *proposed) if now_ms < each.at_ms + NEWS_MS]
-        return [*recent, *(item for each in mirrors for item in _of_pushes(peer, each))]
+        stored_items = cached(peer, _read_news, changes, network_of(peer, peer.id).hidden)
+        proposed = [item for mirror in mirrors for item in _proposal_items(peer, mirror)]
+        recent = [item for item in (*stored_items, *proposed) if now_ms < item.at_ms + NEWS_MS]
+        return [*recent, *(item for mirror in mirrors for item in _lost_push_items(peer, mirror))]
 
     return await asyncio.to_thread(read)
 
 
 def _last_link(peer: Peer, key: MsgId) -> int:
-    """Return the ``received_no`` of the last public message that links to one; 0 if none does."""
-    return next((each.received_no for each in peer.views.by_link(key, LogPage(1))), 0)
+    """Return the ``received_no`` of the last public message that links to ``key``, or 0."""
+    return next((link.received_no for link in peer.views.by_link(key, LogPage(1))), 0)
 
 
 def _read_news(peer: Peer) -> list[ActivityItem]:
-    listed = queries.naming(peer, peer.id)
-    repos = {each.id: each for each in (*queries.list_repos(peer, owner=peer.id), *listed)}
+    """Return the items that come from messages alone, of any age, except by hidden people."""
+    naming_repos = queries.repos_naming(peer, peer.id)
+    repos = {repo.id: repo for repo in (*queries.list_repos(peer, owner=peer.id), *naming_repos)}
     trusts = {key: queries.trust_of(peer, repo) for key, repo in repos.items()}
-    own = [key for key, trust in trusts.items() if _is_maintainer(peer.id, trust)]
+    maintained_ids = [key for key, trust in trusts.items() if _is_maintainer(peer.id, trust)]
     hidden = network_of(peer, peer.id).hidden
     memory = peer.shared(_Memory)
-    known: dict[object, _IssueNews] = {}
-    bindings = (feed_mark(peer.id), orjson.dumps(own).decode(), ISSUES_MAX)
-    for newest, count, key, repo_id in read_both(peer, _CONCERNING, *bindings):
+    news_by_issue: dict[object, _IssueNews] = {}
+    bindings = (feed_mark(peer.id), orjson.dumps(maintained_ids).decode(), ISSUES_MAX)
+    for newest_no, count, issue_id, repo_id in read_both(peer, _ISSUES_OF_USER, *bindings):
         repo = repos.get(MsgId(str(repo_id))) or queries.get_repo(peer, repo_id)
         if repo is None or queries.is_blocked(peer, repo.owner):
             continue
         repos[repo.id] = repo
         trust = trusts.get(repo.id) or trusts.setdefault(repo.id, queries.trust_of(peer, repo))
-        linked = _last_link(peer, MsgId(str(key)))
-        basis = (newest, count, linked, repo, trust, hidden, peer.known())
-        known[key] = memory.issues.get(key, _IssueNews(None))
-        if known[key].basis != basis:
-            known[key] = _read_issue(peer, get_issue(peer, repo, key, trust), trust, basis)
-    pulls = [each.pull for each in known.values() if each.pull]
-    memory.issues = known
-    memory.own_pulls = [e.id for e in pulls if e.author == peer.id and not e.repo.is_private]
-    found = [item for each in known.values() for item in each.items]
-    found += _of_revisions(peer, pulls)
-    found += [item for repo in listed for item in _of_team(peer, repo)]
-    found += _of_circles(peer)
-    return [each for each in found if each.author not in hidden]
+        last_link_no = _last_link(peer, MsgId(str(issue_id)))
+        basis = (newest_no, count, last_link_no, repo, trust, hidden, peer.known())
+        news_by_issue[issue_id] = memory.issues.get(issue_id, _IssueNews(None))
+        if news_by_issue[issue_id].basis != basis:
+            news_by_issue[issue_id] = _read_issue(
+                peer, get_issue(peer, repo, issue_id, trust), trust, basis
+            )
+    pulls = [news.pull for news in news_by_issue.values() if news.pull]
+    memory.issues = news_by_issue
+    memory.own_pulls = [
+        pull.id for pull in pulls if pull.author == peer.id and not pull.repo.is_private
+    ]
+    news_items = [item for news in news_by_issue.values() for item in news.items]
+    news_items += _revision_items(peer, pulls)
+    news_items += [item for repo in naming_repos for item in _team_items(peer, repo)]
+    news_items += _circle_repo_items(peer)
+    return [item for item in news_items if item.author not in hidden]
 
 
 def _read_issue(peer: Peer, issue: Issue | None, trust: Trust, basis: object) -> _IssueNews:
     if issue is None:
         return _IssueNews(basis)
     is_watched = issue.pull and issue.state == "open" and peer.id in people_in(issue)
-    return _IssueNews(basis, [*_of_issue(peer, issue, trust)], issue if is_watched else None)
+    return _IssueNews(basis, [*_issue_items(peer, issue, trust)], issue if is_watched else None)
 
 
-def _of_revisions(peer: Peer, pulls: Sequence[Issue]) -> Iterator[ActivityItem]:
-    """Yield the last revision of each pull request, if it came after the owner first appeared."""
-    for issue, key in last_revising_pushes(peer, pulls):
-        own = (e.id for e in issue.events if e.author == peer.id or e.change.assignees.get(peer.id))
-        first = peer.log.get(issue.id if issue.author == peer.id else next(own, issue.id))
-        push = queries.get_message(peer, key)
+def _revision_items(peer: Peer, pulls: Sequence[Issue]) -> Iterator[ActivityItem]:
+    """Yield the last revision of each pull request, if it came after the user first appeared."""
+    for issue, push_id in last_revising_pushes(peer, pulls):
+        own_event_ids = (
+            event.id
+            for event in issue.events
+            if event.author == peer.id or event.change.assignees.get(peer.id)
+        )
+        first = peer.log.get(issue.id if issue.author == peer.id else next(own_event_ids, issue.id))
+        push = queries.get_message(peer, push_id)
         if first and push and first.received_no < push.received_no:
             text = f"{issue.repo.name}: {issue.title}"
-            yield from _item(peer, push, _REVISES, text, issue_path(issue.id), is_request=False)
+            path = issue_path(issue.id)
+            yield from _message_item(peer, push, _REVISES, text=text, path=path, is_request=False)
 
 
 def _is_maintainer(feed: FeedId, trust: Trust) -> bool:
+    """Return whether somebody is the owner or on the owner's list, not just on the user's own."""
     return feed == trust.owner or feed in trust.named
 
 
-def _of_issue(peer: Peer, issue: Issue, trust: Trust) -> Iterator[ActivityItem]:
+def _issue_items(peer: Peer, issue: Issue, trust: Trust) -> Iterator[ActivityItem]:
+    """Yield the items for the opening of an issue and for its last events."""
     is_maintainer = _is_maintainer(peer.id, trust)
-    events = {each.id: each for each in issue.events[-EVENTS_MAX:]}
+    events = {event.id: event for event in issue.events[-EVENTS_MAX:]}
     messages = queries.messages_in(peer, issue.repo, [issue.id, *events])
     is_involved = peer.id in people_in(issue)
-    is_own = is_maintainer or peer.id == issue.author or issue.repo.group is not None
+    # News of the user's own issue, repository or circle is no request, whoever wrote it.
+    is_expected = is_maintainer or peer.id == issue.author or issue.repo.group is not None
     for message in messages:
         is_mentioned = peer.id in mentioned_in(message.content)
         is_involved |= is_mentioned
         if event := events.get(message.key):
-            sentence = _of_event(peer.id, issue, event, is_mentioned=is_mentioned)
-            is_told = is_involved or (is_maintainer and sentence is _MERGES)
-        else:
-            sentence = _MENTIONS if is_mentioned else _OPENS_PULL if issue.pull else _OPENS_ISSUE
-            is_told = is_mentioned or is_maintainer
-        if sentence and is_told:
+            sentence = _event_sentence(peer.id, issue, event, is_mentioned=is_mentioned)
+            concerns_user = is_involved or (is_maintainer and sentence is _MERGES)
+        else:  # the message that opened it
+            opens = _OPENS_PULL if issue.pull else _OPENS_ISSUE
+            sentence = _MENTIONS if is_mentioned else opens
+            concerns_user = is_mentioned or is_maintainer
+        if sentence and concerns_user:
             text = f"{issue.repo.name}: {issue.title}"
-            is_request = not is_own and message.author not in peer.known()
-            yield from _item(peer, message, sentence, text, issue_path(issue.id), is_request)
+            is_request = not is_expected and message.author not in peer.known()
+            yield from _message_item(
+                peer, message, sentence, text=text, path=issue_path(issue.id), is_request=is_request
+            )
 
 
-def _of_event(own: FeedId, issue: Issue, event: Event, *, is_mentioned: bool) -> Phrase | None:
+def _event_sentence(
+    own_id: FeedId, issue: Issue, event: Event, *, is_mentioned: bool
+) -> Phrase | None:
+    """Return the sentence for the most important thing in an event; None if it gets no item."""
     repo = issue.repo
     change = event.change
     is_post = bool(event.text or event.review)
     if change.merged:
         return _MERGES
-    if change.assignees.get(own):
+    if change.assignees.get(own_id):
         return _ASSIGNS
     if change.open is not None:
         return _REOPENS if change.open else _CLOSES
     if change.base:
         return _CHANGES_BASE
-    if event.review and (repo.is_private or issue.author == own):
+    if event.review and (repo.is_private or issue.author == own_id):
         return _VERDICTS[event.review.verdict]
     if is_post and repo.group is None:
-        return None
-    return _MENTIONS if is_mentioned else _COMMENTS if is_post else None
+        return None  # Activity itself or the chat shows it
+    if is_mentioned:
+        return _MENTIONS
+    return _COMMENTS if is_post else None
 
 
-def _of_team(peer: Peer, repo: Repo) -> Iterator[ActivityItem]:
-    """Yield an item for each list that changes the owner's part, hands over or cancels pushes."""
+def _team_items(peer: Peer, repo: Repo) -> Iterator[ActivityItem]:
+    """Yield an item for each list that changes the user's role, hands over or cancels pushes."""
     was_named = False
     team = queries.team_of(peer, repo)
-    lists = [*team.lists][1:]
-    for message in filter(None, (queries.get_message(peer, key) for key in lists)):
-        given = parse_maintainers(message.content)
-        is_named = peer.id in (*given.people, given.owner or message.author)
+    list_ids = [*team.lists][1:]  # the first is the repository itself
+    for message in filter(None, (queries.get_message(peer, key) for key in list_ids)):
+        maintainers = parse_maintainers(message.content)
+        # A list's author is the owner, unless the list hands the repository over.
+        is_named = peer.id in (*maintainers.people, maintainers.owner or message.author)
         sentence = None
         text = repo.name
-        if given.owner == peer.id:
+        if maintainers.owner == peer.id:
             sentence = _HANDS_OVER
         elif is_named != was_named:
             sentence = _ADDS if is_named else _REMOVES
-        elif is_named and given.owner:
+        elif is_named and maintainers.owner:
             sentence = _NEW_OWNER
-        elif is_named and given.cancel:
+        elif is_named and maintainers.cancel:
             sentence = _CANCELS
-            people = (feed for feed in team.former if mark_of(feed) in given.cancel)
+            people = (feed for feed in team.former if mark_of(feed) in maintainers.cancel)
             text = f"{repo.name}: {queries.name_people(peer, *people)}".removesuffix(": ")
         was_named = is_named
         if sentence:
             is_request = message.author not in peer.known()
             path = f"{repo_path(repo)}/people"
-            yield from _item(peer, message, sentence, text, path, is_request)
+            yield from _message_item(
+                peer, message, sentence, text=text, path=path, is_request=is_request
+            )
 
 
-def _of_circles(peer: Peer) -> Iterator[ActivityItem]:
+def _circle_repo_items(peer: Peer) -> Iterator[ActivityItem]:
+    """Yield an item for each repository that somebody else has created in a private circle."""
     for repo in queries.repos_in(peer):
         if message := queries.get_message(peer, repo.id):
-            yield from _item(peer, message, _CREATES, repo.name, repo_path(repo), is_request=False)
+            yield from _message_item(
+                peer, message, _CREATES, text=repo.name, path=repo_path(repo), is_request=False
+            )
 
 
-def _of_proposals(peer: Peer, mirror: Mirror) -> Iterator[ActivityItem]:
-    """Yield the proposals of known people that a maintainer has not pushed too."""
+def _proposal_items(peer: Peer, mirror: Mirror) -> Iterator[ActivityItem]:
+    """Yield, for a maintainer, the proposals of known people that the user has not pushed too.
+
+    A push of several refs gets one item.
+    """
     if not _is_maintainer(peer.id, mirror.trust):
         return
-    own = {claim.sha for claim in mirror.resolved.pushed.get(peer.id, {}).values()}
+    own_shas = {claim.sha for claim in mirror.resolved.pushed.get(peer.id, {}).values()}
     people = {*peer.known(), *mirror.trust.counted} if mirror.resolved.proposals else ()
     waiting = {
         claim.update: claim
         for claim in mirror.resolved.proposals.values()
-        if claim.author in people and claim.sha not in own
+        if claim.author in people and claim.sha not in own_shas
         if not mirror.trust.is_cancelled(claim)
         if not claim.name.startswith(HEADS + REQUEST_PREFIX)  # the pull request is listed
     }
     for claim in [*waiting.values()][-EVENTS_MAX:]:
         if stored := peer.log.get(claim.update):
-            yield _about(mirror, claim, claim.author, _PROPOSES, stored.received_ms)
+            yield _claim_item(
+                mirror, claim, author=claim.author, sentence=_PROPOSES, at_ms=stored.received_ms
+            )
 
 
-def _item(
-    peer: Peer, message: Message, sentence: Phrase, text: str, path: str, is_request: bool
+def _message_item(
+    peer: Peer, message: Message, sentence: Phrase, *, text: str, path: str, is_request: bool
 ) -> Iterator[ActivityItem]:
-    """Yield the item for somebody else's message, unless that was old when it arrived."""
+    """Yield the item for somebody else's message, unless that was old when it arrived.
+
+    Items are dated by receipt, so a feed's whole history would otherwise be news when it is
+    fetched.
+    """
     stored = peer.log.get(message.key)
     if stored is None or message.author in peer.private.own_ids:
         return
@@ -283,27 +336,34 @@ def _item(
         )
 
 
-def _of_pushes(peer: Peer, mirror: Mirror) -> Iterator[ActivityItem]:
-    """Yield an item for each own push that a branch lacks, for as long as that is so."""
+def _lost_push_items(peer: Peer, mirror: Mirror) -> Iterator[ActivityItem]:
+    """Yield an item for each push of the user's that a branch lacks, for as long as that is so.
+
+    It has lost against a concurrent push, or has become a proposal by a change of the team.
+    """
     resolved = mirror.resolved
+    # Each has the user's claim, the message that dates the item, whom it names, and its sentence.
     lost = [
-        (each.other, each.chosen.update, each.chosen.author, _LOST)
-        for each in (*resolved.conflicts, *resolved.unmerged)
-        if each.other.author == peer.id
+        (conflict.other, conflict.chosen.update, conflict.chosen.author, _LOST)
+        for conflict in (*resolved.conflicts, *resolved.unmerged)
+        if conflict.other.author == peer.id
     ]
     lost += [
         (claim, claim.update, mirror.trust.owner, _LATE)
         for claim in resolved.late.values()
         if claim.author == peer.id
     ]
-    for claim, cause, author, sentence in lost:
-        if stored := peer.log.get(cause):
-            yield _about(mirror, claim, author, sentence, stored.received_ms)
+    for claim, cause_id, author, sentence in lost:
+        if stored := peer.log.get(cause_id):
+            yield _claim_item(
+                mirror, claim, author=author, sentence=sentence, at_ms=stored.received_ms
+            )
 
 
-def _about(
-    mirror: Mirror, claim: Claim, author: FeedId, sentence: Phrase, at_ms: float
+def _claim_item(
+    mirror: Mirror, claim: Claim, *, author: FeedId, sentence: Phrase, at_ms: float
 ) -> ActivityItem:
+    """Return an item about what one push did to one ref. It leads to the page of branches."""
     return ActivityItem(
         id=f"{claim.update} {claim.name}",
         message=claim.update,

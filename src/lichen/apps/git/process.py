@@ -1,4 +1,9 @@
-"""Runs git on a bare repository, with resource limits and without the user's configuration."""
+"""Runs git on a bare repository, with resource limits and without the user's configuration.
+
+The objects come from other people, so a malicious one must end only git's process, and not the
+peer. Git gets no variable of the peer's environment but ``PATH``: without ``HOME`` it reads no
+``~/.gitconfig``.
+"""
 
 import os
 import shutil
@@ -11,15 +16,18 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 ERROR_CHARACTERS_MAX = 300
+"""How much of git's error output is shown to the user."""
 _ENVIRONMENT = {
-    "LC_ALL": "C",
+    "LC_ALL": "C",  # callers search git's messages for English words
     "GIT_CONFIG_NOSYSTEM": "1",
     "GIT_ATTR_NOSYSTEM": "1",
-    "GIT_NO_REPLACE_OBJECTS": "1",
-    "GIT_LITERAL_PATHSPECS": "1",
+    "GIT_NO_REPLACE_OBJECTS": "1",  # a pushed ref below refs/replace/ must not swap an object
+    "GIT_LITERAL_PATHSPECS": "1",  # a file's name is not a pattern
 }
 # Threads and mapped packs count against the memory limit.
-_SMALL = "-c pack.threads=1 -c core.packedGitLimit=256m -c core.packedGitWindowSize=32m"
+_LOW_MEMORY_OPTIONS = (
+    "-c pack.threads=1 -c core.packedGitLimit=256m -c core.packedGitWindowSize=32m"
+)
 
 
 def no_git_hosting() -> ApiError:
@@ -29,12 +37,13 @@ def no_git_hosting() -> ApiError:
 
 def find_git() -> str:
     """Return the path of the git executable. Raises ApiError."""
+    # False on Windows. The app needs shell scripts and inherited pipes.
     if not HAS_SHELL:
         raise no_git_hosting()
-    found = shutil.which("git")
-    if found is None:
+    executable = shutil.which("git")
+    if executable is None:
         raise ApiError("not-installed", N_("Git is not installed."), N_("Install git first."))
-    return found
+    return executable
 
 
 async def run_git(
@@ -45,12 +54,17 @@ async def run_git(
     cpu_s: int = CPU_S_MAX,
     output_bytes: int = OUTPUT_BYTES_MAX,
 ) -> ProcessResult:
-    """Run git on the repository at ``path``, with bytes or a file as its input."""
+    """Run git on the repository at ``path``, with bytes or a file as its input.
+
+    It does not raise if git fails. The result's ``code`` is None if a limit has ended it.
+    """
     variables = {"PATH": os.environ.get("PATH", os.defpath), **_ENVIRONMENT, **(environment or {})}
     command = ["env", "-i", *(f"{name}={value}" for name, value in variables.items())]
-    command += [find_git(), f"--git-dir={path}", *_SMALL.split(), *arguments]
+    command += [find_git(), f"--git-dir={path}", *_LOW_MEMORY_OPTIONS.split(), *arguments]
     if isinstance(data, Path):
-        command, data = ["sh", "-c", 'exec "$@" <"$0"', str(data), *command], b""
+        # The shell connects the file, which is its ``$0``, so a large pack is not read into memory.
+        command = ["sh", "-c", 'exec "$@" <"$0"', str(data), *command]
+        data = b""
     return await run_limited(
         command, data=data, folder=path, cpu_s=cpu_s, output_bytes=output_bytes
     )
@@ -65,19 +79,19 @@ async def read_git(
     output_bytes: int = OUTPUT_BYTES_MAX,
 ) -> bytes:
     """Return git's output. Raises ApiError: ``limit``, or ``failed`` with git's message."""
-    ended = await run_git(
+    process = await run_git(
         path, *arguments, data=data, environment=environment, cpu_s=cpu_s, output_bytes=output_bytes
     )
-    if ended.code is None:
+    if process.code is None:
         raise ApiError("limit", N_("Git needed too much time or memory and was stopped."))
-    if ended.code:
-        raise ApiError("failed", N_("Git failed: {words}", words=error_line(ended)))
-    return ended.output
+    if process.code:
+        raise ApiError("failed", N_("Git failed: {words}", words=error_line(process)))
+    return process.output
 
 
-def error_line(ended: ProcessResult) -> str:
+def error_line(process: ProcessResult) -> str:
     """Return git's error output as one printable line."""
-    return clean_line(ended.errors.decode("utf-8", "replace"), ERROR_CHARACTERS_MAX)
+    return clean_line(process.errors.decode("utf-8", "replace"), ERROR_CHARACTERS_MAX)
 
 
 def lines_of(*texts: str) -> bytes:

@@ -1,4 +1,15 @@
-"""The ``git.*`` methods of the local API. ``api.py`` documents them."""
+"""The ``git.*`` methods of the local API. ``api.py`` documents them.
+
+``method_table`` finds each function's method by the type of its request. The commands call them,
+and so does ``git-remote-ssb``, the program that git starts for an ``ssb://`` URL. That calls
+``git.open`` for the path of a repository, and runs git's own programs there. After a push it hands
+what git received to ``git.push``, which publishes it.
+
+A ``Mirror`` is this peer's bare repository, built from pushes and their *packs* (files of git
+objects). A *scratch* repository is a temporary one that borrows its objects, and has refs of its
+own. To *keep* a repository is to fetch all of it from now on. A *proposal* is a push that does not
+move its ref, such as one by somebody who is no maintainer. The *user* is this peer's owner.
+"""
 
 import asyncio
 import time
@@ -36,6 +47,7 @@ from lichen.sdk import EVERYTHING, ApiError, Peer, link_of, method_table
 from lichen.words import N_
 
 PROGRESS_S = 1.0
+"""The least time between two reports of progress."""
 ASK_S = 0.5
 """The time between two rounds of asking peers whether they have a copy."""
 CANCELLED_MAX = 20
@@ -47,6 +59,10 @@ class _InRepo(Protocol):
 
 
 async def _open_indexed(peer: Peer, request: _InRepo) -> Repo:
+    """Return a request's repository, once the views have its stored messages. Raises ApiError.
+
+    A request that publishes is refused if it expects encryption, and the repository is public.
+    """
     repo = await replication.open_indexed(peer, request.repo)
     if isinstance(request, api.RepoChange):
         request.check_recps(repo)
@@ -78,12 +94,12 @@ async def _list(peer: Peer, request: api.ListRepos) -> AsyncIterator[api.ListedR
     owner = request.owner
     before = request.before or EVERYTHING
     if request.kept:
-        found = [each for each in kept if each.received_no < before and owner in {None, each.owner}]
+        repos = [repo for repo in kept if repo.received_no < before and owner in {None, repo.owner}]
     else:
-        found = await asyncio.to_thread(
+        repos = await asyncio.to_thread(
             queries.list_repos, peer, owner=owner, limit=request.limit, before=before
         )
-    for repo in found[: request.limit]:
+    for repo in repos[: request.limit]:
         yield api.ListedRepo(**asdict(repo), is_kept=repo in kept)
 
 
@@ -93,8 +109,8 @@ async def _forks(peer: Peer, request: api.Forks) -> AsyncIterator[api.ForkedRepo
         repo, depth = stack.pop()
         yield api.ForkedRepo(**asdict(repo), depth=depth)
         if depth < limits.UPSTREAMS_MAX:
-            found = await asyncio.to_thread(queries.forks_of, peer, repo)
-            stack += [(each, depth + 1) for each in reversed(found)]
+            forks = await asyncio.to_thread(queries.forks_of, peer, repo)
+            stack += [(fork, depth + 1) for fork in reversed(forks)]
 
 
 async def _log(peer: Peer, request: api.Log) -> AsyncIterator[api.LoggedPush]:
@@ -102,20 +118,21 @@ async def _log(peer: Peer, request: api.Log) -> AsyncIterator[api.LoggedPush]:
     repo = None if request.repo is None else await open_repo(peer, request.repo)
     before = request.before or EVERYTHING
     for message in await asyncio.to_thread(queries.pushes_of, peer, repo, request.limit, before):
-        more = message.content.get("commits_more")
+        commits_more = message.content.get("commits_more")
         yield api.LoggedPush(
             id=message.key,
             repo=link_of(message.content["repo"]),
             author=message.author,
             pushed_ms=message.shown_ms,
             received_no=message.received_no,
+            # Only the refs are used, so the sequence and the time do not matter.
             refs=parse_update(message.key, message.author, 0, 0, message.content).refs,
             commits=[
-                api.CommitTitle(sha, str(each.get("title", "")))
-                for each in listed(message.content.get("commits"))
-                if isinstance(each, dict) and is_sha(sha := each.get("sha1"))
+                api.CommitTitle(sha, str(commit.get("title", "")))
+                for commit in listed(message.content.get("commits"))
+                if isinstance(commit, dict) and is_sha(sha := commit.get("sha1"))
             ],
-            commits_more=max(more, 0) if type(more) is int else 0,
+            commits_more=max(commits_more, 0) if type(commits_more) is int else 0,
         )
 
 
@@ -132,10 +149,10 @@ async def _name(peer: Peer, request: api.Name) -> Repo:
 
 async def _default_branch(peer: Peer, request: api.DefaultBranch) -> api.Branch:
     repo = await _open_indexed(peer, request)
-    done = await set_default_branch(peer, repo, request.branch) if request.branch else None
+    push = await set_default_branch(peer, repo, request.branch) if request.branch else None
     mirror = await open_mirror(peer, repo)
     branch = mirror.head.removeprefix(HEADS) if mirror.head in mirror.refs else None
-    return api.Branch(branch, done.published if done else [])
+    return api.Branch(branch, push.published if push else [])
 
 
 async def _star(peer: Peer, request: api.Star) -> api.StarredRepo:
@@ -147,30 +164,41 @@ async def _star(peer: Peer, request: api.Star) -> api.StarredRepo:
 async def _create_release(peer: Peer, request: api.CreateRelease) -> api.ListedRelease:
     mirror = await open_mirror(peer, await _open_indexed(peer, request))
     files = await asyncio.to_thread(releases.read_files, peer, mirror.repo, request.files)
-    made = await releases.publish_release(
+    release = await releases.publish_release(
         peer, mirror, request.tag, request.title, request.text, files
     )
-    return _listed_release(made)
+    return _listed_release(release)
 
 
 async def _list_releases(peer: Peer, request: api.ListReleases) -> AsyncIterator[api.ListedRelease]:
     mirror = await open_mirror(peer, await _open_indexed(peer, request))
     await releases.releases_folded(peer, mirror.repo)
-    for each in await asyncio.to_thread(releases.releases_of, peer, mirror, 0, request.limit):
-        yield _listed_release(each)
+    for release in await asyncio.to_thread(releases.releases_of, peer, mirror, 0, request.limit):
+        yield _listed_release(release)
 
 
-def _listed_release(one: releases.Release) -> api.ListedRelease:
-    files = [api.ReleaseFile(each.name, each.link) for each in one.files]
+def _listed_release(release: releases.Release) -> api.ListedRelease:
+    files = [api.ReleaseFile(file.name, file.link) for file in release.files]
     return api.ListedRelease(
-        one.key, one.author, one.shown_ms, one.tag, one.commit, one.title, one.text, files
+        id=release.key,
+        author=release.author,
+        created_ms=release.shown_ms,
+        tag=release.tag,
+        commit=release.commit,
+        title=release.title,
+        text=release.text,
+        files=files,
     )
 
 
 async def _fetch_packs(
     peer: Peer, repo: Repo, patience_s: float, deadline_s: float | None
 ) -> AsyncIterator[list[JsonValue]]:
-    """Wait for the missing packs of a repository, and yield progress reports."""
+    """Wait for the missing packs of a repository, and yield progress reports.
+
+    The wait for a pack ends ``patience_s`` after its last byte or, with ``deadline_s``, that long
+    after it began. A deadline of 0 takes only what has arrived.
+    """
     reported_at = -PROGRESS_S
     async for mirror in replication.watch_packs(peer, repo, patience_s, deadline_s):
         is_fetching = mirror.fetch.missing and deadline_s != 0 and peer.neighbours()
@@ -180,6 +208,7 @@ async def _fetch_packs(
 
 
 async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | api.Synced]:
+    """Fetch a repository's packs, and then wait for ``replicas`` *holders*: peers with a copy."""
     queries.check_ids(*request.authors)
     repo = await _open_indexed(peer, request)
     patience_s = limits.WAIT_S if request.patience is None else request.patience
@@ -187,6 +216,7 @@ async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | a
     async for progress in _fetch_packs(peer, repo, patience_s, request.wait):
         yield api.Progress(progress)
     mirror = await open_mirror(peer, repo)
+    # The wait for copies goes on while these blobs are being sent.
     wait = peer.blobs.begin_wait(patience_s, request.wait)
     blobs = copies.needed_blobs(peer, mirror)
     earlier_holders = copies.holders_of(peer, repo)
@@ -199,17 +229,26 @@ async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | a
     fetch = mirror.fetch
     notes = [*warnings_of(peer, mirror), *copies.dependence_warnings(peer, mirror)]
     has_too_few = len(holders) < request.replicas
+    # Peers with a part of the repository are worth a warning if copies are lacking, or if they had
+    # a whole copy before.
     partial = {
         neighbour: authors
         for neighbour, authors in answers.partial.items()
         if has_too_few or neighbour in earlier_holders
     }
     notes += copies.partial_warnings(peer, mirror, partial)
+    # Explain what another peer needs to take a private repository's files, unless the cause is
+    # known: it lacks only the work of people who have left.
     if repo.is_private and has_too_few and not answers.dependent and PRIVATE_PACKS not in notes:
         notes.append(PRIVATE_PACKS)
     warnings = encode_phrases(notes)
     yield api.Synced(
-        fetch.packs, fetch.missing, repo.id, is_complete(peer, mirror), sorted(holders), warnings
+        packs=fetch.packs,
+        missing=fetch.missing,
+        id=repo.id,
+        is_complete=is_complete(peer, mirror),
+        holders=sorted(holders),
+        warnings=warnings,
     )
 
 
@@ -226,16 +265,21 @@ async def _quota(peer: Peer, request: api.Quota) -> api.Usage:
 
 
 async def _open(peer: Peer, request: api.Open) -> AsyncIterator[api.Opening]:
+    """Prepare a repository for git, and yield progress, then warnings, and last a path.
+
+    A fetch reads the mirror itself, unless it must offer further branches. A push gets a scratch
+    repository, so that nothing enters the mirror before it is checked and published.
+    """
     repo = await _open_indexed(peer, request)
     mirror = await replication.keep(peer, repo)
     if mirror.fetch.missing:
         async for progress in _fetch_packs(peer, repo, limits.WAIT_S, request.wait):
             yield api.Opening(progress=progress)
         mirror = await open_mirror(peer, repo)
-    readers = await asyncio.to_thread(_reader_warnings, peer, repo) if request.push else []
+    reader_warnings = await asyncio.to_thread(_reader_warnings, peer, repo) if request.push else []
     unmerged = unmerged_warnings(peer, mirror) if request.push else []
     yield api.Opening(
-        warnings=encode_phrases([*warnings_of(peer, mirror), *readers]),
+        warnings=encode_phrases([*warnings_of(peer, mirror), *reader_warnings]),
         unmerged=encode_phrases(unmerged) or None,
     )
     path = mirror.path
@@ -245,19 +289,25 @@ async def _open(peer: Peer, request: api.Open) -> AsyncIterator[api.Opening]:
             path = bare.make_scratch(path)
             bare.write_refs(path, pushable_refs(mirror, peer.id), mirror.head)
     elif not mirror.refs and not is_complete(peer, mirror):
+        # Git would otherwise clone an empty repository.
         raise ApiError("unreachable", N_("No branch of this repository is complete yet."))
     elif proposed := _tracked_proposals(mirror, peer.id, request.tracked):
         await asyncio.to_thread(replication.sweep_scratch, peer)
         with bare.disk_errors():
             path = bare.make_scratch(path)
             bare.write_refs(path, mirror.served | proposed, mirror.head)
+    # The flag is for a fetch. After a push, the caller removes the path in any case.
     is_scratch = not request.push and path != mirror.path
     cancelled = [] if request.push else await _dropped_commits(mirror)
     yield api.Opening(path=str(path), scratch=is_scratch, cancelled=cancelled or None)
 
 
 async def _dropped_commits(mirror: Mirror) -> list[str]:
-    """Return the last cancelled commits that are not on the default branch."""
+    """Return the last cancelled commits that are not on the default branch.
+
+    The repository's owner cancels pushes, such as a thief's. A pull does not remove their commits
+    from a working copy, so ``git-remote-ssb`` warns if it has one.
+    """
     cancelled = mirror.lineage[-1].cancelled[-CANCELLED_MAX:]
     if not (cancelled and mirror.head in mirror.refs):
         return []
@@ -266,28 +316,37 @@ async def _dropped_commits(mirror: Mirror) -> list[str]:
     return [sha for sha in cancelled if sha in dropped]
 
 
-def _tracked_proposals(mirror: Mirror, own: FeedId, tracked: list[str]) -> dict[str, str]:
-    """Return the owner's open proposals of new refs that ``tracked`` names, by their plain names.
+def _tracked_proposals(mirror: Mirror, own_id: FeedId, tracked: list[str]) -> dict[str, str]:
+    """Return the user's open proposals of new refs that ``tracked`` names, by their plain names.
 
-    Without them, ``git pull`` fails on a pushed branch, and ``git fetch --prune`` removes it.
+    Without them, ``git pull`` fails on a pushed branch, and ``git fetch --prune`` removes it. Names
+    that git cannot have beside another, such as ``a`` and ``a/b``, are left out.
     """
-    found = {
+    proposed = {
         claim.name: str(claim.sha)
         for claim in mirror.resolved.proposals.values()
-        if claim.author == own and claim.name not in mirror.refs
+        if claim.author == own_id and claim.name not in mirror.refs
         if claim.name in tracked or (ALL_BRANCHES in tracked and claim.name.startswith(HEADS))
     }
-    clashing = rules.clashing({*mirror.refs, *found})
-    return {name: found[name] for name in found.keys() - {*clashing, *clashing.values()}}
+    clashing = rules.clashing({*mirror.refs, *proposed})
+    return {name: proposed[name] for name in proposed.keys() - {*clashing, *clashing.values()}}
 
 
 def _reader_warnings(peer: Peer, repo: Repo) -> list[str]:
-    """Name the old keys and former members that would read a push, also in a dry run."""
-    olds = old_readers(peer, repo.recps)
-    names = member_names(peer, olds)
-    warnings: list[str] = [old_key_reads(names[old]) for old in olds]
+    """Name the old keys and former members that would read a push, also in a dry run.
+
+    An old key is one from which a reader has moved to a new identity.
+    """
+    old_keys = old_readers(peer, repo.recps)
+    names = member_names(peer, old_keys)
+    warnings: list[str] = [old_key_reads(names[old]) for old in old_keys]
     roles = roles_of(peer, repo)
-    if former := [f for f, role in roles.items() if role == "former" and f not in (peer.id, *olds)]:
+    former = [
+        feed
+        for feed, role in roles.items()
+        if role == "former" and feed not in (peer.id, *old_keys)
+    ]
+    if former:
         warnings.append(
             N_(
                 "Not in the circle, but still able to read what you push, until the steward "
@@ -299,7 +358,8 @@ def _reader_warnings(peer: Peer, repo: Repo) -> list[str]:
 
 
 async def _push(peer: Peer, request: api.PublishPush) -> api.Pushed:
-    done = await publish_push(
+    # Git writes "no object" as an id of zeros: the ref is deleted, or did not exist.
+    push = await publish_push(
         peer,
         await _open_indexed(peer, request),
         Path(request.path),
@@ -308,10 +368,10 @@ async def _push(peer: Peer, request: api.PublishPush) -> api.Pushed:
         options=dict(option.partition("=")[::2] for option in request.options),
         current=request.branch,
     )
-    if done.published and not peer.neighbours():
-        done.notes.append(N_("No peer is connected. The push is sent when one connects."))
-    unmerged = encode_phrases(unmerged_warnings(peer, await open_mirror(peer, done.mirror.repo)))
-    return api.Pushed(done.published, done.reported, encode_phrases(done.notes), unmerged)
+    if push.published and not peer.neighbours():
+        push.notes.append(N_("No peer is connected. The push is sent when one connects."))
+    unmerged = encode_phrases(unmerged_warnings(peer, await open_mirror(peer, push.mirror.repo)))
+    return api.Pushed(push.published, push.reported, encode_phrases(push.notes), unmerged)
 
 
 METHODS = (
@@ -343,5 +403,6 @@ def _refuse(_call: object) -> NoReturn:
     raise no_git_hosting()
 
 
+# On Windows the methods exist, but say that git hosting does not work there.
 if not HAS_SHELL:
-    METHODS = {name: replace(each, run=_refuse) for name, each in METHODS.items()}
+    METHODS = {name: replace(method, run=_refuse) for name, method in METHODS.items()}

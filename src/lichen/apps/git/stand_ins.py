@@ -14,6 +14,12 @@ messages. A reader who has a message but not its objects takes that ref's value 
 The ordinary rules apply to stand-ins. So a republication is nobody's push or approval, moves no ref
 for the team, and follows later changes of the team. A reader without the messages has to take its
 author's word. It therefore counts only from somebody who could have moved the refs alone.
+
+An *update* is one ``git-update`` message, and its *packs* are files of git objects. ``Trust`` says
+whose updates *count*. It is read from the numbered *lists* of maintainers that the repository's
+owner publishes, and an update names the last list that its author knew in ``team``. A *threshold*
+is how many maintainers must push a commit. ``team/republish.py`` writes republications, and
+``repos/mirror.py`` reads them.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -31,7 +37,10 @@ from lichen.text.pinned import nests_too_deeply
 
 
 class _Entry(msgspec.Struct, frozen=True):
-    """A stand-in in a file. ``content`` has members of a ``git-update``."""
+    """A stand-in as it is written in a file, which is a JSON list of these.
+
+    ``content`` has members of a ``git-update``.
+    """
 
     key: MsgId
     author: FeedId
@@ -46,14 +55,15 @@ class Republication(msgspec.Struct, frozen=True):
     key: MsgId
     author: FeedId
     covered: dict[FeedId, int]
-    """The former maintainers whose departure its author knew of, each with ``Departure.last``."""
+    """The former maintainers whose removal its author knew of, with the last counting sequence."""
     stand_ins: list[Update]
 
 
 def is_valid_republication(update: Update, trust: Trust) -> bool:
     """Return whether an update is a republication whose author's word counts.
 
-    That is any maintainer, or with a threshold the owner, as for the default branch.
+    That is any maintainer, or with a threshold the owner, as for the default branch (``had_head``).
+    The list that it names must be here, because that decides which former maintainers it covers.
     """
     is_by_team = trust.counts(update) and update.team in trust.lists
     return bool(update.stand_in_files) and is_by_team and trust.had_head(update)
@@ -67,7 +77,12 @@ def read_republication(update: Update, stand_ins: Iterable[Update], trust: Trust
     """
     assert update.team is not None, "a valid republication names a list"
     known_list = trust.lists[update.team]
-    covered = {feed: left.last for feed, left in trust.former.items() if left.number <= known_list}
+    covered = {
+        feed: departure.last
+        for feed, departure in trust.former.items()
+        if departure.number <= known_list
+    }
+    # A stand-in that would count must be of a covered person. Any other keeps only its links.
     allowed = [
         stand_in if trust.counts(stand_in) else replace(stand_in, refs={}, head=None)
         for stand_in in stand_ins
@@ -81,23 +96,33 @@ def with_stand_ins(
 ) -> list[Update]:
     """Return the updates, and the stand-ins beyond the part of each feed that was ``received``.
 
-    A reader who has all that counts of the covered feeds gets no stand-in at all.
+    ``received`` maps feeds to the last sequence that is stored; an absent feed counts as 0. A
+    reader who has all that counts of the covered feeds gets no stand-in at all.
     """
     if all(received.get(feed, 0) >= last for feed, last in republication.covered.items()):
         return [*updates]
-    keys = {update.key for update in updates}
+    update_ids = {update.key for update in updates}
     missing = (
         stand_in
         for stand_in in republication.stand_ins
-        if stand_in.key not in keys and stand_in.sequence > received.get(stand_in.author, 0)
+        if stand_in.key not in update_ids and stand_in.sequence > received.get(stand_in.author, 0)
     )
     return [*updates, *missing]
 
 
 def encode_stand_ins(updates: Sequence[Update]) -> list[bytes]:
-    """Return the files that describe some updates. There is a file even for no updates."""
+    """Return the files that describe some updates, the same bytes for the same updates.
+
+    There is a file even for no updates, because only its files make an update a republication.
+    """
     entries = [
-        _Entry(update.key, update.author, update.sequence, update.claimed_ms, _members_of(update))
+        _Entry(
+            key=update.key,
+            author=update.author,
+            sequence=update.sequence,
+            timestamp=update.claimed_ms,
+            content=_members_of(update),
+        )
         for update in updates
     ]
     starts = range(0, len(entries) or 1, STAND_INS_PER_FILE_MAX)
@@ -108,6 +133,7 @@ def encode_stand_ins(updates: Sequence[Update]) -> list[bytes]:
 
 
 def _members_of(update: Update) -> dict[str, object]:
+    """Return the members of an update that order it and set refs, without empty ones."""
     members: dict[str, object] = {
         "refs": update.refs,
         "refsBranch": update.after,
@@ -123,6 +149,8 @@ def parse_stand_ins(files: Iterable[bytes]) -> list[Update] | None:
     """Return the stand-ins in the files of a republication; None if a file is malformed."""
     stand_ins: list[Update] = []
     for data in files:
+        # Versions of Python differ in how deeply nested JSON they can read, and all peers must
+        # agree.
         if nests_too_deeply(data):
             return None
         try:

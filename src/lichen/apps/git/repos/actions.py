@@ -1,4 +1,9 @@
-"""Publishing to a repository, either publicly or encrypted for its readers."""
+"""Publishing to a repository, either publicly or encrypted for its readers.
+
+It creates, forks, names and stars repositories for the API and the pages. ``peer.publish`` encrypts
+a content that has ``recps``: the ids of its readers, or of a private circle's group. After
+publishing, ``folded`` waits for the views, so that the caller's next query sees the message.
+"""
 
 import asyncio
 from collections.abc import Sequence
@@ -31,8 +36,12 @@ async def create_repo(
     recps: Sequence[str] | None = None,
     circle: str = "",
 ) -> Repo:
-    """Publish a repository for all, for ``recps`` and the owner, or a circle. Raises ApiError."""
-    content: Content = {"type": "git-repo", "name": _checked(name)}
+    """Publish a new repository. Raises ApiError.
+
+    It is private for the members of ``circle``, or for ``recps`` and the user. An empty ``recps``
+    makes it private for the user alone; only None and no circle make it public.
+    """
+    content: Content = {"type": "git-repo", "name": _checked_name(name)}
     if description:
         content["description"] = description
     readers = () if recps is None else [*dict.fromkeys([*recps, peer.id])]
@@ -42,10 +51,11 @@ async def create_repo(
 
 
 async def _group_of(peer: Peer, name: str) -> str:
+    """Return the group id of the private circle with this name. Raises ApiError."""
     circle = await peer.circles.find(name)
     if circle.group is None:
-        words = N_("This circle is public, so it has no key for a private repository.")
-        raise ApiError("usage", words, N_("Choose a private circle, or leave it out."))
+        message = N_("This circle is public, so it has no key for a private repository.")
+        raise ApiError("usage", message, N_("Choose a private circle, or leave it out."))
     return circle.group
 
 
@@ -54,9 +64,10 @@ async def fork_repo(peer: Peer, upstream: Repo, name: str = "") -> Repo:
     content: Content = {"type": "git-repo", "upstream": upstream.id}
     message = get_message(peer, upstream.id)
     if name:
-        content["name"] = _checked(name)
-    elif message and isinstance(first := message.content.get("name"), str):
-        content["name"] = clean_line(first, NAME_CHARACTERS_MAX)
+        content["name"] = _checked_name(name)
+    elif message and isinstance(original_name := message.content.get("name"), str):
+        content["name"] = clean_line(original_name, NAME_CHARACTERS_MAX)
+    # ``repoOwner`` tells a reader who lacks the upstream in whose feed it is.
     return await _create(peer, {**content, "repoOwner": upstream.author}, upstream.recps)
 
 
@@ -70,23 +81,28 @@ async def _create(peer: Peer, content: Content, recps: Sequence[str]) -> Repo:
 
 async def name_repo(peer: Peer, repo: Repo, name: str) -> None:
     """Publish a name for a repository, unless it has that name already. Raises ApiError."""
-    if _checked(name) != repo.name:
-        await publish_to(peer, repo, encode_name(repo.id, _checked(name)))
+    if _checked_name(name) != repo.name:
+        await publish_to(peer, repo, encode_name(repo.id, _checked_name(name)))
         await folded(peer)
 
 
-def _checked(name: str) -> str:
+def _checked_name(name: str) -> str:
+    """Return a name as one printable line. Raises ApiError if it is empty or too long."""
     line = clean_line(name, NAME_CHARACTERS_MAX)
     if not line or len(name) > NAME_CHARACTERS_MAX:
-        words = N_(
+        message = N_(
             "A repository needs a name of at most {most} characters.", most=NAME_CHARACTERS_MAX
         )
-        raise ApiError("usage", words)
+        raise ApiError("usage", message)
     return line
 
 
 async def star_repo(peer: Peer, repo: Repo, is_starred: bool = True) -> None:
-    """Star or unstar a repository, unless that changes nothing. A starred repository is kept."""
+    """Star or unstar a repository, unless that changes nothing.
+
+    The peer keeps a starred repository: it fetches all of it, and stores it for others.
+    """
+    # Without the lock, two calls at once would both find that a vote is needed.
     async with peer.lock("git.writing"):
         await folded(peer)
         if (peer.id in await asyncio.to_thread(stars_of, peer, repo)) != is_starred:

@@ -1,5 +1,9 @@
 """Bare repositories on disk: their location, refs, record and disk usage.
 
+Each repository has a bare one in the app's folder, which ``mirror.py`` builds from the *packs*
+(files of git objects) that its *updates* (``git-update`` messages) name. A *scratch* repository is
+a temporary one beside it, which takes new objects or other refs without changing the original.
+
 Refs are written as one file, so readers see all changes or none, and a ref name never becomes a
 file name.
 """
@@ -21,7 +25,9 @@ from lichen.store.errors import DISK_FULL, reason_of
 from lichen.words import N_, phrase_of
 
 RECORD = "lichen.json"
+"""The file in a bare repository that holds its ``Record``."""
 SCRATCH = "scratch-"
+"""Begins the name of a scratch repository, by which ``sweep_scratch`` finds leftovers."""
 _CONFIG = b"""[core]
 repositoryformatversion = 0
 bare = true
@@ -31,14 +37,19 @@ auto = 0
 allowFilter = true
 allowReachableSHA1InWant = true
 """
+"""Git must not collect garbage, since later pushes may need unreachable objects.
+
+The settings of ``uploadpack`` allow partial clones, and fetching a commit by its id.
+"""
 
 
 class Record(msgspec.Struct):
     """The saved state of a bare repository. Without it, all packs are checked again."""
 
     is_cloned: bool = False
+    """The user has fetched, synced or pushed to the repository, so the peer keeps it up to date."""
     asked: set[FeedId] = set()
-    """People whose packs the user requested."""
+    """People whose packs the user requested, beyond the allowance for strangers."""
     taken: set[MsgId] = set()
     """Updates whose packs are in the repository."""
     refused: dict[MsgId, str] = {}
@@ -48,50 +59,56 @@ class Record(msgspec.Struct):
     unlistable: set[tuple[str, str]] = set()
     """Pairs of a proposer ("" for maintainers) and an object with too many files."""
     pinned: set[BlobId] = set()
-    """Blobs that were pinned for this repository."""
+    """Blobs that are protected from deletion for this repository, until that is removed."""
     holders: dict[FeedId, float] = {}
     """Peers that confirmed a full copy, and when (ms)."""
     dependent: dict[FeedId, list[FeedId]] = {}
-    """Peers that lacked only what a republication can replace, each with its authors."""
+    """Peers that lacked only former maintainers' and other outsiders' work, with those people.
+
+    A *republication*, in which a maintainer publishes that work again, can mend this.
+    """
     dependent_despite: list[MsgId] = []
-    """The republications that were in use then."""
+    """The republications that were in use then. With others, ``dependent`` is out of date."""
 
 
 @contextmanager
 def disk_errors() -> Iterator[None]:
-    """Convert OSError to ApiError."""
+    """Convert OSError to ApiError: ``limit`` for a full disk, else ``failed``."""
     try:
         yield
     except OSError as error:
         reason = reason_of(error)
-        words = N_("The repository cannot be written: {words}.", words=phrase_of(reason))
-        raise ApiError("limit" if reason == DISK_FULL else "failed", words) from error
+        message = N_("The repository cannot be written: {words}.", words=phrase_of(reason))
+        raise ApiError("limit" if reason == DISK_FULL else "failed", message) from error
 
 
-def path_of(peer: Peer, repo: MsgId) -> Path:
+def path_of(peer: Peer, repo_id: MsgId) -> Path:
     """Return the path of a repository's bare repository."""
-    return peer.folder() / f"{msg_key_bytes(repo).hex()}.git"
+    return peer.folder() / f"{msg_key_bytes(repo_id).hex()}.git"
 
 
 def stored_repos(peer: Peer) -> dict[MsgId, Path]:
-    """Return all bare repositories."""
+    """Return the paths of all bare repositories, by the id of their repository."""
     paths = peer.folder().glob("[0-9a-f]" * 64 + ".git")
     return {msg_id_from_bytes(bytes.fromhex(path.stem)): path for path in paths}
 
 
 def make_bare(path: Path) -> None:
-    """Create a bare repository that only the current user can access, unless it exists."""
+    """Create a bare repository that only the current user can access.
+
+    If it exists, its objects stay, but its refs are removed.
+    """
     for folder in ("", "refs", "objects", "objects/pack", "objects/info"):
         (path / folder).mkdir(mode=0o700, exist_ok=True)
-    _replace(path / "config", _CONFIG)
+    _replace_file(path / "config", _CONFIG)
     write_refs(path, {}, "refs/heads/main")
 
 
 def write_refs(path: Path, refs: Mapping[str, str], head: str) -> None:
-    """Replace all refs."""
+    """Replace all refs, and make ``head`` the default branch."""
     lines = (f"{refs[name]} {name}\n" for name in sorted(refs))
-    _replace(path / "packed-refs", "".join(lines).encode())
-    _replace(path / "HEAD", f"ref: {head}\n".encode())
+    _replace_file(path / "packed-refs", "".join(lines).encode())
+    _replace_file(path / "HEAD", f"ref: {head}\n".encode())
 
 
 def read_record(path: Path) -> Record:
@@ -104,10 +121,11 @@ def read_record(path: Path) -> Record:
 
 def write_record(path: Path, record: Record) -> None:
     """Save the record of a bare repository."""
-    _replace(path / RECORD, msgspec.json.encode(record, order="deterministic"))
+    _replace_file(path / RECORD, msgspec.json.encode(record, order="deterministic"))
 
 
-def _replace(file: Path, data: bytes) -> None:
+def _replace_file(file: Path, data: bytes) -> None:
+    """Give a file new content in one step, unless it has that content already."""
     with suppress(FileNotFoundError):
         if file.read_bytes() == data:
             return
@@ -117,10 +135,13 @@ def _replace(file: Path, data: bytes) -> None:
 
 
 def make_scratch(first: Path, *others: Path) -> Path:
-    """Create a repository without refs that borrows others' objects. The caller removes it."""
+    """Create a repository without refs that borrows others' objects. The caller removes it.
+
+    The others must be in the same folder as ``first``.
+    """
     path = Path(tempfile.mkdtemp(prefix=SCRATCH, dir=first.parent))
     make_bare(path)
-    lent = b"".join(os.fsencode(f"../../{each.name}/objects\n") for each in (first, *others))
+    lent = b"".join(os.fsencode(f"../../{lender.name}/objects\n") for lender in (first, *others))
     (path / "objects/info/alternates").write_bytes(lent)
     return path
 
@@ -145,9 +166,9 @@ def empty_scratch(folder: Path) -> Iterator[Path]:
 
 
 def quota_of(peer: Peer) -> int:
-    """Return how many bytes all bare repositories may use."""
-    chosen = peer.note("quota")
-    return chosen if isinstance(chosen, int) else QUOTA_BYTES
+    """Return how many bytes all bare repositories may use: the user's setting, or the default."""
+    quota = peer.note("quota")
+    return quota if isinstance(quota, int) else QUOTA_BYTES
 
 
 def used_bytes(peer: Peer) -> int:

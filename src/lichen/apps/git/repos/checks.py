@@ -1,7 +1,16 @@
 """Checks of the packs that enter a bare repository. Git runs them, with resource limits.
 
+A *pack* is git's file of objects. Anybody can publish one, so it may be malformed, have paths such
+as ``.git``, or unpack to billions of files. ``mirror.py`` adds packs with ``add_packs``, and a push
+puts the user's own through the same checks. Before a ref moves, ``refs.py`` checks with
+``find_complete`` and ``find_listable`` that its object is safe to serve. A *stranger* is somebody
+whose packs are fetched only within an allowance, and checked with tighter limits.
+
 Packs are joined and indexed outside the repository, so a refused pack leaves nothing behind, many
 small pushes cost one process, and a chain of deltas is stored once.
+
+A pack has 8 bytes of ``PACK_MARK``, 4 with the number of objects, the objects, and 20 bytes with
+the SHA-1 of all that (gitformat-pack(5)).
 """
 
 import asyncio
@@ -23,10 +32,12 @@ from lichen.text.pinned import decode_base64
 from lichen.words import N_
 
 PACK_MARK = b"PACK\0\0\0\2"
+"""The signature and the version, 2."""
 TOO_LARGE = N_("a file is larger than 100 MiB, or unpacking takes too much time or room")
 NO_PACK = N_("the data is not a pack, or its checksum is wrong")
 NO_MODULES = N_("its .gitmodules is missing")
-_LACKS = ("unresolved delta", "did not receive expected object", NO_MODULES)
+_LACKING_OBJECTS = ("unresolved delta", "did not receive expected object", NO_MODULES)
+"""Parts of the reasons for a refusal that mean that objects of other packs are missing."""
 
 
 class PackGoneError(Exception):
@@ -34,7 +45,10 @@ class PackGoneError(Exception):
 
 
 async def read_file(peer: Peer, file: File) -> bytes:
-    """Return a pack or index; empty if its key is wrong. Raises ``PackGoneError``."""
+    """Return a decrypted pack, index or file of stand-ins; empty if its key is wrong.
+
+    Raises ``PackGoneError``.
+    """
     data = await peer.blobs.read(file.link)
     if data is None:
         raise PackGoneError
@@ -48,45 +62,55 @@ async def read_file(peer: Peer, file: File) -> bytes:
 
 def lacks_objects(reason: str) -> bool:
     """Return whether a refused pack may pass once other packs have arrived."""
-    return any(words in reason for words in _LACKS)
+    return any(text in reason for text in _LACKING_OBJECTS)
 
 
 async def add_packs(
     peer: Peer, path: Path, packs: Sequence[File], *, is_stranger: bool = False
 ) -> str | None:
-    """Add all these packs to a repository, or none and return why. Raises ``PackGoneError``."""
+    """Add all these packs to a repository and return None, or add none and return why.
+
+    Raises ``PackGoneError``.
+    """
     with scratch(path) as staging:
         joined = staging / "joined"
         count = 0
-        joined.write_bytes(PACK_MARK + bytes(4))
+        joined.write_bytes(PACK_MARK + bytes(4))  # ``_finish_pack`` fills in the count
         for pack in dict.fromkeys(packs):
-            added = await asyncio.to_thread(_append, joined, await read_file(peer, pack))
+            added = await asyncio.to_thread(_append_objects, joined, await read_file(peer, pack))
             if added is None:
                 return NO_PACK
             count += added
-        size = await asyncio.to_thread(_close, joined, count)
+        size = await asyncio.to_thread(_finish_pack, joined, count)
         cpu_s = limits.CHECK_S_MIN + (0 if is_stranger else size // limits.CHECK_BYTES_PER_S)
-        ended = await _index(staging, joined, cpu_s, "--fsck-objects")
-        if ended.code and complaints.may_be_tolerated(ended.errors):
-            ended = await _index(staging, joined, cpu_s, await complaints.tolerant_option(staging))
-            if ended.code == 0 and (
-                complaint := await complaints.url_complaint(staging, ended.errors)
+        process = await _index_pack(staging, joined, cpu_s, "--fsck-objects")
+        # Real histories have harmless faults. If git names one, check again with those allowed.
+        if process.code and complaints.may_be_tolerated(process.errors):
+            process = await _index_pack(
+                staging, joined, cpu_s, await complaints.tolerant_option(staging)
+            )
+            if process.code == 0 and (
+                complaint := await complaints.url_complaint(staging, process.errors)
             ):
                 return complaint
-        if ended.code is None or b"attempting to allocate" in ended.errors:
+        # None means that a resource limit ended git. The text is its error at ``GIT_ALLOC_LIMIT``.
+        if process.code is None or b"attempting to allocate" in process.errors:
             return TOO_LARGE
-        if ended.code:
-            return complaints.reason_of(ended) or NO_PACK
-        if len(ended.output.splitlines()) > 1:  # git lists the .gitmodules that it could not check
+        if process.code:
+            return complaints.reason_of(process) or NO_PACK
+        if (
+            len(process.output.splitlines()) > 1
+        ):  # git lists the .gitmodules that it could not check
             return NO_MODULES
         growth = limits.STRANGER_GROWTH_BYTES_MAX if is_stranger else limits.OBJECT_BYTES_MAX
-        return await asyncio.to_thread(_move, staging, path, size + growth)
+        return await asyncio.to_thread(_move_pack, staging, path, size + growth)
 
 
-def _append(joined: Path, pack: bytes) -> int | None:
+def _append_objects(joined: Path, pack: bytes) -> int | None:
     """Append the objects of a pack to a file and return their number; None if it is not a pack."""
     count = int.from_bytes(pack[8:12])
     is_intact = hashlib.sha1(pack[:-20], usedforsecurity=False).digest() == pack[-20:]
+    # An object takes at least 9 bytes, so a larger count is false.
     if not (pack.startswith(PACK_MARK) and is_intact and count * 9 <= len(pack)):
         return None
     with joined.open("ab") as file:
@@ -94,7 +118,8 @@ def _append(joined: Path, pack: bytes) -> int | None:
     return count
 
 
-def _close(joined: Path, count: int) -> int:
+def _finish_pack(joined: Path, count: int) -> int:
+    """Write the number of objects and the checksum into a joined pack, and return its size."""
     with joined.open("r+b") as file:
         file.write(PACK_MARK + count.to_bytes(4))
         file.seek(0)
@@ -102,7 +127,11 @@ def _close(joined: Path, count: int) -> int:
         return file.tell()
 
 
-async def _index(path: Path, joined: Path, cpu_s: int, check: str) -> ProcessResult:
+async def _index_pack(path: Path, joined: Path, cpu_s: int, check: str) -> ProcessResult:
+    """Have git check a pack with the option ``check``, and store it in the repository at ``path``.
+
+    A *thin* pack has deltas against objects of earlier packs, which git copies into it.
+    """
     return await run_git(
         path,
         # Git streams files above this threshold, which would bypass its allocation limit.
@@ -118,7 +147,8 @@ async def _index(path: Path, joined: Path, cpu_s: int, check: str) -> ProcessRes
     )
 
 
-def _move(source: Path, target: Path, bytes_max: int) -> str | None:
+def _move_pack(source: Path, target: Path, bytes_max: int) -> str | None:
+    """Move the one pack of the repository ``source`` to ``target``, or return ``TOO_LARGE``."""
     (pack,) = source.glob("objects/pack/pack-*.pack")
     if pack.stat().st_size > bytes_max:  # a thin pack grows by the bases of its deltas
         return TOO_LARGE
@@ -132,6 +162,7 @@ async def repack(path: Path) -> None:
     """Join many packs into one. Unreachable objects stay, since later pushes may need them."""
     packs = await asyncio.to_thread(lambda: list(path.glob("objects/pack/*.pack")))
     if len(packs) > limits.PACK_FILES_MAX:
+        # ``-k`` keeps unreachable objects, and ``--window=0`` skips the search for new deltas.
         options = ("-adknq", "--window=0", "--no-write-bitmap-index")
         await run_git(path, "repack", *options, cpu_s=limits.PACKING_S_MAX)
 
@@ -150,7 +181,9 @@ async def find_complete(
 ) -> list[str]:
     """Return the objects whose history is complete, given that it is for those in ``known``.
 
-    A list with a broken object is bisected, at most ``halvings`` times if that is given.
+    Git only says whether all are complete, so a list with a broken object is bisected, to a depth
+    of at most ``halvings``; -1 is no limit. At that depth, good objects are left out with the
+    broken one.
     """
     if not shas:
         return []
@@ -167,7 +200,8 @@ async def find_complete(
 async def find_listable(path: Path, shas: Sequence[str], halvings: int = -1) -> list[str]:
     """Return those complete objects whose files can be listed within the limits.
 
-    A list that fails is bisected as in ``find_complete``.
+    A few trees that name each other many times can stand for billions of files, which would
+    overwhelm a checkout. A list that fails is bisected as in ``find_complete``.
     """
     if not shas or await _are_listable(path, shas):
         return list(shas)
@@ -179,7 +213,11 @@ async def find_listable(path: Path, shas: Sequence[str], halvings: int = -1) -> 
 
 
 async def _are_listable(path: Path, shas: Sequence[str]) -> bool:
-    """List one tree, or the differences between successive ones, whose sum bounds every tree."""
+    """Return whether git can list the files of all these objects within the limits.
+
+    It lists one tree, or the differences between successive ones, whose sum bounds every tree. So
+    any number of objects costs two processes.
+    """
     read = partial(read_git, path, output_bytes=limits.LISTING_BYTES_MAX)
     try:
         request = lines_of(*(f"{sha}^{{tree}}" for sha in shas))
@@ -204,13 +242,13 @@ async def _are_listable(path: Path, shas: Sequence[str]) -> bool:
 
 
 async def contains(path: Path, commit: str, earlier: str) -> bool:
-    """Return whether ``commit`` is ``earlier`` or descends from it."""
+    """Return whether ``commit`` is ``earlier`` or descends from it; False if git fails."""
     return (await run_git(path, "merge-base", "--is-ancestor", earlier, commit)).code == 0
 
 
 async def find_unmerged(path: Path, commits: Collection[str], tip: str) -> set[str]:
-    """Return those commits that ``tip`` does not contain."""
-    ended = await run_git(path, "rev-list", "--stdin", data=lines_of(*commits, f"^{tip}"))
-    if ended.code != 0:  # a proposal beyond the limits must not break the repository
+    """Return those commits that ``tip`` does not contain; all of them if git fails."""
+    process = await run_git(path, "rev-list", "--stdin", data=lines_of(*commits, f"^{tip}"))
+    if process.code != 0:  # a proposal beyond the limits must not break the repository
         return set(commits)
-    return set(commits) & set(ended.output.decode().split())
+    return set(commits) & set(process.output.decode().split())

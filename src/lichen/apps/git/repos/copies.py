@@ -1,12 +1,18 @@
 """Which other peers have a copy of a repository.
 
 A peer has a *copy* if it can serve everything that a clone needs: the messages and files of the
-present maintainers, and the lists of all owners. It also needs those of the *outsiders*, who are
-former maintainers and others on whose pushes the repository builds, unless a republication has
-replaced them (``stand_ins.py``). All of that is the peer's own claim.
+present maintainers, and the lists of maintainers that all owners have published. It also needs
+those of the *outsiders*, who are former maintainers and others on whose pushes the repository
+builds, unless a *republication* has replaced them: a maintainer's message that supplies their work
+again (``stand_ins.py``). All of that is the peer's own claim.
 
 A peer gives more files to people whom it follows than to strangers. So a mirror of a public
-repository is judged by what it gives to strangers, and not by what it gives to the one who asks.
+repository, a peer that replicates feeds for others, is judged by what it gives to strangers, and
+not by what it gives to the one who asks. The class ``Mirror`` is something else: this peer's bare
+repository, whose ``lineage`` has the histories of a fork's upstreams and then its own.
+
+``git.sync`` asks the connected peers, the *neighbours*. Their answers are saved in the bare
+repository's record, so that ``git.who`` and the People tab can show them later.
 """
 
 import asyncio
@@ -38,7 +44,7 @@ class _Part(msgspec.Struct):
     sequence: int = 0
     blobs: list[BlobId] = []
 
-    def reach(self, sequence: int) -> None:
+    def extend_to(self, sequence: int) -> None:
         """Need the feed at least up to a sequence."""
         self.sequence = max(sequence, self.sequence)
 
@@ -47,19 +53,23 @@ class _Parts(msgspec.Struct, frozen=True):
     """What a copy needs of each person. A former owner is in both tables."""
 
     essential: dict[FeedId, _Part]
+    """What nobody else can supply: the owners' lists, and the maintainers' and user's pushes."""
     replaceable: dict[FeedId, _Part]
-    """What a republication can replace."""
+    """The outsiders' pushes, which a republication can replace."""
 
 
 class Answers(msgspec.Struct, frozen=True):
-    """What the connected peers have said about their copies."""
+    """What the connected peers have said about their copies.
+
+    A peer that lacks the user's own messages or files is in none of the fields.
+    """
 
     holders: list[FeedId]
     """The peers that have a copy."""
     partial: dict[FeedId, list[FeedId]]
     """The peers that lack messages or files which nobody can republish, with their authors."""
     dependent: dict[FeedId, list[FeedId]]
-    """The peers that lack only those of outsiders, with these people."""
+    """The peers that lack only messages or files of outsiders, with these people."""
 
 
 def holders_of(peer: Peer, repo: Repo) -> dict[FeedId, float]:
@@ -83,18 +93,18 @@ def _parts_of(peer: Peer, mirror: Mirror) -> _Parts:
     for history in mirror.lineage:
         trust = history.trust
         for message in filter(None, map(peer.log.get, trust.lists)):  # the repository is the first
-            essential[message.author].reach(message.sequence)
+            essential[message.author].extend_to(message.sequence)
         for feed, last in trust.owners.items():
-            essential[feed].reach(last)
+            essential[feed].extend_to(last)
         staying = {peer.id, *trust.counted}
         for feed, last in history.known_lengths.items():
-            (essential if feed in trust.counted else replaceable)[feed].reach(last)
+            (essential if feed in trust.counted else replaceable)[feed].extend_to(last)
         # A contributor wants to know who has their proposals too.
         own_updates = [update for update in history.updates if update.author == peer.id]
         updates = {update.key: update for update in (*needed_updates(history), *own_updates)}
         for update in updates.values():
             part = (essential if update.author in staying else replaceable)[update.author]
-            part.reach(update.sequence)
+            part.extend_to(update.sequence)
             part.blobs += [pack.link for pack in update.packs]
             if history.republication and history.republication.key == update.key:
                 part.blobs += [file.link for file in update.stand_in_files]
@@ -104,8 +114,8 @@ def _parts_of(peer: Peer, mirror: Mirror) -> _Parts:
 async def ask_holders(peer: Peer, mirror: Mirror) -> Answers:
     """Ask the connected peers whether they have a copy, and record the answers.
 
-    A peer that is asked for a blob fetches it, if it stores our feed. Strangers are not asked.
-    Raises ApiError.
+    A peer that is asked for a blob fetches it, if it stores our feed. Peers whose feeds this one
+    does not replicate are not asked. Raises ApiError.
     """
     parts = _parts_of(peer, mirror)
     own_part = parts.essential.pop(peer.id, _Part())
@@ -113,25 +123,28 @@ async def ask_holders(peer: Peer, mirror: Mirror) -> Answers:
     answers = Answers([], {}, {})
 
     async def ask(neighbour: FeedId) -> None:
+        # Each ``without_…`` lists the people of whom the neighbour lacks something.
         has_own_part = await peer.has_copy(neighbour, own_part.blobs, own_part.sequence)
         without_essential = await _without_blobs(peer, neighbour, parts.essential)
         without_replaceable = await _without_blobs(peer, neighbour, parts.replaceable)
         if not has_own_part:
             return
         if not mirror.repo.is_private:
-            without_essential_files, without_replaceable_files = await _kept_from_strangers(
+            without_essential_files, without_replaceable_files = await _withheld_from_strangers(
                 peer, neighbour, {peer.id: own_part, **parts.essential}, parts.replaceable
             )
             without_essential += without_essential_files
             without_replaceable += without_replaceable_files
         # A question about a message tells who pushes to a private repository. Only its readers may
         # learn that, and a mirror that was given its files.
-        sent = [own_part, *parts.essential.values()]
-        sent += [] if without_replaceable else parts.replaceable.values()
-        has_files = bool(_blobs_in(sent)) and not without_essential
+        confirmed = [own_part, *parts.essential.values()]
+        if not without_replaceable:
+            confirmed += parts.replaceable.values()
+        has_files = bool(_blobs_in(confirmed)) and not without_essential
         may_ask = not mirror.repo.is_private or neighbour in readers or has_files
 
         async def without_messages(needed: dict[FeedId, _Part]) -> list[FeedId]:
+            """Return whose messages the neighbour lacks; everybody's if it may not be asked."""
             lengths = {feed: part.sequence for feed, part in needed.items() if part.sequence}
             return await _without_messages(peer, neighbour, lengths) if may_ask else [*lengths]
 
@@ -144,11 +157,12 @@ async def ask_holders(peer: Peer, mirror: Mirror) -> Answers:
             answers.holders.append(neighbour)
             return
         absent = [*dict.fromkeys(without_replaceable)]
+        # Name those who still need a republication. If all have one, it did not suffice.
         answers.dependent[neighbour] = not_republished(mirror, absent) or absent
 
     neighbours = [feed for feed in dict.fromkeys(peer.neighbours()) if peer.replicates(feed)]
     await asyncio.gather(*map(ask, neighbours))
-    await _record(peer, mirror, neighbours, answers)
+    await _record_answers(peer, mirror, neighbours, answers)
     return answers
 
 
@@ -159,7 +173,7 @@ async def _without_blobs(peer: Peer, neighbour: FeedId, parts: dict[FeedId, _Par
     ]
 
 
-async def _kept_from_strangers(
+async def _withheld_from_strangers(
     peer: Peer, neighbour: FeedId, *tables: dict[FeedId, _Part]
 ) -> list[list[FeedId]]:
     """Return, for each table, the people whose blobs a mirror does not give to strangers.
@@ -189,14 +203,20 @@ async def _without_messages(
     ]
 
 
-async def _record(peer: Peer, mirror: Mirror, asked: Collection[FeedId], answers: Answers) -> None:
-    """Replace what the ``asked`` peers have said before."""
+async def _record_answers(
+    peer: Peer, mirror: Mirror, neighbours: Collection[FeedId], answers: Answers
+) -> None:
+    """Save the answers, in place of what these neighbours have said before."""
     async with lock_of(peer, mirror.repo.id):
         record = builder_of(peer, mirror.repo.id).record
-        record.holders = {feed: at for feed, at in record.holders.items() if feed not in asked}
+        record.holders = {
+            feed: confirmed_ms
+            for feed, confirmed_ms in record.holders.items()
+            if feed not in neighbours
+        }
         record.holders |= dict.fromkeys(answers.holders, time.time() * 1000)
         earlier = _still_dependent(record, mirror)
-        record.dependent = {feed: earlier[feed] for feed in earlier if feed not in asked}
+        record.dependent = {feed: earlier[feed] for feed in earlier if feed not in neighbours}
         record.dependent |= answers.dependent
         record.dependent_despite = _republications_in(mirror)
         with bare.disk_errors():
@@ -208,7 +228,11 @@ def _republications_in(mirror: Mirror) -> list[MsgId]:
 
 
 def _still_dependent(record: bare.Record, mirror: Mirror) -> dict[FeedId, list[FeedId]]:
-    """Return the recorded ``Answers.dependent``, unless the repository has changed in that."""
+    """Return the recorded ``Answers.dependent``, as far as it can still be true.
+
+    Another republication makes all of it out of date. A peer is also left out once none of the
+    people whose work it lacked is an outsider.
+    """
     if record.dependent_despite != _republications_in(mirror):
         return {}
     outsiders = {feed for history in mirror.lineage for feed in outsiders_of(history)}
@@ -234,11 +258,15 @@ def dependence_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
 
 
 def republish_advice(peer: Peer, mirror: Mirror) -> Phrase:
-    """Return the command for the first upstream that needs it, or else for the repository."""
+    """Return the advice to republish the first upstream that needs it, or else the repository.
+
+    The original of a fork has to be republished before the fork.
+    """
     lineage = [*zip(queries.lineage_of(peer, mirror.repo), mirror.lineage, strict=False)]
     uncovered = ((repo, history) for repo, history in lineage if not is_covered(history))
     repo, history = next(uncovered, lineage[-1])
     command = f"lichen git republish {repo.url}"
+    # Where several maintainers must agree on a push, only the owner's republication counts.
     if history.trust.threshold > 1:
         return N_("The owner can publish what is missing again: {command}", command=command)
     return N_("A maintainer can publish what is missing again: {command}", command=command)
@@ -259,9 +287,9 @@ def partial_warnings(
             command=f"lichen mirror add {' '.join(authors)}",
         )
     authors = [feed for people in partial.values() for feed in people]
-    if gone := [feed for feed in authors if feed in former_owners]:
+    if lacking_owners := [feed for feed in authors if feed in former_owners]:
         yield N_(
             "{who} has owned the repository, and nobody can publish an owner's messages again. To "
             "do without them, push to a new repository.",
-            who=queries.name_people(peer, *gone),
+            who=queries.name_people(peer, *lacking_owners),
         )

@@ -1,7 +1,18 @@
 """What a clone gets from the present maintainers alone.
 
+A push is a chain of *updates* (messages), whose *packs* leave out the objects of the earlier pushes
+that it builds on. So a clone may need the messages and packs of *outsiders*: former maintainers,
+and others on whose pushes the repository builds. A block can keep those from a peer. A maintainer
+then publishes a *republication*, with the outsiders' objects and with *stand-ins* that describe
+their updates (``stand_ins.py``).
+
 Messages do not say which objects a push has left out. So the only sure way to learn whether a
 repository still depends on people who have left is to build it without their messages and packs.
+``team/republish.py`` does that to find what to publish, and ``copies.py`` to judge whether a peer
+has a whole copy.
+
+A ``Mirror`` is this peer's bare repository. Its ``lineage`` has the ``History`` of each upstream of
+a fork, and last its own.
 """
 
 from collections.abc import AsyncIterator, Collection, Iterable
@@ -31,12 +42,17 @@ def needed_updates(history: History) -> list[Update]:
 def outsiders_of(history: History) -> list[FeedId]:
     """Return the people who are not maintainers now, but whose pushes a repository builds on."""
     authors = dict.fromkeys(update.author for update in needed_updates(history))
+    # A former maintainer is an outsider even if none of their pushes is stored here.
     authors |= dict.fromkeys(history.trust.ever)
     return [feed for feed in authors if feed not in history.trust.counted]
 
 
 def is_covered(history: History) -> bool:
-    """Return whether a republication is meant to replace all ``outsiders_of`` a repository."""
+    """Return whether a republication is meant to replace all ``outsiders_of`` a repository.
+
+    It is true if there are none. Whether the republication suffices is for ``is_whole_without`` to
+    say.
+    """
     return all(map(history.is_republished, outsiders_of(history)))
 
 
@@ -66,7 +82,10 @@ def _updates_without(history: History, absent: Collection[FeedId]) -> list[Updat
 async def objects_without(
     peer: Peer, mirror: Mirror, absent: Collection[FeedId]
 ) -> AsyncIterator[Path]:
-    """Yield a temporary repository without the packs of some outsiders. Raises ApiError."""
+    """Yield a temporary repository without the packs of some outsiders. Raises ApiError.
+
+    It has no refs. Pushes whose packs are not all stored here are left out too.
+    """
     updates = [update for history in mirror.lineage for update in _updates_without(history, absent)]
     pack_sets = [
         pack_set
@@ -90,6 +109,7 @@ class _Verdicts:
 
     def __init__(self, _peer: Peer) -> None:
         self.known: dict[MsgId, tuple[object, dict[frozenset[FeedId], bool]]] = {}
+        """By repository: its state, and the answer for each set of absent people."""
 
 
 async def is_self_contained(peer: Peer, mirror: Mirror) -> bool:
@@ -105,11 +125,13 @@ async def is_whole_without(peer: Peer, mirror: Mirror, people: Iterable[FeedId])
     absent = frozenset(people).intersection(all_outsiders(mirror))
     if not absent:
         return True
+    # Somebody whom no republication replaces is taken to be needed, without a trial.
     if not_republished(mirror, absent):
         return False
     known = peer.shared(_Verdicts).known
     updates = [update.key for history in mirror.lineage for update in history.updates]
     state = (updates, mirror.trust, mirror.refs, mirror.fetch.missing)
+    # A second caller waits for the answer, instead of building the repository too.
     async with peer.lock(f"git.plain-clone {mirror.repo.id}"):
         judged_state, verdicts = known.get(mirror.repo.id, (None, {}))
         if judged_state != state or len(verdicts) > VERDICTS_MAX:
@@ -121,6 +143,7 @@ async def is_whole_without(peer: Peer, mirror: Mirror, people: Iterable[FeedId])
 
 
 async def _gives_same_refs(peer: Peer, mirror: Mirror, absent: Collection[FeedId]) -> bool:
+    """Build the repository as a clone without the ``absent`` people would, and compare the refs."""
     lineage = []
     for history in mirror.lineage:
         updates = _updates_without(history, absent)
@@ -130,10 +153,13 @@ async def _gives_same_refs(peer: Peer, mirror: Mirror, absent: Collection[FeedId
             if republication.author in absent and republication.author not in history.trust.counted:
                 return False
             former = history.trust.former
+            # The clone has all that counts of the other former maintainers, and nothing of the
+            # absent.
             received = {feed: former[feed].last for feed in former if feed not in absent}
             updates = with_stand_ins(updates, republication, received)
         lineage.append(history_of(history.trust, updates, silenced=history.ignored))
     async with objects_without(peer, mirror, absent) as path:
         resolved = await RefResolver(path, bare.Record()).decide(lineage)
     refs = {name: claim.sha for name, claim in resolved.chosen.items()}
+    # A ref is ``behind`` if a newer value lacks objects, so the clone would be incomplete.
     return (refs, resolved.head) == (mirror.refs, mirror.head) and not resolved.behind

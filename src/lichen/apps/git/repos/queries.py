@@ -1,7 +1,16 @@
 """Queries for public and private repositories. Synchronous functions are thread-safe.
 
-A message belongs to a public repository only if it is public, and to a private one only if one of
-its readers wrote it privately.
+The tables in ``view.py`` give the ids of messages, which are then read from the log and decrypted.
+A private repository has ``recps``: fixed readers, or the group of a private circle. Anybody can
+write a message that names a repository. It *belongs* to a public repository only if it is public,
+and to a private one only if one of its readers wrote it privately.
+
+The *viewer* is this peer's user. A repository's ``author`` created it, and its ``owner`` is the
+same person until a hand-over. Owners publish *lists* of maintainers (``git-maintainers``), which
+make up the ``Team``. ``Trust`` adds the viewer's own list and blocks, and says whose pushes
+*count*.
+
+A ``received_no`` is a position in this peer's log. With ``before``, a list continues below one.
 """
 
 import asyncio
@@ -60,6 +69,7 @@ DESCRIPTION_CHARACTERS_MAX = 300
 VOTES_MAX = 5_000
 """The number of a repository's newest votes that are read."""
 NAMES_MAX = 500
+"""The number of names for one repository that are read."""
 SEARCHED_MAX = 10_000
 """The number of newest repositories searched for a name. The main network has about 1,000."""
 GROUP_REPOS_MAX = 200
@@ -73,6 +83,7 @@ SHOWN_MAX = 5
 async def folded(peer: Peer) -> None:
     """Wait briefly for the views to catch up with the log."""
     await peer.folded(ReposView.name, InvolvedView.name, "abouts", "index")
+    # A caller with a public token may not read private data.
     with suppress(ApiError):
         # A key that has just arrived opens old messages, which are in no view until they are read.
         await peer.groups.folded()
@@ -102,7 +113,11 @@ def get_message(peer: Peer, key: object) -> Message | None:
 
 
 def get_silenced(peer: Peer, key: MsgId) -> Message | None:
-    """Return a private message even if its circle hides it. Never show its text."""
+    """Return a private message even if its circle hides it. Never show its text.
+
+    A circle hides the later messages of somebody whom it has removed for good, but a maintainer's
+    push may build on their packs.
+    """
     return _decrypted(peer.private.get_silenced(key))
 
 
@@ -114,12 +129,23 @@ def _decrypted(opened: Opened | None) -> Message | None:
 
 
 def _message_of(row: FoldRow, content: Content, recps: tuple[str, ...]) -> Message:
-    times = row.timestamp, believable_ms(row.timestamp, row.received_ms)
-    return Message(row.key, row.author, row.sequence, row.received_no, *times, content, recps)
+    return Message(
+        key=row.key,
+        author=row.author,
+        sequence=row.sequence,
+        received_no=row.received_no,
+        claimed_ms=row.timestamp,
+        shown_ms=believable_ms(row.timestamp, row.received_ms),
+        content=content,
+        recps=recps,
+    )
 
 
 def belongs(repo: Repo, message: Message) -> bool:
-    """Return whether a message that names a repository may be part of it."""
+    """Return whether a message that names a repository may be part of it.
+
+    It must have the same recipients, or be a private message by one of the fixed readers.
+    """
     return message.recps == repo.recps or (bool(message.recps) and message.author in repo.recps)
 
 
@@ -128,14 +154,15 @@ def messages_in(
 ) -> list[Message]:
     """Return those messages that belong to a repository, except those of blocked people.
 
-    With ``trust``, the messages that count are returned even if their author is blocked.
+    With ``trust``, the messages that count are returned even if their author is blocked, because a
+    block does not undo a former maintainer's work.
     """
-    found = (get_message(peer, key) for key in keys)
+    messages = (get_message(peer, key) for key in keys)
     return [
-        each
-        for each in found
-        if each and belongs(repo, each)
-        if not is_blocked(peer, each.author) or (trust and trust.counts(each))
+        message
+        for message in messages
+        if message and belongs(repo, message)
+        if not is_blocked(peer, message.author) or (trust and trust.counts(message))
     ]
 
 
@@ -146,15 +173,15 @@ def get_repo(peer: Peer, key: object) -> Repo | None:
         return None
     upstream = message.content.get("upstream")
     repo = Repo(
-        message.key,
-        f"ssb://{message.key}",
-        message.author,
-        clean_line(text_in(message.content, "name"), NAME_CHARACTERS_MAX),
-        clean_line(text_in(message.content, "description"), DESCRIPTION_CHARACTERS_MAX),
-        upstream if is_msg_id(upstream) else None,
-        message.recps,
-        message.shown_ms,
-        message.received_no,
+        id=message.key,
+        url=f"ssb://{message.key}",
+        owner=message.author,
+        name=clean_line(text_in(message.content, "name"), NAME_CHARACTERS_MAX),
+        description=clean_line(text_in(message.content, "description"), DESCRIPTION_CHARACTERS_MAX),
+        upstream=upstream if is_msg_id(upstream) else None,
+        recps=message.recps,
+        created_ms=message.shown_ms,
+        received_no=message.received_no,
     )
     team = team_of(peer, repo)
     if team.owner != repo.owner:
@@ -162,39 +189,49 @@ def get_repo(peer: Peer, key: object) -> Repo | None:
     return msgspec.structs.replace(repo, name=_name_of(peer, repo, [*team.owners]) or repo.id[:9])
 
 
-def _name_of(peer: Peer, repo: Repo, earlier: Sequence[FeedId]) -> str:
-    """Return the name to display. The owner's defaults to an ``earlier`` one's, or the original."""
-    given: dict[object, object] = {}
+def _name_of(peer: Peer, repo: Repo, earlier_owners: Sequence[FeedId]) -> str:
+    """Return the name to display, ranked like the names of people; "" if there is none.
+
+    Anybody can name a repository with an ``about``. If its owner has not, the owner's name for it
+    is that of the last earlier owner who has, or else the one that it was created with.
+    """
+    name_by_author: dict[object, object] = {}
     if repo.is_private:
         for message in messages_in(peer, repo, keys_of(peer, repo, "about", NAMES_MAX)[::-1]):
             if (about := parse_about(message.content)) and "name" in dict(about.fields):
-                given[message.author] = dict(about.fields)["name"]
+                name_by_author[message.author] = dict(about.fields)["name"]
     else:
+        # The order puts the viewer, the owner and the creator first, so the limit keeps them.
         sql = (
             "SELECT author, value FROM abouts WHERE subject = ? AND field = 'name'"
             " ORDER BY author NOT IN (?, ?, ?) LIMIT ?"
         )
         rows = peer.views.read(sql, (repo.id, peer.id, repo.owner, repo.author, NAMES_MAX))
-        given = {row[0]: row[1] for row in rows}
-    named = (given.get(feed) for feed in (repo.owner, *reversed(earlier)))
-    given[repo.owner] = next(filter(None, named), repo.name)
+        name_by_author = {row[0]: row[1] for row in rows}
+    owners_names = (name_by_author.get(feed) for feed in (repo.owner, *reversed(earlier_owners)))
+    name_by_author[repo.owner] = next(filter(None, owners_names), repo.name)
     claims = [
         Claim(FeedId(str(author)), clean_line(str(value or ""), NAME_CHARACTERS_MAX))
-        for author, value in given.items()
+        for author, value in name_by_author.items()
     ]
     network = network_of(peer, peer.id)
-    private = peer.private_names().get(repo.id)
+    private_name = peer.private_names().get(repo.id)
     visible = [
-        each for each in claims if each.author == repo.owner or each.author not in network.hidden
+        claim
+        for claim in claims
+        if claim.author == repo.owner or claim.author not in network.hidden
     ]
-    names = rank_names(visible, peer.id, network.follows, repo.owner, private)
+    names = rank_names(visible, peer.id, network.follows, repo.owner, private_name)
     return names[0].text if names else ""
 
 
 def list_repos(
     peer: Peer, *, owner: FeedId | None = None, limit: int = 100, before: int = EVERYTHING
 ) -> list[Repo]:
-    """Return repositories, last received first; ``before`` is a ``received_no``."""
+    """Return repositories, last received first, without those whose owner is blocked.
+
+    With ``owner``, only those that this person owns now.
+    """
     sql = (
         "SELECT received_no, key FROM git_repos WHERE owner = ?1 AND received_no < ?2"
         " ORDER BY received_no DESC LIMIT ?3"
@@ -202,49 +239,60 @@ def list_repos(
         else "SELECT received_no, key FROM git_repos WHERE received_no < ?2"
         " ORDER BY received_no DESC LIMIT ?3"
     )
-    found: list[Repo] = []
-    end = before
-    while len(found) < limit and (rows := read_both(peer, sql, owner, before, limit)):
+    repos: list[Repo] = []
+    requested_before = before
+    # Some rows are dropped, so more may be needed. The column ``owner`` has the creator, who may
+    # have handed the repository over.
+    while len(repos) < limit and (rows := read_both(peer, sql, owner, before, limit)):
         rows = sorted(rows, reverse=True)[:limit]
-        found += [each for each in _repos(peer, rows) if owner in {None, each.owner}]
+        repos += [repo for repo in _unblocked_repos(peer, rows) if owner in {None, repo.owner}]
         before = int(str(rows[-1][0]))
-    handed = [each for each in handed_to(peer, owner) if each.received_no < end] if owner else []
-    return sorted([*found, *handed], key=lambda repo: -repo.received_no)[:limit]
+    handed: list[Repo] = []
+    if owner:
+        handed = [repo for repo in handed_to(peer, owner) if repo.received_no < requested_before]
+    return sorted([*repos, *handed], key=lambda repo: -repo.received_no)[:limit]
 
 
 def repos_in(peer: Peer, group: str | None = None) -> list[Repo]:
     """Return the repositories of one circle's group, or of all; newest first, without forks."""
     sql = """SELECT received_no, key FROM git_repos WHERE upstream IS NULL
         ORDER BY received_no DESC LIMIT ?"""
-    found = _repos(peer, read(peer, True, sql, GROUP_REPOS_MAX))
-    return [repo for repo in found if repo.group and group in {None, repo.group}]
+    repos = _unblocked_repos(peer, read(peer, True, sql, GROUP_REPOS_MAX))  # the private tables
+    return [repo for repo in repos if repo.group and group in {None, repo.group}]
 
 
-def naming(peer: Peer, feed: FeedId) -> list[Repo]:
+def repos_naming(peer: Peer, feed: FeedId) -> list[Repo]:
     """Return the repositories in whose lists somebody has appeared, whoever wrote the list."""
     sql = "SELECT DISTINCT 0, subject FROM git_involved WHERE feed = ? AND is_list = 1 LIMIT ?"
-    return _repos(peer, read_both(peer, sql, feed_mark(feed), SEARCHED_MAX))
+    return _unblocked_repos(peer, read_both(peer, sql, feed_mark(feed), SEARCHED_MAX))
 
 
 def handed_to(peer: Peer, owner: FeedId) -> list[Repo]:
     """Return the repositories that somebody owns, but has not created."""
-    return [repo for repo in naming(peer, owner) if repo.owner == owner and repo.founder]
+    return [repo for repo in repos_naming(peer, owner) if repo.owner == owner and repo.founder]
 
 
 def forks_of(peer: Peer, repo: Repo, limit: int = 200) -> list[Repo]:
-    """Return the direct forks of a repository, first received first."""
+    """Return the direct forks of a repository, first received first.
+
+    A fork with readers who may not read the repository is left out.
+    """
     sql = "SELECT received_no, key FROM git_repos WHERE upstream = ? ORDER BY received_no LIMIT ?"
-    forks = _repos(peer, sorted(read_both(peer, sql, repo.id, limit)))
+    forks = _unblocked_repos(peer, sorted(read_both(peer, sql, repo.id, limit)))
     return [fork for fork in forks if fork.may_include(repo)]
 
 
-def _repos(peer: Peer, rows: Rows) -> list[Repo]:
-    found = (get_repo(peer, key) for _number, key in rows)
-    return [repo for repo in found if repo and not is_blocked(peer, repo.owner)]
+def _unblocked_repos(peer: Peer, rows: Rows) -> list[Repo]:
+    """Return the repositories of rows ``(any number, id)``, unless their owner is blocked."""
+    repos = (get_repo(peer, key) for _number, key in rows)
+    return [repo for repo in repos if repo and not is_blocked(peer, repo.owner)]
 
 
 def lineage_of(peer: Peer, repo: Repo) -> list[Repo]:
-    """Return the upstreams whose refs a repository inherits, the original first, then itself."""
+    """Return the upstreams whose refs a repository inherits, the original first, then itself.
+
+    It stops at an upstream that is not here, or that some of the fork's readers may not read.
+    """
     lineage = [repo]
     while len(lineage) <= UPSTREAMS_MAX:
         upstream = get_repo(peer, lineage[0].upstream)
@@ -257,7 +305,10 @@ def lineage_of(peer: Peer, repo: Repo) -> list[Repo]:
 def keys_of(
     peer: Peer, repo: Repo, kind: str, limit: int = -1, before: int = EVERYTHING
 ) -> list[MsgId]:
-    """Return the ids of a repository's messages of one type, last received first."""
+    """Return the ids of a repository's messages of one type, last received first.
+
+    A ``limit`` of -1 is none. The caller must check that each message ``belongs``.
+    """
     sql = (
         "SELECT key FROM git_messages WHERE repo = ? AND type = ? AND received_no < ?"
         " ORDER BY received_no DESC LIMIT ?"
@@ -269,7 +320,10 @@ def keys_of(
 def pushes_of(
     peer: Peer, repo: Repo | None, limit: int = 50, before: int = EVERYTHING
 ) -> list[Message]:
-    """Return the updates with refs of one repository or of all, last received first."""
+    """Return the updates with refs of one repository, or with None of all; last received first.
+
+    Echoes are left out: they only repeat refs for older programs.
+    """
     sql = (
         "SELECT received_no, key, repo FROM git_messages WHERE repo = ?1 AND type = 'git-update'"
         " AND received_no < ?2 ORDER BY received_no DESC LIMIT ?3"
@@ -277,41 +331,49 @@ def pushes_of(
         else "SELECT received_no, key, repo FROM git_messages WHERE type = 'git-update'"
         " AND received_no < ?2 ORDER BY received_no DESC LIMIT ?3"
     )
-    found: list[Message] = []
-    only = repo.id if repo else None
-    while len(found) < limit and (rows := read_both(peer, sql, only, before, limit)):
-        for number, key, target in sorted(rows, reverse=True)[:limit]:
-            before = int(str(number))
-            its = repo or get_repo(peer, target)
-            if its and not is_blocked(peer, its.owner):
-                found += [
-                    each
-                    for each in messages_in(peer, its, [key])
-                    if each.content.get("refs") and not is_echo(each.content)
+    pushes: list[Message] = []
+    repo_id = repo.id if repo else None
+    while len(pushes) < limit and (rows := read_both(peer, sql, repo_id, before, limit)):
+        for received_no, key, target_id in sorted(rows, reverse=True)[:limit]:
+            before = int(str(received_no))
+            target = repo or get_repo(peer, target_id)
+            if target and not is_blocked(peer, target.owner):
+                pushes += [
+                    message
+                    for message in messages_in(peer, target, [key])
+                    if message.content.get("refs") and not is_echo(message.content)
                 ]
-    return found[:limit]
+    return pushes[:limit]
 
 
 class _Teams:
-    """The teams that were read, each with the keys of the lists that it was read from."""
+    """The teams that were read, by repository, each with the ids of each owner's lists.
+
+    A team is read again when these ids change. Without this, every issue would parse all lists.
+    """
 
     def __init__(self, _peer: Peer) -> None:
         self.known: dict[MsgId, tuple[dict[FeedId, list[MsgId]], Team]] = {}
 
 
 def _list_keys(peer: Peer, repo: Repo, author: FeedId) -> list[MsgId]:
+    """Return the ids of one person's lists for a repository, oldest first."""
     sql = "SELECT key FROM git_messages WHERE author = ? AND type = 'git-maintainers' AND repo = ?"
     rows = read(peer, repo.is_private, f"{sql} ORDER BY received_no", author, repo.id)
     return [MsgId(str(key)) for (key,) in rows]
 
 
-def _lists(peer: Peer, repo: Repo, keys: Iterable[MsgId]) -> dict[MsgId, MaintainerList]:
-    found = filter(None, (get_message(peer, key) for key in keys))
-    return {each.key: parse_maintainers(each.content) for each in found if belongs(repo, each)}
+def _read_lists(peer: Peer, repo: Repo, keys: Iterable[MsgId]) -> dict[MsgId, MaintainerList]:
+    messages = filter(None, (get_message(peer, key) for key in keys))
+    return {
+        message.key: parse_maintainers(message.content)
+        for message in messages
+        if belongs(repo, message)
+    }
 
 
 def team_of(peer: Peer, repo: Repo) -> Team:
-    """Return a repository's team. Blocks play no part in it. Do not change the result."""
+    """Return a repository's team. Blocks play no part in it. Do not change the cached result."""
     known = peer.shared(_Teams).known
     sources, team = known.get(repo.id, ({}, None))
     if team and all(_list_keys(peer, repo, feed) == keys for feed, keys in sources.items()):
@@ -321,7 +383,7 @@ def team_of(peer: Peer, repo: Repo) -> Team:
     @cache
     def lists_of(author: FeedId) -> dict[MsgId, MaintainerList]:
         sources[author] = _list_keys(peer, repo, author)
-        return _lists(peer, repo, sources[author])
+        return _read_lists(peer, repo, sources[author])
 
     team = read_team(repo.id, repo.author, lists_of)
     if len(known) >= TEAMS_MAX:
@@ -331,11 +393,17 @@ def team_of(peer: Peer, repo: Repo) -> Team:
 
 
 def own_list(peer: Peer, repo: Repo, team: Team) -> MaintainerList:
-    """Return the list that applies only to the viewer. One written as an owner does not."""
+    """Return the viewer's last list, which applies only to them; an empty one if there is none.
+
+    Lists that the viewer wrote as an owner are part of the team instead. Those are all lists of the
+    creator, and a later owner's lists with ``follows``.
+    """
     if peer.id in (team.owner, repo.author):
         return MaintainerList()
-    last = _lists(peer, repo, _list_keys(peer, repo, peer.id)[-1:]).values()
-    return next((each for each in last if each.follows is None), MaintainerList())
+    lists = _read_lists(peer, repo, _list_keys(peer, repo, peer.id)[-1:]).values()
+    return next(
+        (maintainers for maintainers in lists if maintainers.follows is None), MaintainerList()
+    )
 
 
 def trust_of(peer: Peer, repo: Repo) -> Trust:
@@ -345,15 +413,19 @@ def trust_of(peer: Peer, repo: Repo) -> Trust:
 
 
 def stars_of(peer: Peer, repo: Repo) -> list[FeedId]:
-    """Return who has starred a repository."""
+    """Return who has starred a repository: whose last vote on it is positive."""
     if repo.is_private:
         keys = keys_of(peer, repo, "vote", VOTES_MAX)
     else:
-        found = peer.views.by_link(repo.id, LogPage(VOTES_MAX), rel="vote.link")
-        keys = [each.key for each in found]
-    votes = (each for each in messages_in(peer, repo, keys[::-1]) if each.content["type"] == "vote")
-    latest = {each.author: is_star(each.content) for each in votes}
-    return [author for author, is_given in latest.items() if is_given]
+        links = peer.views.by_link(repo.id, LogPage(VOTES_MAX), rel="vote.link")
+        keys = [link.key for link in links]
+    votes = (
+        message
+        for message in messages_in(peer, repo, keys[::-1])
+        if message.content["type"] == "vote"
+    )
+    latest = {vote.author: is_star(vote.content) for vote in votes}
+    return [author for author, is_starred in latest.items() if is_starred]
 
 
 def is_made_or_starred(peer: Peer, repo: Repo) -> bool:
@@ -362,9 +434,13 @@ def is_made_or_starred(peer: Peer, repo: Repo) -> bool:
 
 
 async def open_repo(peer: Peer, text: object, *, allows_blocked: bool = False) -> Repo:
-    """Return the repository with this id, URL, id prefix or name. Raises ApiError."""
+    """Return the repository with this id, URL, id prefix or name. Raises ApiError.
+
+    One whose owner the viewer blocks is refused, unless ``allows_blocked``, as for removing its
+    copy.
+    """
     await folded(peer)
-    repo = await asyncio.to_thread(_find, peer, clean_pasted(str(text or "")))
+    repo = await asyncio.to_thread(_find_repo, peer, clean_pasted(str(text or "")))
     if is_blocked(peer, repo.owner) and not allows_blocked:
         raise ApiError(
             "refused",
@@ -375,45 +451,50 @@ async def open_repo(peer: Peer, text: object, *, allows_blocked: bool = False) -
 
 
 def name_people(peer: Peer, *feeds: FeedId) -> str:
-    """Return the names of a few people, each with an id prefix."""
-    shown = list(dict.fromkeys(feeds))[:SHOWN_MAX]
-    names = names_of(peer, peer.id, shown)
-    return ", ".join(f"{names.get(feed, '')} {feed[:9]}".strip() for feed in shown)
+    """Return the names of up to ``SHOWN_MAX`` people, each with an id prefix."""
+    people = list(dict.fromkeys(feeds))[:SHOWN_MAX]
+    names = names_of(peer, peer.id, people)
+    return ", ".join(f"{names.get(feed, '')} {feed[:9]}".strip() for feed in people)
 
 
-def _find(peer: Peer, text: str) -> Repo:
+def _find_repo(peer: Peer, text: str) -> Repo:
+    """Return the one repository that ``text`` means. Raises ApiError for none or several."""
     with suppress(RefError):
         text = from_uri(text)
     if is_msg_id(key := extract_ref(text)):
         if repo := get_repo(peer, key):
             return repo
-        raise _unknown(peer, key)
+        raise _unknown_repo_error(peer, key)
+    # An id prefix, perhaps pasted from a shortened URL. It never matches a name, because anybody
+    # can name a repository after the id of another.
     text = text.removeprefix("ssb:").removeprefix("//").removesuffix("…")
-    is_id = text.startswith("%")  # anybody can name a repository after the id of another
-    found = [
+    is_id = text.startswith("%")
+    searched = list_repos(peer, limit=SEARCHED_MAX) if text else []
+    matches = [
         repo
-        for repo in (list_repos(peer, limit=SEARCHED_MAX) if text else ())
+        for repo in searched
         if (repo.id.startswith(text) if is_id else repo.name.casefold() == text.casefold())
     ]
     if not is_id:
-        # A fork has the name of its upstream, which is meant unless only the fork is one's own.
-        named = {repo.id: repo for repo in found}
-        found = [
+        # A fork has the name of its upstream, and the name means the upstream. But the viewer's own
+        # fork of somebody else's repository stays a match too, so the viewer is asked to choose.
+        by_id = {repo.id: repo for repo in matches}
+        matches = [
             repo
-            for repo in found
-            if repo.upstream not in named or repo.owner == peer.id != named[repo.upstream].owner
+            for repo in matches
+            if repo.upstream not in by_id or repo.owner == peer.id != by_id[repo.upstream].owner
         ]
-    if len(found) == 1:
-        return found[0]
+    if len(matches) == 1:
+        return matches[0]
     text = clean_line(text, 60)
-    if not found:
+    if not matches:
         raise ApiError(
             "not-found",
             N_("No repository found for {text}.", text=text),
             N_("Use its URL, the beginning of its id, or its name; see lichen git list."),
         )
     choices = ", ".join(
-        f"{repo.id} ({name_people(peer, repo.owner)})" for repo in found[:SHOWN_MAX]
+        f"{repo.id} ({name_people(peer, repo.owner)})" for repo in matches[:SHOWN_MAX]
     )
     raise ApiError(
         "usage",
@@ -422,22 +503,27 @@ def _find(peer: Peer, text: str) -> Repo:
     )
 
 
-def _unknown(peer: Peer, key: MsgId) -> ApiError:
+def _unknown_repo_error(peer: Peer, key: MsgId) -> ApiError:
+    """Return why an id gives no repository, and if its message is missing, how to get that.
+
+    A URL does not say in whose feed the message is. Pushes and forks name its creator in
+    ``repoOwner``, but anybody can write one, so followed people's messages are tried first.
+    """
     if get_message(peer, key) is not None:
         return ApiError("not-found", N_("The message {id} is not a repository.", id=key))
     if stored := peer.log.get(key):
-        words = N_("{id} is private, and you are not one of its readers.", id=key)
+        problem = N_("{id} is private, and you are not one of its readers.", id=key)
         return ApiError(
-            "refused", words, N_("It is by {who}.", who=name_people(peer, stored.author))
+            "refused", problem, N_("It is by {who}.", who=name_people(peer, stored.author))
         )
-    words = N_(
+    problem = N_(
         "The repository {id} is not here: the messages of its creator are missing. That need not "
         "be its present owner.",
         id=key,
     )
-    found = (get_message(peer, each.key) for each in peer.views.by_link(key, LogPage(20)))
+    messages = (get_message(peer, link.key) for link in peer.views.by_link(key, LogPage(20)))
     follows = network_of(peer, peer.id).follows
-    linking = sorted(filter(None, found), key=lambda message: message.author not in follows)
+    linking = sorted(filter(None, messages), key=lambda message: message.author not in follows)
     for message in linking:
         if is_feed_id(creator := message.content.get("repoOwner")):
             hint = N_(
@@ -445,7 +531,7 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
                 who=name_people(peer, message.author),
                 command=fetch_command([creator]),
             )
-            return ApiError("not-found", words, hint)
+            return ApiError("not-found", problem, hint)
     if linking:
         hint = N_(
             "Ask {who}, whose messages link to it, to run lichen git who. It prints the command "
@@ -459,4 +545,4 @@ def _unknown(peer: Peer, key: MsgId) -> ApiError:
             "you have a mirror's address, connect to it, and run lichen mirror add --list with the "
             "id of whoever chose its feeds, and then lichen sync --replicas 0."
         )
-    return ApiError("not-found", words, hint)
+    return ApiError("not-found", problem, hint)

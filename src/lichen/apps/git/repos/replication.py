@@ -1,4 +1,14 @@
-"""Replication of the kept repositories: those that the owner created, cloned or starred."""
+"""Replication of the kept repositories: those that the user created, cloned or starred.
+
+The messages of a repository arrive with their authors' feeds. Its *packs*, the files of git
+objects, are blobs that must be requested. ``open_mirror`` does that, and adds them to the
+repository's *mirror*, a bare repository on disk. For a *kept* repository, ``Updater`` calls it in
+the background, and the packs are *pinned*: protected from being deleted for space, so that other
+peers can get them. The mirror of any other is built when somebody opens it, and removed after
+``UNKEPT_S_MAX`` without a change.
+
+Commands use this module to start keeping a repository, to wait for its packs, and to forget it.
+"""
 
 import asyncio
 import shutil
@@ -30,9 +40,10 @@ POLL_S = 0.05
 
 
 async def wait_until_indexed(peer: Peer, repo: Repo, *more: str) -> None:
-    """Wait until the repository's views and ``more`` cover all stored messages.
+    """Wait until the repository's views, and the views ``more``, cover all stored messages.
 
-    Raises ApiError.
+    Otherwise a command could act on refs that are out of date. Raises ApiError after
+    ``INDEXING_S_MAX``.
     """
     last_no = peer.log.last_no
     end = time.monotonic() + limits.INDEXING_S_MAX
@@ -40,10 +51,11 @@ async def wait_until_indexed(peer: Peer, repo: Repo, *more: str) -> None:
     if repo.is_private:
         views.append(PrivateReposView.name)
     views += more
+    # Messages that arrive during the wait are not waited for.
     while (behind := peer.views.behind(*views)) and behind.messages > peer.log.last_no - last_no:
         if time.monotonic() > end:
-            words = N_("Messages are still being indexed.")
-            raise ApiError("unreachable", words, N_("Try again when it is done."))
+            message = N_("Messages are still being indexed.")
+            raise ApiError("unreachable", message, N_("Try again when it is done."))
         await asyncio.sleep(POLL_S)
 
 
@@ -57,7 +69,11 @@ async def open_indexed(peer: Peer, text: str) -> Repo:
 async def keep(
     peer: Peer, repo: Repo, authors: Collection[FeedId] = (), *, rechecks: bool = False
 ) -> Mirror:
-    """Keep a repository, including all packs of ``authors``. Call only at the user's request."""
+    """Keep a repository, including all packs of ``authors``. Call only at the user's request.
+
+    That lifts the limits on what is fetched. Packs and objects that have failed the checks get
+    another try if the call changes what is kept, or with ``rechecks``.
+    """
     async with lock_of(peer, repo.id):
         builder = builder_of(peer, repo.id)
         record = builder.record
@@ -75,11 +91,13 @@ async def watch_packs(
 ) -> AsyncIterator[Mirror]:
     """Yield a repository's mirror now and whenever packs arrive, until none is missing.
 
-    It also ends when no further pack ``may_arrive``. Each pack has its own ``TransferWait``.
+    It also ends when no further pack ``may_arrive``. The wait for each pack ends ``patience_s``
+    after the last byte has arrived or, with ``deadline_s``, that long after it began.
     """
     while True:
         mirror = await open_mirror(peer, repo)
         yield mirror
+        # Packs can be missing without being requested, if the quota is used up.
         if not (mirror.fetch.missing and mirror.fetch.wanted):
             return
         wait = peer.blobs.begin_wait(patience_s, deadline_s)
@@ -90,35 +108,47 @@ async def watch_packs(
 
 
 def may_arrive(peer: Peer, mirror: Mirror, wait: TransferWait) -> bool:
-    """Return whether to go on waiting for packs. Without a peer, only if they were arriving."""
+    """Return whether to go on waiting for packs.
+
+    Without a connected peer, that is so only if they were arriving: their sender may be back soon.
+    """
     wanted = mirror.fetch.wanted
     return bool(wanted and wait.left_s(wanted) and (peer.neighbours() or wait.has_progressed))
 
 
 async def forget(peer: Peer, repo: Repo) -> None:
-    """Remove the bare repository, and unpin other people's blobs. Raises ApiError."""
+    """Remove the bare repository, and unpin other people's blobs. Raises ApiError.
+
+    It is refused for a repository that ``Updater`` would build again.
+    """
     is_starred = peer.id in await asyncio.to_thread(queries.stars_of, peer, repo)
     if repo.author == peer.id or (is_starred and not queries.is_blocked(peer, repo.owner)):
         raise ApiError("refused", N_("A repository that you made or starred is always kept."))
     await _remove(peer, repo.id)
 
 
-async def _remove(peer: Peer, repo: MsgId) -> None:
-    async with lock_of(peer, repo):
-        builders_of(peer).pop(repo, None)
-        path = bare.path_of(peer, repo)
+async def _remove(peer: Peer, repo_id: MsgId) -> None:
+    """Delete a bare repository, and unpin the blobs that were pinned for it."""
+    async with lock_of(peer, repo_id):
+        builders_of(peer).pop(repo_id, None)
+        path = bare.path_of(peer, repo_id)
         for link in bare.read_record(path).pinned:
             if peer.blobs.mark(link) == PINNED:
                 peer.blobs.set_mark(link, None)
-        for name in (bare.RECORD, "HEAD"):  # after an interruption, the rest is rebuilt
+        # These go first: after an interruption, the rest is rebuilt instead of being trusted.
+        for name in (bare.RECORD, "HEAD"):
             (path / name).unlink(missing_ok=True)
         await asyncio.to_thread(shutil.rmtree, path, ignore_errors=True)
-    for builder in builders_of(peer).values():  # quota is free again, and forks pin the same blobs
+    # Make the others update: quota is free again, and forks must pin the same blobs again.
+    for builder in builders_of(peer).values():
         builder.mirror = None
 
 
 def sweep_scratch(peer: Peer) -> None:
-    """Remove the scratch repositories that killed pushes left behind."""
+    """Remove the temporary repositories that killed pushes and fetches left behind.
+
+    Younger ones may still be in use.
+    """
     for path in peer.folder().glob(f"{bare.SCRATCH}*"):
         with suppress(FileNotFoundError):
             if path.stat().st_mtime < time.time() - limits.SCRATCH_S_MAX:
@@ -126,24 +156,31 @@ def sweep_scratch(peer: Peer) -> None:
 
 
 class Updater:
-    """Finds the kept repositories, and updates them as messages and blobs arrive."""
+    """Finds the kept repositories, and updates them as messages and blobs arrive.
+
+    The app's background task calls ``refresh`` every second.
+    """
 
     def __init__(self, peer: Peer) -> None:
         self._peer = peer
-        self._seen: object = None
-        self._liked: set[str | None] = set()
-        self._liked_to = 0
+        self._last_state: object = None
+        """What ``refresh`` found when it last updated all kept repositories."""
+        self._voted_ids: set[str | None] = set()
+        """All that the user has ever voted for in public, whether it is a repository or not."""
+        self._votes_read_to_no = 0
 
     def kept(self) -> list[Repo]:
         """Return the kept repositories, last received first. Blocking."""
         peer = self._peer
         while votes := peer.views.by_author(
-            peer.id, LogPage(500, self._liked_to, newest_first=False), kind="vote"
+            peer.id, LogPage(500, self._votes_read_to_no, newest_first=False), kind="vote"
         ):
-            for content in (decode_row(each).content for each in votes):
+            for content in (decode_row(vote).content for vote in votes):
                 if isinstance(content, dict) and is_star(content):
-                    self._liked.add(link_of(content.get("vote")))
-            self._liked_to = votes[-1].received_no
+                    self._voted_ids.add(link_of(content.get("vote")))
+            self._votes_read_to_no = votes[-1].received_no
+        # Candidates: created, voted for in public, or voted on in private. A star may have been
+        # taken back, so each is checked below.
         rows = read_both(
             peer,
             "SELECT key FROM git_repos WHERE owner = ?1"
@@ -151,40 +188,48 @@ class Updater:
             " ON git_repos.key = value"
             " UNION SELECT repo FROM git_messages WHERE author = ?1 AND type = 'vote'",
             peer.id,
-            orjson.dumps([*self._liked]).decode(),
+            orjson.dumps([*self._voted_ids]).decode(),
         )
         cloned = {
             key for key, path in bare.stored_repos(peer).items() if bare.read_record(path).is_cloned
         }
-        found = (queries.get_repo(peer, key) for key in {*cloned, *(key for (key,) in rows)})
+        candidates = (queries.get_repo(peer, key) for key in {*cloned, *(key for (key,) in rows)})
         return [
             repo
-            for repo in sorted(filter(None, found), key=lambda repo: -repo.received_no)
+            for repo in sorted(filter(None, candidates), key=lambda repo: -repo.received_no)
             if not queries.is_blocked(peer, repo.owner)
             and (repo.id in cloned or queries.is_made_or_starred(peer, repo))
         ]
 
     async def refresh(self) -> None:
-        """Update the repositories for which something may have arrived."""
+        """Update the repositories for which something may have arrived.
+
+        After a relevant message or a new quota, those are all kept ones. Otherwise they are those
+        for which a requested pack has arrived.
+        """
         peer = self._peer
         if peer.views.behind("index", ReposView.name, PrivateReposView.name):
             return
         newest = "SELECT max(received_no) FROM git_messages WHERE type = ?"
-        seen = (
-            peer.log.received(peer.id),
+        state = (
+            peer.log.received(peer.id),  # the user may have starred, followed or blocked
             bare.quota_of(peer),
-            [key for key, each in builders_of(peer).items() if each.mirror is None],
+            # The builders that ``_remove`` has reset, or that have not finished an update.
+            [key for key, builder in builders_of(peer).items() if builder.mirror is None],
             [read_both(peer, newest, kind) for kind in ("git-update", "git-maintainers")],
             read_both(peer, "SELECT max(received_no) FROM git_repos WHERE received_no > 0"),
         )
-        if seen == self._seen:
-            mirrors = [each.mirror for each in builders_of(peer).values() if each.mirror]
+        if state == self._last_state:
+            mirrors = [builder.mirror for builder in builders_of(peer).values() if builder.mirror]
             repos = [
-                each.repo for each in mirrors if each.fetch.is_kept and has_new_packs(peer, each)
+                mirror.repo
+                for mirror in mirrors
+                if mirror.fetch.is_kept and has_new_packs(peer, mirror)
             ]
         else:
             await queries.folded(peer)
-            self._seen, repos = seen, await asyncio.to_thread(self.kept)
+            repos = await asyncio.to_thread(self.kept)
+            self._last_state = state
             await self._sweep({repo.id for repo in repos})
         for repo in repos:
             try:
@@ -193,6 +238,7 @@ class Updater:
                 log.warning("git-repository-failed", error=error.slug)
 
     async def _sweep(self, kept: Collection[MsgId]) -> None:
+        """Remove old temporary repositories, and old mirrors that are not ``kept``."""
         await asyncio.to_thread(sweep_scratch, self._peer)
         for key, path in bare.stored_repos(self._peer).items():
             if key not in kept and path.stat().st_mtime < time.time() - limits.UNKEPT_S_MAX:

@@ -2,7 +2,15 @@
 
 A repository is *incomplete* if this peer knows that it lacks, or cannot read, something that may
 hold newer pushes: packs, messages or a key. ``is_complete`` decides that for exit codes, and
-``warnings_of`` names each such cause.
+``warnings_of`` names each such cause. Git, the commands and the pages show the warnings, and still
+give the older state.
+
+A ``Mirror`` is this peer's bare repository, built from pushes (messages) and their *packs* (files
+of git objects). Its ``lineage`` has the histories of a fork's upstreams, and last its own. In the
+texts for users, a mirror is a peer that replicates feeds for others. A ref is *behind* if a newer
+push to it lacks objects. A *republication* is a maintainer's message that replaces former
+maintainers' messages and packs. A push is *late* if its author did not know of a change of the team
+that makes it a mere proposal.
 """
 
 from collections.abc import Iterable, Iterator
@@ -24,7 +32,8 @@ PRIVATE_PACKS = N_(
     "only from those, when they push, and gives them only to those. It then learns who pushes, "
     "when and how much, and its follows are public. It cannot read the files."
 )
-_REASONS = {str(each): each for each in (checks.TOO_LARGE, checks.NO_PACK, checks.NO_MODULES)}
+_REASONS = {str(reason): reason for reason in (checks.TOO_LARGE, checks.NO_PACK, checks.NO_MODULES)}
+"""A refusal's reason is saved as plain text. This gives Lichen's own their translations back."""
 
 
 def encode_phrases(texts: Iterable[str]) -> list[JsonValue]:
@@ -34,9 +43,13 @@ def encode_phrases(texts: Iterable[str]) -> list[JsonValue]:
 
 def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
     """Return what is missing, refused or in conflict, with remedies; empty if all is well."""
-    warnings = [*_of_packs(peer, mirror), *_of_feeds(peer, mirror), *_of_cut_off(peer, mirror)]
+    warnings = [
+        *_pack_warnings(peer, mirror),
+        *_feed_warnings(peer, mirror),
+        *_cut_off_warnings(peer, mirror),
+    ]
     if behind := mirror.resolved.behind:
-        names = ", ".join(sorted({each.name.removeprefix(HEADS) for each in behind})[:SHOWN_MAX])
+        names = ", ".join(sorted({claim.name.removeprefix(HEADS) for claim in behind})[:SHOWN_MAX])
         warnings.append(
             N_("Not up to date, because objects are missing or were refused: {names}.", names=names)
         )
@@ -62,28 +75,35 @@ def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
 def _lacks_former_maintainers_work(peer: Peer, mirror: Mirror) -> bool:
     """Return whether something is missing that a republication can replace."""
     trust = mirror.trust
+    # An earlier owner's messages cannot be republished.
     without_messages = _lacking_feeds(peer, mirror).keys() - trust.owners.keys()
     return not trust.former.keys().isdisjoint({*without_messages, *mirror.fetch.authors})
 
 
 def unmerged_warnings(peer: Peer, mirror: Mirror) -> list[Phrase]:
     """Return those of ``warnings_of`` that a push can end: about conflicts and late pushes."""
-    return [*_of_conflicts(peer, mirror), *_of_late_pushes(peer, mirror)]
+    return [*_conflict_warnings(peer, mirror), *_late_push_warnings(peer, mirror)]
 
 
 def is_complete(peer: Peer, mirror: Mirror) -> bool:
     """Return whether nothing is known to be missing that could move a ref."""
     fetch = mirror.fetch
+    # A missing message that pushes build on matters only if it has left the repository without
+    # refs, or a ref behind.
     if fetch.missing or mirror.resolved.behind or (fetch.unknown and not mirror.refs):
         return False
-    if mirror.lineage[-1].lacks_list or any(_of_cut_off(peer, mirror)):
+    if mirror.lineage[-1].lacks_list or any(_cut_off_warnings(peer, mirror)):
         return False
-    # A present maintainer without messages may never have written any.
+    # A present maintainer without messages has the length 0, and may never have written any.
     return not any(_lacking_feeds(peer, mirror).values())
 
 
 def _lacking_feeds(peer: Peer, mirror: Mirror) -> dict[FeedId, int]:
-    """Return the feeds of which messages that count may be missing, with their known lengths."""
+    """Return the feeds of which messages that count may be missing, with their known lengths.
+
+    A length is the last sequence that is known to matter. It is 0 for a present maintainer of whom
+    nothing is stored and no push is known.
+    """
 
     def is_lacking(feed: FeedId, last: int) -> bool:
         received = peer.log.received(feed)
@@ -104,12 +124,15 @@ def _lacking_feeds(peer: Peer, mirror: Mirror) -> dict[FeedId, int]:
 
 
 def lacks_new_key(peer: Peer, mirror: Mirror) -> bool:
-    """Return whether a circle's later pushes and lists of maintainers may be unreadable here."""
+    """Return whether a circle's later pushes and lists of maintainers may be unreadable here.
+
+    A private circle changes its key when it removes somebody for good.
+    """
     group = peer.groups.get(mirror.repo.group) if mirror.repo.group else None
     return group is not None and peer.groups.keys.lacks_key_of(group.id, mirror.trust.counted)
 
 
-def _of_cut_off(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
+def _cut_off_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
     """Yield why the maintainers' newer pushes cannot be fetched or read here."""
     maintainers = mirror.trust.counted
     group = peer.groups.get(mirror.repo.group) if mirror.repo.group else None
@@ -128,21 +151,28 @@ def _of_cut_off(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
         )
 
 
-def _of_conflicts(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
+def _conflict_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
+    """Yield a warning for each of a few conflicts, first those that the user has lost.
+
+    ``conflicts`` are open ones. In ``unmerged``, somebody has pushed since without merging the
+    loser.
+    """
     resolved = mirror.resolved
     conflicts = [*resolved.conflicts, *resolved.unmerged]
-    for each in sorted(conflicts, key=lambda each: each.other.author != peer.id)[:SHOWN_MAX]:
-        name = each.chosen.name.removeprefix(HEADS)
-        kept = each.ref.removeprefix(HEADS)
-        other = name_people(peer, each.other.author)
-        if each in resolved.conflicts:
+    for conflict in sorted(conflicts, key=lambda conflict: conflict.other.author != peer.id)[
+        :SHOWN_MAX
+    ]:
+        name = conflict.chosen.name.removeprefix(HEADS)
+        conflict_name = conflict.ref.removeprefix(HEADS)
+        other = name_people(peer, conflict.other.author)
+        if conflict in resolved.conflicts:
             yield N_(
                 "{one} and {other} pushed to {name} without knowing of each other. The push of "
                 "{other} is kept as {kept}. Merge it and push.",
-                one=name_people(peer, each.chosen.author),
+                one=name_people(peer, conflict.chosen.author),
                 other=other,
                 name=name,
-                kept=kept,
+                kept=conflict_name,
             )
         else:
             yield N_(
@@ -150,17 +180,17 @@ def _of_conflicts(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
                 "or delete it.",
                 name=name,
                 other=other,
-                kept=kept,
+                kept=conflict_name,
             )
-        if each.other.author == peer.id and each.ref.startswith(HEADS):
+        if conflict.other.author == peer.id and conflict.ref.startswith(HEADS):
             yield N_(
                 "That push is yours. git pull --rebase drops its commits from your branch. To get "
                 "them back: {command}",
-                command=f"git merge {each.other.sha}",
+                command=f"git merge {conflict.other.sha}",
             )
 
 
-def _of_late_pushes(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
+def _late_push_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
     for ref, claim in list(mirror.resolved.late.items())[:SHOWN_MAX]:
         yield N_(
             "{who} pushed to {name} without knowing that the team had changed. That push does not "
@@ -185,18 +215,20 @@ def progress_of(peer: Peer, mirror: Mirror) -> Phrase:
     )
 
 
-def _of_packs(peer: Peer, mirror: Mirror) -> list[Phrase]:
+def _pack_warnings(peer: Peer, mirror: Mirror) -> list[Phrase]:
+    """Return which packs are missing, withheld or refused, with the remedy that applies."""
     fetch = mirror.fetch
     warnings = [progress_of(peer, mirror)] if fetch.missing else []
     if fetch.is_over_quota:
         warnings += [N_("The quota for repositories is used up."), QUOTA_HINT]
     elif fetch.missing and mirror.repo.is_private and not _has_reader_connected(peer, mirror):
         warnings += [N_("Connect to a reader who has them."), PRIVATE_PACKS]
-    elif fetch.missing and (asked := peer.neighbours()):
-        who = name_people(peer, *asked)
+    elif fetch.missing and (neighbours := peer.neighbours()):
+        who = name_people(peer, *neighbours)
         warnings.append(
             N_("Asked for them: {who}. To wait for them, run lichen git sync.", who=who)
         )
+        # For a former maintainer's packs, ``warnings_of`` advises a republication instead.
         if authors := [feed for feed in fetch.authors if feed not in mirror.trust.former]:
             warnings.append(
                 N_(
@@ -215,9 +247,9 @@ def _of_packs(peer: Peer, mirror: Mirror) -> list[Phrase]:
         N_(
             "A push by {who} was refused: {reason}",
             who=name_people(peer, author),
-            reason=_REASONS.get(words, words),
+            reason=_REASONS.get(reason, reason),
         )
-        for author, words in fetch.refused[:SHOWN_MAX]
+        for author, reason in fetch.refused[:SHOWN_MAX]
     ]
     return warnings
 
@@ -226,7 +258,8 @@ def _has_reader_connected(peer: Peer, mirror: Mirror) -> bool:
     return not roles_of(peer, mirror.repo).keys().isdisjoint(peer.neighbours())
 
 
-def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
+def _feed_warnings(peer: Peer, mirror: Mirror) -> list[Phrase]:
+    """Return whose messages are missing, and how to get them."""
     warnings = []
     lacking = _lacking_feeds(peer, mirror)
     if blocked := [feed for feed in lacking if is_blocked(peer, feed)]:
@@ -262,6 +295,7 @@ def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
                 "Branches may change when it arrives."
             )
         )
+    # If a feed is lacking, the warnings above already say what to fetch.
     if mirror.fetch.unknown and not lacking and (mirror.resolved.behind or not mirror.refs):
         warnings.append(
             N_(

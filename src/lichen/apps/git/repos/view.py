@@ -1,7 +1,12 @@
 """The views of repositories, their messages, releases, issues and pull requests.
 
-Private ones have the same tables in private.db, with the prefix ``private_``. Public stars,
-names and answers to issues are in the views that all apps share.
+A *view* is a set of tables that its ``fold`` fills from the log, in order of receipt. These hold
+ids, not contents, and check no rights: ``queries.py`` and ``issues/queries.py`` read the messages
+and decide which count. ``received_no`` is a position in this peer's log. A row whose content is a
+string is encrypted, and skipped.
+
+Private views get the decrypted messages. They have the same tables in private.db, with the prefix
+``private_``. Public stars, names and answers to issues are in the views that all apps share.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,7 +24,10 @@ Rows = list[tuple[SqlValue, ...]]
 
 
 def private_sql(sql: str) -> str:
-    """Rewrite SQL for this app's public tables to use the private ones."""
+    """Rewrite SQL for this app's public tables to use the private ones.
+
+    A table's name must have a space before it.
+    """
     return sql.replace(" git_", " private_git_")
 
 
@@ -31,7 +39,10 @@ def read(peer: Peer, is_private: bool, sql: str, *bindings: SqlValue) -> Rows:
 
 
 def read_both(peer: Peer, sql: str, *bindings: SqlValue) -> Rows:
-    """Query the public tables, and the private ones if the caller may read them."""
+    """Query the public tables, and the private ones if the caller may read them.
+
+    The private rows follow the public ones, so ``ORDER BY`` and ``LIMIT`` apply to each part.
+    """
     rows = read(peer, False, sql, *bindings)
     with suppress(ApiError):
         rows += read(peer, True, sql, *bindings)
@@ -39,7 +50,11 @@ def read_both(peer: Peer, sql: str, *bindings: SqlValue) -> Rows:
 
 
 class ReposView:
-    """Public repositories. Messages may arrive before their repository."""
+    """Public repositories, their pushes and their lists of maintainers.
+
+    Messages may arrive before their repository. ``git_repos.owner`` is the creator, even after a
+    hand-over.
+    """
 
     name = "git_repos"
     title = N_("Repositories")
@@ -66,6 +81,7 @@ class ReposView:
         for row in rows:
             if isinstance(row.content, str) or row.type not in self.types:
                 continue
+            # A star links its repository in the member ``vote``, and a name in ``about``.
             member = row.type if row.type in {"vote", "about"} else "repo"
             if row.type == "git-repo":
                 upstream = link_of(row.content.get("upstream"))
@@ -137,13 +153,17 @@ class IssuesView:
         """Add issues and pull requests."""
         for row in rows:
             if isinstance(row.content, dict) and row.type in IssuesView.types:
+                # An issue names its repository in ``project``. A pull request also has ``repo``.
                 repo = row.content.get("project") or row.content.get("repo")
                 if is_msg_id(repo):
                     db.execute(self._add, (repo, row.type, row.received_no, row.key))
 
 
 class PrivateIssuesView(IssuesView):
-    """Private issues and pull requests, and the private messages that may answer one."""
+    """Private issues and pull requests, and the private messages that may answer one.
+
+    An *answer* is a comment, reaction, change or push. ``target`` is the message that it links.
+    """
 
     name = "private_git_issues"
     title = N_("Private issues and pull requests")
@@ -171,6 +191,10 @@ class PrivateIssuesView(IssuesView):
 class InvolvedView:
     """Who appears in each message about a public issue or team: its author, and whom it names.
 
+    Activity finds by it what concerns the user. ``subject`` is the id of the issue or pull request.
+    With ``is_list``, the message is a list of maintainers, and ``subject`` its repository. ``feed``
+    is the person's ``feed_mark``, the start of their key as an integer.
+
     Public posts are left out. There are many, and Activity finds those of an issue by itself.
     """
 
@@ -192,14 +216,15 @@ class InvolvedView:
             if isinstance(row.content, str) or row.type not in self.types:
                 continue
             is_list = row.type == "git-maintainers"
-            for place, subject in enumerate(_subjects_of(row, row.content)):
+            for index, subject in enumerate(_subjects_of(row, row.content)):
                 # Only a push has several subjects, and it names nobody.
-                for feed in [row.author] if place else _people_in(row, row.content):
+                people = _people_in(row, row.content) if index == 0 else [row.author]
+                for feed in people:
                     db.execute(self._add, (subject, row.received_no, feed_mark(feed), is_list))
 
 
 class PrivateInvolvedView(InvolvedView):
-    """The same for private repositories, with their comments."""
+    """Who appears in each message about a private issue or team, including comments."""
 
     name = "private_git_involved"
     title = N_("Private issues and pull requests")
@@ -217,10 +242,12 @@ def _subjects_of(row: FoldRow, content: Mapping[str, JsonValue]) -> list[MsgId]:
 
 
 def _people_in(row: FoldRow, content: Mapping[str, JsonValue]) -> list[FeedId]:
+    """Return a message's author, and the owner, maintainers and mentioned people that it names."""
     named = [content.get("owner"), *_listed(content, "maintainers"), *_listed(content, "mentions")]
     return [row.author, *filter(is_feed_id, map(link_of, named))]
 
 
 def _listed(content: Mapping[str, JsonValue], name: str) -> list[JsonValue]:
-    found = content.get(name)
-    return found if isinstance(found, list) else []
+    """Return a member if it is a list, else an empty one."""
+    member = content.get(name)
+    return member if isinstance(member, list) else []
