@@ -8,8 +8,9 @@ phrases in the form that ``lichen.words.parse_phrase`` reads.
 
 The *user* is this peer's owner, and the *owner* the repository's. The pushes of *maintainers* move
 refs, and any other is a *proposal*. A push publishes *updates* (messages) and *packs* (files of git
-objects). A peer *keeps* a repository by fetching all its packs, and storing them for others. A
-*scratch* repository is a temporary one that borrows the objects of the peer's bare repository.
+objects). A peer *keeps* a repository by fetching the packs that it needs, and storing them for
+others. A *scratch* repository is a temporary one that borrows the objects of the peer's bare
+repository.
 """
 
 from typing import Annotated, Literal
@@ -45,7 +46,7 @@ class ListedRepo(Repo, frozen=True, kw_only=True):
     """A repository, and whether this peer keeps it."""
 
     is_kept: bool
-    """The user has created, cloned or starred it, so the peer fetches all its pushes."""
+    """The user has created, cloned or starred it, so the peer keeps it up to date."""
 
 
 class CreatedRepo(Repo, frozen=True):
@@ -454,8 +455,7 @@ class Open(StreamRequest[Opening]):
     push: bool = False
     """Returns a scratch repository to push to, which the caller removes."""
     wait: float | None = None
-    """Seconds to wait at most for the next pack; by default until 10 seconds after its last byte.
-    """
+    """Seconds to wait at most for the next pack; by default, until it stalls for 10 seconds."""
     tracked: list[str] = []
     """Branches to offer even if they are only the user's proposals; ``refs/heads/*`` is all."""
 

@@ -2,7 +2,7 @@
 
 ``APP`` declares its views, methods, pages and hooks to the peer. Every peer loads this module, but
 most have no repository. So the rest of the app is named with ``later``, which imports it on first
-use, and the hooks first check cheaply whether there is a repository at all.
+use. The background task, Activity and a circle's page first check whether there is a repository.
 
 A *kept* repository is one that the user created, cloned or starred; the background task fetches its
 new pushes. In ``view.read``, True selects the tables of private repositories.

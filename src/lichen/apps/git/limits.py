@@ -8,7 +8,7 @@ itself. A *republication* describes former maintainers' pushes in *stand-ins* (`
 states many of these numbers for users.
 """
 
-QUOTA_BYTES = 2_000_000_000  # all bare repositories together, unless the owner sets another quota
+QUOTA_BYTES = 2_000_000_000  # all bare repositories together, unless the user sets another quota
 OBJECT_BYTES_MAX = 100 << 20  # one file: git holds several of this size to resolve deltas
 LISTING_BYTES_MAX = 64 << 20  # all paths of a ref: a few trees can name billions of files
 PACK_BYTES_MAX = 5_000_000  # one published pack: it must fit into a blob, even encrypted
@@ -23,7 +23,7 @@ STRANGER_HALVINGS_MAX = 3  # bisections to find a stranger's broken refs: each i
 PROPOSALS_MAX = 200  # refs of one person whose pushes do not count: git checks each
 CHECK_S_MIN = 5  # CPU time for checking packs; a stranger's packs get no more
 CHECK_BYTES_PER_S = 250_000  # other packs get another second per this size; real ones need less
-PACKING_S_MAX = 600  # CPU time for packing the owner's push, or a whole repository
+PACKING_S_MAX = 600  # CPU time for packing the user's push, or a whole repository
 LINKS_MAX = 8  # updates that a push links for one reason: its refs must fit into the message too
 MAINTAINERS_MAX = 50  # people in one list: it must fit into an encrypted message
 CHECKERS_MAX = 10  # checkers in the same list

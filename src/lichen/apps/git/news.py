@@ -51,7 +51,7 @@ EVENTS_MAX = 50
 """The number of an issue's newest events that are listed, and of a repository's proposals."""
 
 _PRIVATE_VIEWS = (PrivateInvolvedView, PrivateReposView)
-# The issues in which the user (?1) appears, and all of the repositories that they maintain (?2).
+# The issues in which the user (?1) appears, and all issues of repositories that they maintain (?2).
 # Each row has the last ``received_no``, the number of rows about it, its id and its repository's.
 _ISSUES_OF_USER = """
 SELECT max(involved.received_no), count(*), subject, issue.repo FROM git_involved involved

@@ -13,7 +13,8 @@ program*, git-ssb or Lichen 0.4.0, does not say which list it knew, so its ``Upd
 
 A *kept* repository (one that the user created, cloned or starred) gets the packs of maintainers,
 the packs that their pushes build on, and those of people whom the user follows or requested.
-Everybody else is a *stranger*, with a small allowance. ``repos/mirror.py`` makes that choice.
+Everybody else but the user is a *stranger*, with a small allowance. In a repository that is not
+kept, so are the maintainers. ``repos/mirror.py`` makes that choice.
 """
 
 import heapq
@@ -130,7 +131,7 @@ def clocks_of(
         if update.key in unreadable
     }
     # Sequences that a push has linked without having applied them. An older program takes them for
-    # replaced, and sees no conflict to preserve. So it is not taken to have applied them.
+    # replaced, and sees no conflict to preserve. So its pushes are not taken to have applied them.
     gaps: dict[FeedId, range] = {}
     clocks = Clocks()
     last_by_author: dict[FeedId, MsgId] = {}
@@ -292,8 +293,7 @@ class PackSet(msgspec.Struct, frozen=True):
     author: FeedId
     packs: tuple[File, ...]
     is_needed: bool
-    """The push counts, a push that counts builds on it, or the user requested its author's packs.
-    """
+    """The push counts, is the user's or was requested, or such a push builds on it."""
     is_stranger: bool = False
     """The packs are fetched within the allowance for strangers."""
 

@@ -7,8 +7,9 @@ what git received to ``git.push``, which publishes it.
 
 A ``Mirror`` is this peer's bare repository, built from pushes and their *packs* (files of git
 objects). A *scratch* repository is a temporary one that borrows its objects, and has refs of its
-own. To *keep* a repository is to fetch all of it from now on. A *proposal* is a push that does not
-move its ref, such as one by somebody who is no maintainer. The *user* is this peer's owner.
+own. To *keep* a repository is to fetch the packs that it needs from now on. A *proposal* is a push
+that does not move its ref, such as one by somebody who is no maintainer. The *user* is this peer's
+owner.
 """
 
 import asyncio
@@ -196,8 +197,8 @@ async def _fetch_packs(
 ) -> AsyncIterator[list[JsonValue]]:
     """Wait for the missing packs of a repository, and yield progress reports.
 
-    The wait for a pack ends ``patience_s`` after its last byte or, with ``deadline_s``, that long
-    after it began. A deadline of 0 takes only what has arrived.
+    The wait for a pack ends ``patience_s`` after its last byte. If ``deadline_s`` is given, it ends
+    that many seconds after it began instead. A deadline of 0 takes only what has arrived.
     """
     reported_at = -PROGRESS_S
     async for mirror in replication.watch_packs(peer, repo, patience_s, deadline_s):

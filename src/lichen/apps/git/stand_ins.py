@@ -82,7 +82,8 @@ def read_republication(update: Update, stand_ins: Iterable[Update], trust: Trust
         for feed, departure in trust.former.items()
         if departure.number <= known_list
     }
-    # A stand-in that would count must be of a covered person. Any other keeps only its links.
+    # A stand-in that would count is dropped unless its author is covered. One that does not count
+    # keeps only its links.
     allowed = [
         stand_in if trust.counts(stand_in) else replace(stand_in, refs={}, head=None)
         for stand_in in stand_ins

@@ -225,7 +225,7 @@ def _overrules(
 ) -> bool:
     """Return whether enough people who knew of the value ``old`` have chosen ``new`` instead.
 
-    If they did not know of it, both stay as a conflict.
+    If they did not know of it, both stay as a conflict, unless one contains the other.
     """
     goes_back = _supports(old.claim, new.claim, contains)
     old_voters = {vote.author for vote in old.votes}

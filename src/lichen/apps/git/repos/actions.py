@@ -100,7 +100,8 @@ def _checked_name(name: str) -> str:
 async def star_repo(peer: Peer, repo: Repo, is_starred: bool = True) -> None:
     """Star or unstar a repository, unless that changes nothing.
 
-    The peer keeps a starred repository: it fetches all of it, and stores it for others.
+    The peer keeps a starred repository: it fetches the packs that a clone needs, and stores them
+    for others.
     """
     # Without the lock, two calls at once would both find that a vote is needed.
     async with peer.lock("git.writing"):

@@ -98,9 +98,8 @@ async def add_packs(
             return TOO_LARGE
         if process.code:
             return complaints.reason_of(process) or NO_PACK
-        if (
-            len(process.output.splitlines()) > 1
-        ):  # git lists the .gitmodules that it could not check
+        # After the pack's name, git lists the .gitmodules that it could not check.
+        if len(process.output.splitlines()) > 1:
             return NO_MODULES
         growth = limits.STRANGER_GROWTH_BYTES_MAX if is_stranger else limits.OBJECT_BYTES_MAX
         return await asyncio.to_thread(_move_pack, staging, path, size + growth)

@@ -50,7 +50,7 @@ class _Part(msgspec.Struct):
 
 
 class _Parts(msgspec.Struct, frozen=True):
-    """What a copy needs of each person. A former owner is in both tables."""
+    """What a copy needs of each person. A former owner who has left the team is in both tables."""
 
     essential: dict[FeedId, _Part]
     """What nobody else can supply: the owners' lists, and the maintainers' and user's pushes."""

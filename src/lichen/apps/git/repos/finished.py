@@ -2,7 +2,8 @@
 
 A *claim* is the value that one push gives one ref, or None for a deletion. It is a *proposal* if it
 does not move the ref: its author is no maintainer, or more maintainers must push the same.
-``refs.py`` offers proposals below ``refs/proposals/``, and to their author as ordinary branches.
+``refs.py`` offers proposals below ``refs/proposals/``. ``git.open`` also offers the user's own as
+ordinary branches.
 
 A contributor's branch exists only as a proposal, which nobody else can delete. It is finished once
 the default branch has merged it, or once maintainers have taken it up and deleted the branch. If

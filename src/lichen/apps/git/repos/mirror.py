@@ -8,10 +8,11 @@ requests what is missing. It starts no process if nothing has changed, and never
 network.
 
 A repository is *kept* if the user created, cloned or starred it. A pack is *needed* if its push
-counts (``Trust``), if such a push builds on it, or if the user requested its author's packs. A kept
-repository gets all needed packs, and those of people whom the user follows. The user's own are
-taken in any repository. All other packs are fetched within the small *allowance* for strangers
-(``rules.py``). The *quota* limits the size of all mirrors together.
+counts (``Trust``), is the user's own or is by somebody whose packs the user requested, or if such a
+push builds on it. A kept repository gets all needed packs, and those of people whom the user
+follows. The user's own are taken in any repository. All other packs are fetched within the small
+*allowance* for strangers (``rules.py``). But a pack that is not needed is left out if its author is
+blocked, or if it was pushed to an upstream. The *quota* limits the size of all mirrors together.
 
 A *lineage* is a fork's upstreams, the original first, and then the fork. A *republication* is an
 update that supplies former maintainers' objects, and files of *stand-ins* that describe their
@@ -47,11 +48,9 @@ class FetchStatus(msgspec.Struct, rename="camel"):
 
     is_kept: bool
     packs: int = 0
-    """How many packs and absent files of stand-ins are needed.
-
-    ``missing`` of them are not stored.
-    """
+    """How many packs and absent files of stand-ins are needed."""
     missing: int = 0
+    """How many of ``packs`` are not stored."""
     authors: list[FeedId] = []
     """Who pushed the missing packs."""
     wanted: list[BlobId] = []
@@ -375,9 +374,9 @@ class MirrorBuilder:
     ) -> tuple[list[list[PackSet]], list[PackSet], int]:
         """Return the pushes that can be added now: a batch for each stranger, and one for the rest.
 
-        Also returns the other pushes with only their absent packs, and the bytes that are left of
-        the quota. It pins the needed packs of a kept repository, and fills in ``refused`` and
-        ``is_over_quota`` of ``fetch``.
+        Also returns the pushes that lack packs, each with only those packs, and the bytes that are
+        left of the quota. It pins the needed packs of a kept repository, and fills in ``refused``
+        and ``is_over_quota`` of ``fetch``.
         """
         batches: dict[FeedId | None, list[PackSet]] = defaultdict(list)
         absent: list[PackSet] = []

@@ -91,8 +91,8 @@ class History(msgspec.Struct, frozen=True):
     def known_lengths(self) -> dict[FeedId, int]:
         """The feeds that make up the repository, each with the last sequence known to matter.
 
-        The owner's lists give it for former maintainers. For a present one it is the last push that
-        another maintainer has applied, or else 0.
+        The owners' lists give it for former maintainers and former owners. For a present maintainer
+        it is at least the last push that another maintainer has applied, and 0 if nothing is known.
         """
         lengths = self.trust.feeds
         maintainers = self.trust.counted

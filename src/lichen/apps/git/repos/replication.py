@@ -71,8 +71,9 @@ async def keep(
 ) -> Mirror:
     """Keep a repository, including all packs of ``authors``. Call only at the user's request.
 
-    That lifts the limits on what is fetched. Packs and objects that have failed the checks get
-    another try if the call changes what is kept, or with ``rechecks``.
+    That lifts the allowance for strangers from the packs that the repository needs. Packs and
+    objects that have failed the checks get another try if the call changes what is kept, or with
+    ``rechecks``.
     """
     async with lock_of(peer, repo.id):
         builder = builder_of(peer, repo.id)
@@ -92,7 +93,8 @@ async def watch_packs(
     """Yield a repository's mirror now and whenever packs arrive, until none is missing.
 
     It also ends when no further pack ``may_arrive``. The wait for each pack ends ``patience_s``
-    after the last byte has arrived or, with ``deadline_s``, that long after it began.
+    after the last byte has arrived. If ``deadline_s`` is given, it ends that many seconds after it
+    began instead.
     """
     while True:
         mirror = await open_mirror(peer, repo)
@@ -119,7 +121,8 @@ def may_arrive(peer: Peer, mirror: Mirror, wait: TransferWait) -> bool:
 async def forget(peer: Peer, repo: Repo) -> None:
     """Remove the bare repository, and unpin other people's blobs. Raises ApiError.
 
-    It is refused for a repository that ``Updater`` would build again.
+    It is refused if the user created the repository, or has starred it and does not block its
+    owner. ``Updater`` would build such a repository again, unless its owner is blocked.
     """
     is_starred = peer.id in await asyncio.to_thread(queries.stars_of, peer, repo)
     if repo.author == peer.id or (is_starred and not queries.is_blocked(peer, repo.owner)):

@@ -159,9 +159,8 @@ def _conflict_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
     """
     resolved = mirror.resolved
     conflicts = [*resolved.conflicts, *resolved.unmerged]
-    for conflict in sorted(conflicts, key=lambda conflict: conflict.other.author != peer.id)[
-        :SHOWN_MAX
-    ]:
+    own_first = sorted(conflicts, key=lambda conflict: conflict.other.author != peer.id)
+    for conflict in own_first[:SHOWN_MAX]:
         name = conflict.chosen.name.removeprefix(HEADS)
         conflict_name = conflict.ref.removeprefix(HEADS)
         other = name_people(peer, conflict.other.author)
