@@ -1,4 +1,7 @@
-"""The commands of the circles app."""
+"""Declares the commands ``circle`` and ``poll``, and the message types that ``lines`` describes.
+
+The strings "circle", "poll" and "lines" name modules of this package.
+"""
 
 from lichen.sdk.cli import Commands, _
 

@@ -1,4 +1,8 @@
-"""The command ``circle accept``."""
+"""The command ``circle accept``, which takes up an invitation to a private circle.
+
+The invitation brings the key of the circle's private group. The circle's own messages may arrive
+later, and the result then names only the group.
+"""
 
 import click
 
@@ -17,8 +21,8 @@ from lichen.sdk.cli import Exit, Session, _, command
 async def accept_command(session: Session, circle: str, anyway: bool) -> None:
     """Accept an invitation, and join its circle."""
     async with session.client() as client:
-        done = await AcceptCircle(circle, anyway).call(client)
-    session.out.value(done, done.circle or done.group)
+        accepted = await AcceptCircle(circle, anyway).call(client)
+    session.out.value(accepted, accepted.circle or accepted.group)
     session.out.info(_("You have accepted the invitation."))
-    if done.circle is None:
+    if accepted.circle is None:
         session.out.info(_("You join as soon as the circle has arrived."))

@@ -1,4 +1,20 @@
-"""The ``lichen circle`` commands."""
+"""The ``lichen circle`` commands.
+
+Each command calls the peer's methods (``api``), which enforce the rules. This module adds the
+output, warnings before steps that are hard to undo, and a suggestion for the next command.
+
+The *owner* is the person who uses this peer. A circle's *steward* admits and removes members, and
+records that in its *minutes*. The *deputy* may *continue* the circle: start a new one of the same
+name, into which the members follow. Removing that deputy *for good*, which also changes a private
+circle's key, *undoes* the continuation. A *delegate* holds their circle's *seat* in a wider circle,
+and reports its totals there. A *host* runs the peers of other members, and has their keys.
+
+Those warnings use ``out.alert``, so that scripts see them too. Most then ask "Go ahead?",
+unless ``is_sure`` is set (usually by ``--yes``) or there is no terminal. Answering no raises
+ApiError before anything is published.
+
+``say`` is a ``Wording``, which turns results and ``api.Note`` codes into translated sentences.
+"""
 
 import re
 from collections.abc import Sequence
@@ -73,8 +89,10 @@ _ASK_PUBLIC = _(
     "The circle will be private, for people whom you invite. "
     "Should everybody be able to read it instead, for good?"
 )
-_STOPS_REQUEST = frozenset({"steward-blocks-you", "you-block-steward"})
-_SEAT_MOVES = frozenset({"seat-moves", "seat-returns"})
+_BLOCK_CODES = frozenset({"steward-blocks-you", "you-block-steward"})
+"""The notes about a public block between the owner and the steward, which stops a request."""
+_SEAT_MOVE_CODES = frozenset({"seat-moves", "seat-returns"})
+"""The notes on applicants whose admission moves a seat to a continuation, or back from one."""
 _circle = click.argument("circle", metavar="CIRCLE")
 _yes = click.option("--yes", is_flag=True, help=_("Do not ask."))
 _people = click.argument("people", metavar="WHO...", nargs=-1, required=True)
@@ -82,12 +100,17 @@ _optional_people = click.argument("people", metavar="[WHO]...", nargs=-1)
 
 
 class _Identity(msgspec.Struct):
+    """The part of the result of ``whoami`` that is needed here."""
+
     id: str
 
 
 class _Unsettled(msgspec.Struct):
+    """An open matter, such as a debt, in the result of ``groups.unsettled``."""
+
     text: str
     phrase: Any
+    """The same sentence as JSON for ``parse_phrase``, so that it can be translated."""
 
 
 @command("list", examples=("lichen circle list", "lichen circle list --others"), exits=FINDS)
@@ -96,28 +119,34 @@ async def list_command(session: Session, others: bool) -> None:
     """List the circles that you are in, or have asked to join."""
     out = session.out
     async with session.client() as client:
-        found = [each async for each in api.ListCircles(others).stream(client)]
+        circles = [circle async for circle in api.ListCircles(others).stream(client)]
         await warn_if_incomplete(out, client)
     if out.is_json:
-        for each in found:
-            out.line_of_json(each)
-    elif found:
-        listed = {each.id for each in found}
-        current = [e for e in found if not (e.is_continued or e.reverted_to in listed)]
+        for circle in circles:
+            out.line_of_json(circle)
+    elif circles:
+        listed_ids = {circle.id for circle in circles}
+        # Leave out a continued circle, and an undone continuation whose old circle is listed. If
+        # nothing remains, the table shows them after all.
+        current = [
+            circle
+            for circle in circles
+            if not (circle.is_continued or circle.reverted_to in listed_ids)
+        ]
         rows = [
             (
-                short_id(each.id),
-                readers(is_private=bool(each.group)),
-                WORDS.number(each.remaining_count),
-                safe_line(each.name, 40) + _age(each),
-                _role(each),
+                short_id(circle.id),
+                readers(is_private=bool(circle.group)),
+                WORDS.number(circle.remaining_count),
+                safe_line(circle.name, 40) + _continuation_suffix(circle),
+                _role_sentence(circle),
             )
-            for each in current or found
+            for circle in current or circles
         ]
         out.table((_("ID"), _("READERS"), _("MEMBERS"), _("NAME"), _("YOU")), rows)
-        for old in dict.fromkeys(each.reverted_to for each in current if each.reverted_to):
+        for old_id in dict.fromkeys(circle.reverted_to for circle in current if circle.reverted_to):
             out.info(WORDS.translate(UNDONE))
-            suggest(out, old, "circle join ID")
+            suggest(out, old_id, "circle join ID")
     else:
         out.info(_("No circles in this list."))
         suggest(out, "", "circle create NAME", "join LINK" if others else "circle list --others")
@@ -129,36 +158,48 @@ async def show_command(session: Session, circle: str) -> None:
     """Show a circle with its members, rules, invitations and requests to join."""
     out = session.out
     async with session.client() as client:
-        one = await api.GetCircle(circle).call(client)
-        say = await wording_for(client, one)
-        notice = await _notice(say, one.pin, Names(client, one.id)) if one.pin else []
+        details = await api.GetCircle(circle).call(client)
+        say = await wording_for(client, details)
+        notice_lines = (
+            await _notice_lines(say, details.pin, Names(client, details.id)) if details.pin else []
+        )
         await warn_if_incomplete(out, client)
-    lines = [out.style(safe_line(say.circle(one.name)) + _age(one), "bold"), one.id]
-    lines += facts({
-        _("Readers"): readers(is_private=bool(one.group)),
-        _("Steward"): say.people([one.steward]),
-        _("Deputy"): say.people([one.deputy]) if one.deputy else "",
-        _("Part of"): _label(say, one.parent_name, one.parent) if one.parent else "",
-        _("A proposal passes if"): say.rule([one.rule], one.quorum),
-        _("Requests by poster"): WORDS.number(one.poster_requests) if one.poster_requests else "",
-        _("Unused links"): WORDS.number(one.unused_links) if one.unused_links else "",
-    })  # fmt: skip
-    lines += [_role(one), *map(say.note, one.notes)]
-    seats = [f"{_label(say, e.name, e.circle)}: {say.people(e.delegates)}" for e in one.seats]
-    asking = [_applicant(say, each) for each in one.applicants]
-    moves = [
-        f"{_label(say, e.old.name, e.old.id)} → {_label(say, e.new.name, e.new.id)}: {say.move(e)}"
-        for e in one.moves
+    lines = [
+        out.style(safe_line(say.circle(details.name)) + _continuation_suffix(details), "bold"),
+        details.id,
     ]
-    lines += section(out, _("Pinned"), notice)
-    members = (say.people([each]) for each in one.members if each not in one.leavers)
+    parent = _circle_label(say, details.parent_name, details.parent) if details.parent else ""
+    request_count = details.poster_requests
+    lines += facts({
+        _("Readers"): readers(is_private=bool(details.group)),
+        _("Steward"): say.people([details.steward]),
+        _("Deputy"): say.people([details.deputy]) if details.deputy else "",
+        _("Part of"): parent,
+        _("A proposal passes if"): say.rule([details.rule], details.quorum),
+        _("Requests by poster"): WORDS.number(request_count) if request_count else "",
+        _("Unused links"): WORDS.number(details.unused_links) if details.unused_links else "",
+    })  # fmt: skip
+    lines += [_role_sentence(details), *map(say.note, details.notes)]
+    seats = [
+        f"{_circle_label(say, seat.name, seat.circle)}: {say.people(seat.delegates)}"
+        for seat in details.seats
+    ]
+    applicants = [_applicant_line(say, applicant) for applicant in details.applicants]
+    moves = [
+        f"{_circle_label(say, move.old.name, move.old.id)} → "
+        f"{_circle_label(say, move.new.name, move.new.id)}: {say.move(move)}"
+        for move in details.moves
+    ]
+    lines += section(out, _("Pinned"), notice_lines)
+    # ``members`` follows the minutes, which may not yet record that somebody has left.
+    members = (say.people([feed]) for feed in details.members if feed not in details.leavers)
     lines += section(out, _("Members"), members)
     lines += section(out, _("Seats"), seats)
-    lines += section(out, _("Requests to join"), asking)
-    lines += section(out, _("Invited"), (say.people([each]) for each in one.invited))
+    lines += section(out, _("Requests to join"), applicants)
+    lines += section(out, _("Invited"), (say.people([feed]) for feed in details.invited))
     lines += section(out, _("Continuation"), moves)
-    out.value(one, "\n".join(lines))
-    _suggest_next(out, one)
+    out.value(details, "\n".join(lines))
+    _suggest_next(out, details)
 
 
 @command(
@@ -172,9 +213,10 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
     """List the changes and decisions of a circle in order."""
     out = session.out
     async with session.client() as client:
-        rows = [each async for each in api.Minutes(circle).stream(client)]
-        founding = rows[0].message if rows else None
-        say = await (_file_wording if csv else wording_for)(client, rows, founding)
+        rows = [row async for row in api.Minutes(circle).stream(client)]
+        # The first row is the founding, and the id of that message is the circle's id.
+        circle_id = rows[0].message if rows else None
+        say = await (_file_wording if csv else wording_for)(client, rows, circle_id)
         await warn_if_incomplete(out, client)
     if csv:
         from lichen.apps.circles.minutes import encode_csv  # noqa: PLC0415 (not for --help)
@@ -187,8 +229,10 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
         return
     for row in rows:
         when = out.style(local_time(row.at_ms), "dim")
-        key = row.poll.id if row.poll else ""
-        out.value(row, f"{when}  {safe_line(say.minutes(row, now_ms()))}  {short_id(key)}".rstrip())
+        poll_id = row.poll.id if row.poll else ""
+        out.value(
+            row, f"{when}  {safe_line(say.minutes(row, now_ms()))}  {short_id(poll_id)}".rstrip()
+        )
 
 
 @command(
@@ -243,7 +287,7 @@ async def create_command(
     if public and (private or group is not None):
         raise usage_error(_("--public cannot be combined with --private or --group."))
     async with session.client() as client:
-        place = await resolve_group_id(client, group)
+        group_id = await resolve_group_id(client, group)
         feeds = await resolve_people(client, people)
         if continues is not None:  # an empty name must not give a public circle
             old_circle = await api.GetCircle(continues).call(client)
@@ -251,26 +295,29 @@ async def create_command(
                 raise usage_error(_("A private circle cannot be continued in public."))
             continues = old_circle.id
             private = private or bool(old_circle.group)
-        if not (private or public or place) and session.out.can_ask():
+        # A public circle stays public for good, so a terminal is asked. A script gets a public one.
+        if not (private or public or group_id) and session.out.can_ask():
             private = not session.out.confirm(_ASK_PUBLIC)
-        if place and feeds:
+        # An existing group may have earlier messages, which its key opens too.
+        if group_id and feeds:
             _warn_of_history(session.out, is_sure=False)
         request = api.Create(
             name=name,
             private=private,
-            group=place,
+            group=group_id,
             people=feeds,
             continues=continues,
             rule=rule,
             quorum=quorum,
         )
         done = await _publish(session, client, request)
-        if continues and not place and (await api.GetCircle(done.id).call(client)).group:
-            words = _(
+        # Without --group, the continuation of a private circle gets a group of its own.
+        if continues and not group_id and (await api.GetCircle(done.id).call(client)).group:
+            warning = _(
                 "This circle has a new private group. Members of the old circle cannot see it "
                 "until you invite them."
             )
-            session.out.warning(words)
+            session.out.warning(warning)
         elif private and not (continues or feeds):
             next_command = f"lichen invitation create {done.id[:9]}"
             session.out.info(_("Next: {command}").format(command=next_command))
@@ -305,6 +352,7 @@ async def join_command(session: Session, circle: str, seat: str | None) -> None:
         try:
             await _publish(session, client, api.Join(circle, seat))
         except ApiError as error:
+            # A private circle cannot be found before its invitation is accepted.
             if error.slug != Exit.NOT_FOUND.slug or not await client.call("groups.invitations"):
                 raise
             hint = _("If you are invited: lichen circle accept NAME")
@@ -317,11 +365,11 @@ async def join_command(session: Session, circle: str, seat: str | None) -> None:
 async def leave_command(session: Session, circle: str, yes: bool) -> None:
     """Leave a circle, or withdraw your request to join. You can still read it."""
     async with session.client() as client:
-        own = msgspec.convert(await client.call("whoami"), _Identity)
-        await _warn_of_reports(session.out, client, circle, [own.id], is_sure=yes)
-        await _warn_of_slots(session.out, client, circle, [own.id], is_sure=yes)
+        owner = msgspec.convert(await client.call("whoami"), _Identity)
+        await _warn_of_reports(session.out, client, circle, [owner.id], is_sure=yes)
+        await _warn_of_slots(session.out, client, circle, [owner.id], is_sure=yes)
         await _warn_of_unsettled(session.out, client, circle, is_sure=yes)
-        await _warn_of_what_stays(session.out, client, circle, own.id, is_sure=yes)
+        await _warn_of_what_stays(session.out, client, circle, owner.id, is_sure=yes)
         await _warn_leaving_host(session.out, client, circle, is_sure=yes)
         await _publish(session, client, api.Leave(circle))
 
@@ -360,7 +408,7 @@ async def admit_command(
     async with session.client() as client:
         feeds = await resolve_people(client, people)
         if replacing["old"] is None:
-            await _warn_of_moves(session.out, client, circle, feeds, is_sure=replacing["yes"])
+            await _warn_of_seat_moves(session.out, client, circle, feeds, is_sure=replacing["yes"])
             await _publish(session, client, api.Admit(circle, feeds, everybody, new))
         else:
             await replacement.admit_in_place(session.out, client, circle, feeds[0], **replacing)
@@ -387,8 +435,9 @@ async def remove_command(
     async with session.client() as client:
         feeds = await resolve_people(client, people, FEED)
         await _warn_of_reports(session.out, client, circle, feeds, is_sure=yes)
+        # With --for-good these two do not ask, since ``_confirm_for_good`` asks afterwards.
         await _warn_of_slots(session.out, client, circle, feeds, is_sure=yes or for_good)
-        await _warn_of_answers(session.out, client, circle, feeds, is_sure=yes or for_good)
+        await _warn_of_overdue_answers(session.out, client, circle, feeds, is_sure=yes or for_good)
         if for_good:
             await _confirm_for_good(session.out, client, circle, feeds, is_sure=yes)
             await _publish(session, client, api.RemoveForGood(circle, feeds, anyway))
@@ -422,10 +471,14 @@ async def hand_over_command(session: Session, circle: str, who: str, yes: bool) 
             for feed in details.members
             if await client.call("friends.isBlocking", {"source": heir, "dest": feed})
         ]
+        # A steward's public block cuts those members off from the circle.
         if blocked:
-            await _warn(session.out, client, api.Note("heir-blocks", blocked), is_sure=yes)
+            await _confirm_note(session.out, client, api.Note("heir-blocks", blocked), is_sure=yes)
+        # The heir's Lichen may be too old to show the requests that people make with the poster.
         if heir in details.without_posters:
-            await _warn(session.out, client, api.Note("old-heir", [FeedId(heir)]), is_sure=yes)
+            await _confirm_note(
+                session.out, client, api.Note("old-heir", [FeedId(heir)]), is_sure=yes
+            )
         await _publish(session, client, api.HandOver(circle, heir))
 
 
@@ -448,14 +501,15 @@ async def deputy_command(session: Session, circle: str, who: str | None, nobody:
     async with session.client() as client:
         deputy = (await resolve_people(client, [who]))[0] if who else None
         done = await _publish(session, client, api.NameDeputy(circle, deputy))
-        one = await api.GetCircle(done.id).call(client)
-        computer = one.hosted.get(one.steward, one.steward)
-        if one.deputy and one.hosted.get(one.deputy, one.deputy) == computer:
-            words = _(
+        details = await api.GetCircle(done.id).call(client)
+        # A computer is named by its host or, for somebody who is not hosted, by that person.
+        own_computer = details.hosted.get(details.steward, details.steward)
+        if details.deputy and details.hosted.get(details.deputy, details.deputy) == own_computer:
+            warning = _(
                 "Your deputy's Lichen runs on the same computer as yours, so nobody can take over "
                 "if it is lost. Name a deputy who has a computer of their own."
             )
-            session.out.warning(words)
+            session.out.warning(warning)
 
 
 @command("continue", examples=("lichen circle continue mill",), exits=PUBLISHES)
@@ -471,6 +525,7 @@ async def continue_command(session: Session, circle: str, yes: bool) -> None:
     async with session.client() as client:
         out.alert(" ".join(map(WORDS.translate, CONTINUING)))
         if (await api.GetCircle(circle).call(client)).group:
+            # This says that a continuation cannot get a new key, and so cannot shut anybody out.
             out.alert((await wording_for(client, [])).note(api.Note("continued")))
         confirm(out, _("Go ahead?"), is_sure=yes)
         done = await _publish(session, client, api.Continue(circle))
@@ -496,11 +551,11 @@ async def pin_command(session: Session, circle: str, text: str, message: str | N
     if message is None and re.fullmatch(r"%\S+", text):  # an id is never meant as a notice
         message, text = text, ""
     async with session.client() as client:
-        key = None if message is None else await resolve_id(client, message, MESSAGE)
-        old = (await api.GetCircle(circle).call(client)).pin
-        done = await _publish(session, client, api.Pin(circle, key, text))
-    if old and done.messages and old.message != key:
-        replaced = clean_line(old.content_warning or old.text, REPLACED_CHARACTERS_MAX)
+        message_id = None if message is None else await resolve_id(client, message, MESSAGE)
+        old_pin = (await api.GetCircle(circle).call(client)).pin
+        done = await _publish(session, client, api.Pin(circle, message_id, text))
+    if old_pin and done.messages and old_pin.message != message_id:
+        replaced = clean_line(old_pin.content_warning or old_pin.text, REPLACED_CHARACTERS_MAX)
         session.out.info(_("It replaces “{text}”.").format(text=safe_line(replaced)))
 
 
@@ -523,8 +578,8 @@ async def unpin_command(session: Session, circle: str) -> None:
 async def hide_command(session: Session, circle: str, message: str, undo: bool) -> None:
     """Hide a chat message or an offer, as the steward."""
     async with session.client() as client:
-        key = await resolve_id(client, message, MESSAGE)
-        await _publish(session, client, api.Hide(circle, key, hidden=not undo))
+        message_id = await resolve_id(client, message, MESSAGE)
+        await _publish(session, client, api.Hide(circle, message_id, hidden=not undo))
     if not undo:
         session.out.info(" ".join(map(WORDS.translate, HIDING)))
 
@@ -562,37 +617,44 @@ async def invite_command(
     For a member who needs a new identity, make the link --in-place-of their old one.
     """
     out = session.out
+    # A link is for one person.
     replacement.check_options(1, **replacing)
     if people and replacing["old"] is not None:
         hint = _("Once they have joined: lichen circle admit CIRCLE WHO --in-place-of WHO")
         raise usage_error(_("To invite somebody in a member's place, make a link."), hint)
     async with session.client() as client:
-        one = await api.GetCircle(circle).call(client)
+        details = await api.GetCircle(circle).call(client)
         feeds = await resolve_people(client, people)
-        if one.group and (feeds or share_history or out.can_ask()):
+        # Naming people counts as consent to sharing the history. For a link, a script has to give
+        # --share-history, or the peer refuses.
+        if details.group and (feeds or share_history or out.can_ask()):
             _warn_of_history(out, is_sure=share_history)
             share_history = True
         if feeds:
-            report(out, await api.Invite(one.id, feeds).call(client), _INVITED)
+            report(out, await api.Invite(details.id, feeds).call(client), _INVITED)
             return
-        old = replacing["old"] and await replacement.prepare_link(out, client, one.id, **replacing)
-        asked: Json = {
-            "circle": one.id,
-            **({"inPlaceOf": old} if old else {}),
+        replaced_id = replacing["old"] and await replacement.prepare_link(
+            out, client, details.id, **replacing
+        )
+        arguments: Json = {
+            "circle": details.id,
+            **({"inPlaceOf": replaced_id} if replaced_id else {}),
             "shareHistory": share_history,
             "room": room,
             "local": local,
             "address": address,
         }
-        made: Any = await client.call("invite.friend", asked)
-    out.value(made, made["short_link"] or made["link"])
-    words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
-    out.info(words.format(time=WORDS.moment(made["expires_s"])))
-    if made["short_link"]:
+        invitation: Any = await client.call("invite.friend", arguments)
+    out.value(invitation, invitation["short_link"] or invitation["link"])
+    advice = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
+    out.info(advice.format(time=WORDS.moment(invitation["expires_s"])))
+    # A short link goes through a room, which could read it. So whoever uses it has to be confirmed.
+    if invitation["short_link"]:
         out.info(_("When your friend has used it, confirm them: lichen invite requests"))
 
 
 def _warn_of_history(out: Output, *, is_sure: bool) -> None:
+    """Ask before people get a private group's key, which opens all its earlier messages."""
     out.alert(_("They will read everything from the beginning, for good."))
     confirm(out, _("Go ahead?"), is_sure=is_sure)
 
@@ -601,37 +663,42 @@ async def _warn_of_reports(
     out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
     """Ask before ending the seat of a delegate whose totals count in an open poll."""
-    one = await api.GetCircle(circle).call(client)
-    if reporters := [feed for feed in one.reporters if feed in people]:
-        await _warn(out, client, api.Note("reported", reporters), is_sure=is_sure)
+    details = await api.GetCircle(circle).call(client)
+    if reporters := [feed for feed in details.reporters if feed in people]:
+        await _confirm_note(out, client, api.Note("reported", reporters), is_sure=is_sure)
 
 
 async def _warn_of_slots(
     out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
     """Ask before ending the membership of somebody who has a shift or a slot."""
-    one = await api.GetCircle(circle).call(client)
-    if holders := [feed for feed in one.signed_up or () if feed in people]:
-        await _warn(out, client, api.Note("signed-up", holders), is_sure=is_sure)
+    details = await api.GetCircle(circle).call(client)
+    if holders := [feed for feed in details.signed_up or () if feed in people]:
+        await _confirm_note(out, client, api.Note("signed-up", holders), is_sure=is_sure)
 
 
-async def _warn_of_answers(
+async def _warn_of_overdue_answers(
     out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
-    """Ask before a removal drops an answer that was given in time. A script is only warned."""
-    one = await api.GetCircle(circle).call(client)
-    if voters := [feed for feed in one.overdue_voters or () if feed in people]:
-        note = api.Note("overdue-answer", voters)
-        await _warn(out, client, note, is_sure=is_sure or not out.can_ask())
+    """Ask before a removal drops an answer to a poll that is overdue, but not yet closed.
+
+    The close of a poll can list only people who are still members.
+    """
+    details = await api.GetCircle(circle).call(client)
+    if voters := [feed for feed in details.overdue_voters or () if feed in people]:
+        await _confirm_note(out, client, api.Note("overdue-answer", voters), is_sure=is_sure)
 
 
-async def _warn_of_moves(
+async def _warn_of_seat_moves(
     out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
-    """Ask before moving a seat if that removes a delegate. No ``people`` means all applicants."""
+    """Ask before an admission moves a seat, if that removes a delegate or drops their answers.
+
+    An empty ``people`` means all applicants.
+    """
     notes = (await api.GetCircle(circle).call(client)).notes
-    moving = {feed for each in notes if each.code in _SEAT_MOVES for feed in each.people}
-    losses = [each for each in notes if each.code in ("seat-drops", "seat-drops-votes")]
+    moving = {feed for note in notes if note.code in _SEAT_MOVE_CODES for feed in note.people}
+    losses = [note for note in notes if note.code in ("seat-drops", "seat-drops-votes")]
     if losses and (not people or moving.intersection(people)):
         say = await wording_for(client, losses)
         out.alert(" ".join(map(say.note, losses)))
@@ -642,85 +709,96 @@ async def _confirm_for_good(
     out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
     """Say what a removal for good does, and ask. Raises ApiError first if it is impossible."""
-    one = await api.GetCircle(circle).call(client)
-    if one.role == "member":
+    details = await api.GetCircle(circle).call(client)
+    # The peer would refuse too, but only after all the warnings and questions below.
+    if details.role == "member":
         raise ApiError(Exit.REFUSED.slug, N_("Only the steward of the circle can do this."))
-    if one.key_change and one.key_change.obstacle:
-        say = await wording_for(client, one.key_change.obstacle, one.id)
-        raise refusal_of(one.key_change.obstacle, one.id, say.people)
+    if details.key_change and details.key_change.obstacle:
+        say = await wording_for(client, details.key_change.obstacle, details.id)
+        raise refusal_of(details.key_change.obstacle, details.id, say.people)
     out.alert(_FOR_GOOD)
     await _warn_of_hosts(out, client, circle, people, is_sure=is_sure)
     await _warn_of_undoing(out, client, circle, people)
-    await warn_of_side_effects(out, client, one, people)
-    who = (await wording_for(client, people)).people([*feeds_of(people)])
-    confirm(out, _("Remove {people} for good?").format(people=who), is_sure=is_sure)
+    await warn_of_side_effects(out, client, details, people)
+    names = (await wording_for(client, people)).people([*feeds_of(people)])
+    confirm(out, _("Remove {people} for good?").format(people=names), is_sure=is_sure)
 
 
 async def _warn_of_hosts(
     out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
-    """Ask before removing the host of members who stay."""
+    """Ask before removing the host of members who stay, through whose keys the host still reads."""
     hosted = (await api.GetCircle(circle).call(client)).hosted
     if hosts := {host for feed, host in hosted.items() if host in people and feed not in people}:
-        await _warn(out, client, api.Note("host-reads", sorted(hosts)), is_sure=is_sure)
+        await _confirm_note(out, client, api.Note("host-reads", sorted(hosts)), is_sure=is_sure)
 
 
 async def _warn_of_undoing(
     out: Output, client: "Client", circle: str, people: Sequence[str]
 ) -> None:
-    """Warn of removing a deputy who has continued the circle."""
+    """Warn that removing a deputy for good undoes their continuation. The caller asks afterwards.
+
+    The note "undo-left" adds that the steward has left, and would have to hand the circle over.
+    """
     notes = (await api.GetCircle(circle).call(client)).notes
-    founders = [feed for each in notes if each.code == "undo" for feed in each.people]
-    if removed := [feed for feed in founders if feed in people]:
+    deputies = [feed for note in notes if note.code == "undo" for feed in note.people]
+    if removed := [feed for feed in deputies if feed in people]:
         say = await wording_for(client, removed)
-        for each in (api.Note("undo", removed), *(e for e in notes if e.code == "undo-left")):
-            out.alert(say.note(each))
+        left_notes = [note for note in notes if note.code == "undo-left"]
+        for note in (api.Note("undo", removed), *left_notes):
+            out.alert(say.note(note))
 
 
 async def _warn_of_unsettled(out: Output, client: "Client", circle: str, *, is_sure: bool) -> None:
     """Ask before a member leaves a private circle with an open matter, such as a debt."""
-    one = await api.GetCircle(circle).call(client)
+    details = await api.GetCircle(circle).call(client)
     matters: list[_Unsettled] = []
-    if one.group and one.role in ("steward", "member"):
+    if details.group and details.role in ("steward", "member"):
         with suppress(ApiError):  # a missing warning must not keep anybody from leaving
-            answer = await client.call("groups.unsettled", {"group": one.group})
+            answer = await client.call("groups.unsettled", {"group": details.group})
             matters = msgspec.convert(answer, list[_Unsettled])
-    for each in matters:
-        out.alert(safe_line(WORDS.translate(parse_phrase(each.phrase) or each.text)))
+    for matter in matters:
+        out.alert(safe_line(WORDS.translate(parse_phrase(matter.phrase) or matter.text)))
     if matters:
         confirm(out, _("Go ahead?"), is_sure=is_sure)
 
 
 async def _warn_of_what_stays(
-    out: Output, client: "Client", circle: str, own: str, *, is_sure: bool
+    out: Output, client: "Client", circle: str, owner_id: str, *, is_sure: bool
 ) -> None:
-    """Ask before leaving as the deputy, with a promise, or with what an earlier key has left."""
+    """Ask before leaving as the deputy, with a promise, or with what an old identity has left.
+
+    An old identity is an earlier key, in whose place the owner was admitted. Only that key can
+    delete its posts, so the advice names the steward who can hide them.
+    """
     try:
-        behind = await api.PreviewLeave(circle).call(client)
+        left_behind = await api.PreviewLeave(circle).call(client)
     except ApiError:  # a missing warning must not keep anybody from leaving
         return
     warnings = []
-    if behind.is_deputy:
+    if left_behind.is_deputy:
         warnings.append(_("You are the deputy. Once you have left, the circle has none."))
     for heading, polls in (
-        (_("Others count on your promise here:"), behind.promises),
+        (_("Others count on your promise here:"), left_behind.promises),
         (
             _("Others may still expect what you promised with your old identity. Tell them:"),
-            behind.earlier_promises,
+            left_behind.earlier_promises,
         ),
-        (_("Your old identity asked these, and they stay open:"), behind.earlier_questions),
+        (_("Your old identity asked these, and they stay open:"), left_behind.earlier_questions),
     ):
         if polls:
             warnings.append(f"{heading} {_titles(polls)}")
-    if behind.earlier_posts:
-        steward = behind.hiding_steward
-        say = await wording_for(client, steward, behind.circle)
-        advice = hiding_advice(say.people([steward]) if steward else None, is_own=steward == own)
-        count = WORDS.number(behind.earlier_post_count)
+    if left_behind.earlier_posts:
+        steward = left_behind.hiding_steward
+        say = await wording_for(client, steward, left_behind.circle)
+        advice = hiding_advice(
+            say.people([steward]) if steward else None, is_own=steward == owner_id
+        )
+        count = WORDS.number(left_behind.earlier_post_count)
         warnings += [
             _("You cannot delete the messages or offers of your old identity."),
             _("Its messages in the chat: {n}").format(n=count),
-            _titles(behind.earlier_posts),
+            _titles(left_behind.earlier_posts),
             WORDS.translate(advice),
             _(
                 "Members can open even a hidden message, so change a door code that you have "
@@ -734,7 +812,9 @@ async def _warn_of_what_stays(
 
 
 def _titles(matters: Sequence[api.Matter]) -> str:
-    return "; ".join(f"{safe_line(e.title, 60)} ({short_id(e.message)})" for e in matters)
+    return "; ".join(
+        f"{safe_line(matter.title, 60)} ({short_id(matter.message)})" for matter in matters
+    )
 
 
 async def _warn_leaving_host(out: Output, client: "Client", circle: str, *, is_sure: bool) -> None:
@@ -744,7 +824,8 @@ async def _warn_leaving_host(out: Output, client: "Client", circle: str, *, is_s
         confirm(out, _("Go ahead?"), is_sure=is_sure)
 
 
-async def _warn(out: Output, client: "Client", note: api.Note, *, is_sure: bool) -> None:
+async def _confirm_note(out: Output, client: "Client", note: api.Note, *, is_sure: bool) -> None:
+    """Print the sentence of a note as a warning, and ask whether to go ahead."""
     say = await wording_for(client, note.people)
     out.alert(say.note(note))
     confirm(out, _("Go ahead?"), is_sure=is_sure)
@@ -755,66 +836,98 @@ async def _publish(
 ) -> api.Done:
     """Send a request, and print the new entries of the minutes and the owner's role."""
     done = await request.call(client)
-    one = await api.GetCircle(done.id).call(client)
+    details = await api.GetCircle(done.id).call(client)
     rows = [
         row async for row in api.Minutes(done.id).stream(client) if row.message in done.messages
     ]
-    notes = one.notes if isinstance(request, api.Remove | api.RemoveForGood | api.Admit) else []
+    # After these requests the circle's notes tell what is pending, such as a change of its key.
+    notes = details.notes if isinstance(request, api.Remove | api.RemoveForGood | api.Admit) else []
     if isinstance(request, api.Join):
-        notes = [each for each in one.notes if each.code in _STOPS_REQUEST]
+        notes = [note for note in details.notes if note.code in _BLOCK_CODES]
     say = await wording_for(client, [rows, notes], done.id)
-    where = f"{_label(say, one.name, one.id)}, {readers(is_private=bool(one.group))}"
-    role = f"{where}: {_role(one)}"
-    # The role says that the owner has founded it.
+    heading = (
+        f"{_circle_label(say, details.name, details.id)}, {readers(is_private=bool(details.group))}"
+    )
+    role = f"{heading}: {_role_sentence(details)}"
+    # The line with the role is enough to confirm a founding.
     changes = [say.minutes(row, now_ms()) for row in rows if row.event != "founded"]
     report(session.out, done, *changes, *map(say.note, notes), role)
     if isinstance(request, api.Create) and request.people:
         session.out.info(_INVITED)
     elif isinstance(request, api.Create | api.Join | api.RemoveForGood):
-        _suggest_next(session.out, one)
+        _suggest_next(session.out, details)
     return done
 
 
-def _suggest_next(out: Output, one: api.CircleDetails) -> None:
-    codes = {each.code for each in one.notes}
-    if "excluded" in codes or not one.can_write:
+def _suggest_next(out: Output, details: api.CircleDetails) -> None:
+    """Print the command that the owner most likely needs next. The first case that fits decides.
+
+    It goes by the owner's role, where "listed" is a member in the minutes who has not asked to
+    join, and by the codes of the circle's notes:
+
+        excluded          the owner was removed for good
+        steward-left      the steward has left without handing over
+        rejoin            this continuation was undone, and the owner is not in the old circle
+        awaited           a new key waits until some members have updated Lichen
+        hand-on           the owner has left, but is still the steward
+        member-continues  the steward is gone and no deputy is left, so any member may continue
+        ask-seat          the owner has become the steward, and should ask for the circle's seat
+    """
+    codes = {note.code for note in details.notes}
+    if "excluded" in codes or not details.can_write:
         return
-    continued = [e.new for e in one.moves if e.is_by_deputy and e.old.id == one.id]
-    if "steward-left" in codes and one.role == "member" and one.can_steward_write:
+    continuations = [
+        move.new for move in details.moves if move.is_by_deputy and move.old.id == details.id
+    ]
+    # A steward who is still in the group can hand over, which keeps the circle as it is.
+    if "steward-left" in codes and details.role == "member" and details.can_steward_write:
         out.info(_("Ask the steward first, who may still be able to hand the circle to a member."))
-    if one.reverted_to:
-        suggest(out, one.reverted_to, "circle join ID" if "rejoin" in codes else "circle show ID")
+    if details.reverted_to:
+        suggest(
+            out, details.reverted_to, "circle join ID" if "rejoin" in codes else "circle show ID"
+        )
     elif "you-block-steward" in codes:
-        suggest(out, one.steward, "unblock ID", "block ID --private")
-    elif "awaited" in codes and one.role == "steward":
+        suggest(out, details.steward, "unblock ID", "block ID --private")
+    elif "awaited" in codes and details.role == "steward":
         out.info(_("If you cannot wait, continue the circle elsewhere."))
-        suggest(out, one.id, "circle create NAME --continues ID --invite WHO")
+        suggest(out, details.id, "circle create NAME --continues ID --invite WHO")
     elif "hand-on" in codes:
-        suggest(out, one.id, "circle hand-over ID WHO")
-    elif "member-continues" in codes and one.role == "member":
-        suggest(out, one.id, "circle create NAME --continues ID")
-    elif "ask-seat" in codes and one.parent and one.parent_name:
-        suggest(out, one.parent, f"circle join ID --seat {one.id[:ID_CHARACTERS]}")
-    elif continued and (one.role in ("outsider", "listed") or one.is_replaced):
-        suggest(out, continued[0].id, "circle show ID")
-    elif one.role in ("outsider", "listed"):
-        suggest(out, one.id, "circle join ID")
-    elif one.role == "steward" and any(each.may_replace for each in one.applicants):
-        suggest(out, one.id, "circle admit ID WHO --in-place-of WHO")
-    elif one.role == "steward" and one.applicants:
-        suggest(out, one.id, "circle admit ID " + ("WHO" if codes & _SEAT_MOVES else "--all"))
-    elif one.poster_requests:
-        suggest(out, one.id, "poster requests ID")
-    elif one.role == "steward" and one.remaining_count == 1:
-        suggest(out, one.id, "circle invite ID", "poster create ID")
-    elif one.role != "applicant":
-        suggest(out, one.id, "poll list --circle ID")
-        for move in one.moves:
-            if move.is_by_deputy and move.new.id == one.id:
+        suggest(out, details.id, "circle hand-over ID WHO")
+    elif "member-continues" in codes and details.role == "member":
+        suggest(out, details.id, "circle create NAME --continues ID")
+    # ``parent_name`` is empty if the wider circle is not stored here, and so cannot be joined.
+    elif "ask-seat" in codes and details.parent and details.parent_name:
+        suggest(out, details.parent, f"circle join ID --seat {details.id[:ID_CHARACTERS]}")
+    elif continuations and (details.role in ("outsider", "listed") or details.is_replaced):
+        suggest(out, continuations[0].id, "circle show ID")
+    elif details.role in ("outsider", "listed"):
+        suggest(out, details.id, "circle join ID")
+    elif details.role == "steward" and any(
+        applicant.may_replace for applicant in details.applicants
+    ):
+        suggest(out, details.id, "circle admit ID WHO --in-place-of WHO")
+    elif details.role == "steward" and details.applicants:
+        suggest(
+            out, details.id, "circle admit ID " + ("WHO" if codes & _SEAT_MOVE_CODES else "--all")
+        )
+    elif details.poster_requests:
+        suggest(out, details.id, "poster requests ID")
+    elif details.role == "steward" and details.remaining_count == 1:
+        suggest(out, details.id, "circle invite ID", "poster create ID")
+    elif details.role != "applicant":
+        suggest(out, details.id, "poll list --circle ID")
+        # Pledges and tasks stay in the old circle when a deputy continues it.
+        for move in details.moves:
+            if move.is_by_deputy and move.new.id == details.id:
                 suggest(out, move.old.id, "poll list --circle ID")
 
 
-def _role(circle: api.CircleSummary) -> str:
+def _role_sentence(circle: api.CircleSummary) -> str:
+    """Return the owner's standing in a circle. A replacement or a later removal comes first.
+
+    ``role`` follows only this circle's minutes, and can still be "member" after a continuation has
+    replaced or removed the owner.
+    """
     if circle.is_replaced and circle.role != "applicant":
         return _("Another identity has taken your place.")
     if circle.is_removed_later:
@@ -822,23 +935,23 @@ def _role(circle: api.CircleSummary) -> str:
     return WORDS.translate(ROLES[circle.role])
 
 
-def _age(circle: api.CircleSummary) -> str:
-    """Return what tells a circle from the deputy's continuation, which has the same name."""
+def _continuation_suffix(circle: api.CircleSummary) -> str:
+    """Return a suffix that tells a circle from its continuation, which has the same name."""
     if circle.reverted_to:
         return f" ({_('continuation undone')})"
     return f" ({_('old circle')})" if circle.is_continued else ""
 
 
-async def _notice(say: Wording, pin: api.Notice, names: Names) -> list[str]:
+async def _notice_lines(say: Wording, pin: api.Notice, names: Names) -> list[str]:
     """Return a notice as quoted lines, so that none can pass for a fact about the circle."""
     text = await render_text((pin.content_warning or pin.text).strip(), names, prefix="> ")
     return [*text.split("\n"), f"{say.people([pin.author])} {short_id(pin.message)}"]
 
 
-def _applicant(say: Wording, applicant: api.Applicant) -> str:
+def _applicant_line(say: Wording, applicant: api.Applicant) -> str:
     parts = [say.people([applicant.feed])]
     if applicant.seat:
-        parts.append(_label(say, applicant.seat_name, applicant.seat))
+        parts.append(_circle_label(say, applicant.seat_name, applicant.seat))
     if applicant.is_replaced:
         parts.append(_("their old identity"))
     if applicant.may_replace:
@@ -848,19 +961,22 @@ def _applicant(say: Wording, applicant: api.Applicant) -> str:
     return " · ".join(parts)
 
 
-def _label(say: Wording, name: str, key: str | None) -> str:
-    return f"{safe_line(say.circle(name))} ({short_id(key or '')})"
+def _circle_label(say: Wording, name: str, circle_id: str | None) -> str:
+    return f"{safe_line(say.circle(name))} ({short_id(circle_id or '')})"
 
 
-async def _file_wording(client: "Client", rows: object, circle: str | None) -> Wording:
-    """Return a wording without the owner's private names, for a file that is passed on."""
+async def _file_wording(client: "Client", rows: object, circle_id: str | None) -> Wording:
+    """Return a wording without the owner's private names, for a file that is passed on.
+
+    A person gets the name that they gave themselves in the circle, or else a public one.
+    """
     names = {}
     for feed in {*feeds_of(rows)}:
-        asked: Any = {"ids": [feed], "within": circle, "given": True}
-        given: Any = await client.call("social.names", asked)
-        found: Any = await client.call("social.namesOf", {"id": feed})
-        public = (each["name"] for each in found["names"] if each["source"] != "private")
-        names[feed] = given.get(feed) or next(public, "")
+        arguments: Any = {"ids": [feed], "within": circle_id, "given": True}
+        names_in_circle: Any = await client.call("social.names", arguments)
+        all_names: Any = await client.call("social.namesOf", {"id": feed})
+        public = (naming["name"] for naming in all_names["names"] if naming["source"] != "private")
+        names[feed] = names_in_circle.get(feed) or next(public, "")
     return Wording(WORDS, lambda feed: safe_line(names[feed]) or short_id(feed))
 
 

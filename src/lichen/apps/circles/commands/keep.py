@@ -1,4 +1,8 @@
-"""The command ``poll keep``."""
+"""The command ``poll keep``, which signs the owner's earlier answers again.
+
+An answer does not count after its key was replaced, or in a poll that a new circle has asked again.
+Each published message is one repeated answer.
+"""
 
 import click
 
@@ -17,5 +21,5 @@ async def keep_command(session: Session, circle: str) -> None:
     """
     done = await session.ask(api.KeepAnswers(circle))
     count = len(done.messages)
-    kept = WORDS.ngettext("Kept {count} answer.", "Kept {count} answers.", count)
-    report(session.out, done, kept.format(count=count) if count else "")
+    sentence = WORDS.ngettext("Kept {count} answer.", "Kept {count} answers.", count)
+    report(session.out, done, sentence.format(count=count) if count else "")

@@ -1,4 +1,8 @@
-"""The commands ``circle people`` and ``circle profile``."""
+"""The commands ``circle people`` and ``circle profile``.
+
+In a private circle, each member has a profile that only its readers see: a name, a house number
+(``place``), a line of text and a photo. A *host* is somebody whose computer runs a member's peer.
+"""
 
 from pathlib import Path
 
@@ -16,22 +20,23 @@ async def people_command(session: Session, circle: str) -> None:
     """List the members of a circle by house number, with their profiles."""
     out = session.out
     async with session.client() as client:
-        people = [each async for each in api.ListPeople(circle).stream(client)]
-        say = await wording_for(client, [each.host for each in people])
+        people = [person async for person in api.ListPeople(circle).stream(client)]
+        # The results have the members' names, but only the ids of their hosts.
+        say = await wording_for(client, [person.host for person in people])
         await warn_if_incomplete(out, client)
     if out.is_json:
-        for each in people:
-            out.line_of_json(each)
+        for person in people:
+            out.line_of_json(person)
         return
     rows = [
         (
-            short_id(each.feed),
-            safe_line(each.name),
-            safe_line(each.place),
-            say.people([each.host]) if each.host else "",
-            safe_line(each.text),
+            short_id(person.feed),
+            safe_line(person.name),
+            safe_line(person.place),
+            say.people([person.host]) if person.host else "",
+            safe_line(person.text),
         )
-        for each in people
+        for person in people
     ]
     out.table((_("Id"), _("Name"), _("House number"), _("Host"), _("Description")), rows)
 
@@ -65,6 +70,7 @@ async def profile_command(
     if photo and no_photo:
         raise usage_error(_("Give either --photo or --no-photo."))
     async with session.client() as client:
+        # For the photo and for each of ``texts``, None keeps the present value and "" removes it.
         image = "" if no_photo else None
         if photo is not None:
             image = await attach_picture(client, photo, is_private=True)

@@ -1,4 +1,19 @@
-"""The ``lichen poll`` commands."""
+"""The ``lichen poll`` commands. Texts for people call a poll a question.
+
+Each command calls the peer's methods (``api``), which parse options and dates and enforce the
+rules. This module adds checks of the flags, warnings, and the output, whose lines come from
+``poll_output``. A command prompts only at a terminal, and never with ``--json``.
+
+A poll's ``kind.traits`` say what it has: *dates* to choose from, the *slots* of a sign-up (*shifts*
+if they have dates), or the *steps* of a pledge, which are totals at which people promise to act. A
+task is "on the board". A *close* is the message that ends a poll and fixes its result.
+
+Changing the dates or slots publishes a new *version* of a poll, with a new id. ``_get_poll``
+returns the newest version for any of these ids. ``answer``, ``give-up`` and ``change`` send the id
+that was typed instead, so that the peer can refuse numbers of options that have shifted since.
+
+``say`` is a ``Wording``, which turns results into translated sentences.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
@@ -109,22 +124,26 @@ async def list_command(
     """
     out = session.out
     async with session.client() as client:
-        found = [each async for each in api.ListPolls(which, circle, limit, offset).stream(client)]
+        polls = [poll async for poll in api.ListPolls(which, circle, limit, offset).stream(client)]
+        # People can have another name in each circle.
         wordings = {
-            key: await wording_for(client, [e for e in found if e.circle == key], key)
-            for key in {each.circle for each in found}
+            circle_id: await wording_for(
+                client, [poll for poll in polls if poll.circle == circle_id], circle_id
+            )
+            for circle_id in {poll.circle for poll in polls}
         }
         await warn_if_incomplete(out, client)
-    for poll in found:
+    for poll in polls:
         say = wordings[poll.circle]
         duty = WORDS.translate(DUTIES.get(poll.duty or "", ""))
         head = f"{out.style(short_id(poll.id), 'dim')}  {safe_line(say.title(poll))}"
+        # A request is a poll that an unknown person asks outside the owner's circles.
         state = joined(say.status(poll, now_ms()), _("request") if poll.is_request else duty)
         state = joined(state, say.shift(poll), say.hosts(poll))
         out.value(poll, head + "\n" + indented(f"{place_line(poll)}\n{state}"))
-    if not found:
+    if not polls:
         out.info(_("No questions in this list. Ask one: lichen poll create"))
-    elif len(found) == limit:
+    elif len(polls) == limit:
         out.info(_("There may be more. Add: --offset {n}").format(n=offset + limit))
 
 
@@ -134,11 +153,12 @@ async def show_command(session: Session, key: str) -> None:
     """Show a question with its options, totals and answers, and who has not answered."""
     out = session.out
     async with session.client() as client:
-        poll = await _get(client, key)
+        poll = await _get_poll(client, key)
         say = await wording_for(client, poll)
         names = Names(client, poll.id)
+        # A correction takes the place of the original only if every answer has seen it.
         body = await quoted_markdown((poll.seen_correction or poll).body, names)
-        wordings = [line async for line in text_lines(out, poll, names)]
+        other_wordings = [line async for line in text_lines(out, poll, names)]
         outcome_body = await quoted_markdown(poll.outcome.body if poll.outcome else "", names)
         await warn_if_incomplete(out, client)
     lines = [out.style(safe_line(say.title(poll)), "bold"), poll.id, place_line(poll)]
@@ -150,8 +170,8 @@ async def show_command(session: Session, key: str) -> None:
     lines += facts({_("Asked by"): say.people([poll.asker]), _("A proposal passes if"): rule})
     if body:
         lines += ["", body, ""]
-    lines += wordings
-    lines += [safe_line(each) for each in state_lines(say, poll) if each]
+    lines += other_wordings
+    lines += [safe_line(line) for line in state_lines(say, poll) if line]
     lines += facts({_("Newer version"): poll.replaced_by or ""})
     lines += facts({_("Gathering"): " ".join(poll.gatherings)})
     lines += section(out, _("Options"), option_lines(say, poll))
@@ -162,6 +182,7 @@ async def show_command(session: Session, key: str) -> None:
         head = outcome_line(say, poll, outcome)
         lines += section(out, _("Outcome"), [f"{head}\n{outcome_body}".rstrip()])
     out.value(poll, "\n".join(lines))
+    # The lines about the state have said already that a poll is closed or withdrawn.
     if poll.cannot_answer not in (None, "closed", "withdrawn"):
         out.info(WORDS.translate(CANNOT_ANSWER[poll.cannot_answer]))
     elif not poll.cannot_answer and not poll.is_private:
@@ -246,15 +267,16 @@ async def create_command(
     is public. Answers are signed, and not secret. Repeat --option, --date or --slot for each.
     """
     kind = Kind(kind)
-    fitting = {
+    fits_by_flag = {
         "--unit": not unit or kind.traits.has_steps,
         "--pass": not rule or kind.traits.has_pass_rule,
         "--quorum": not quorum or kind.traits.has_pass_rule,
         "--weeks": weeks == 1 or kind.traits.has_slots,
         "--until": not until or kind.traits.has_deadline,
     }
-    if unfit := [flag for flag, fits in fitting.items() if not fits]:
+    if unfit := [flag for flag, fits in fits_by_flag.items() if not fits]:
         raise usage_error(_("This kind of question takes no {option}.").format(option=unfit[0]))
+    # The four flags are alike: the kind of the poll decides how the peer reads their texts.
     options = [*option, *date, *slot, *steps]
     flag = texts_of(kind).options_flag
     if flag and not options:
@@ -278,18 +300,19 @@ async def create_command(
         request.group = await resolve_group_id(client, group)
         is_private = bool(request.to or request.group)
         if circle is not None:
-            place = await api.GetCircle(circle).call(client)
-            request.circle = place.id
-            is_private = is_private or bool(place.group)
+            details = await api.GetCircle(circle).call(client)
+            request.circle = details.id
+            is_private = is_private or bool(details.group)
         if kind.traits.has_dates:
             warn_of_offsets(session.out, request)
-        warn_of_doubts(session.out, kind, options, request.zone, weeks)
-        asks = not (yes or is_private)  # scripts rely on a private poll needing no --yes
-        if asks and wants_preview(session.out, options) and has_dates(request):
+        warn_of_doubts(session.out, kind, options, request.zone, weeks=weeks)
+        # A private poll gets no preview, since scripts rely on it needing no --yes.
+        may_preview = not (yes or is_private)
+        if may_preview and wants_preview(session.out, options) and has_dates(request):
             request = confirm_new(session.out, request, _PUBLIC)
         elif not is_private:
             _warn_of_public(session.out, asks=not yes)
-        await _ask(session, client, request)
+        await _publish_question(session, client, request)
 
 
 @command(
@@ -338,16 +361,16 @@ async def answer_command(
     the question is public, everybody.
     """
     out = session.out
-    ways = [bool(choices or maybe), none, withdraw, done, contest]
-    if ways.count(True) != 1:
-        words = _("Give either options, or one of --none, --withdraw, --done and --contest.")
-        raise usage_error(words, _("The options: lichen poll show ID"))
+    actions = [bool(choices or maybe), none, withdraw, done, contest]
+    if actions.count(True) != 1:
+        message = _("Give either options, or one of --none, --withdraw, --done and --contest.")
+        raise usage_error(message, _("The options: lichen poll show ID"))
     async with session.client() as client:
-        poll = await _get(client, key)
+        poll = await _get_poll(client, key)
         request = api.AnswerPoll(
             id=await resolve_id(client, key, MESSAGE),  # numbers refer to this version
-            choices=_chosen(poll, choices),
-            maybe=_chosen(poll, maybe),
+            choices=_resolve_labels(poll, choices),
+            maybe=_resolve_labels(poll, maybe),
             amount=amount,
             companions=await resolve_people(client, companions),
             guest=guest,
@@ -355,11 +378,15 @@ async def answer_command(
             withdraw=withdraw,
             done=done,
             contest=contest,
+            # A pledge closes as soon as its highest step is reached, so one mistyped amount could
+            # decide it. A script cannot be asked back.
             ask_back=bool(amount) and not yes and is_attended(out),
         )
+        # For a task, "done" is one of its fixed options. The request's flag is for pledges.
         if done and poll.kind.traits.is_on_board:
             request.choices = ["done"]
             request.done = False
+        # Every public answer is warned of, but only one with free text has to be confirmed.
         if not (poll.is_private or poll.cannot_answer or withdraw):
             if guest and poll.kind.traits.takes_guests:
                 out.alert(_("The name of your guest will be public, and cannot be taken back."))
@@ -384,19 +411,24 @@ async def close_command(session: Session, key: str, anyway: bool) -> None:
     """
     out = session.out
     async with session.client() as client:
-        poll = await _get(client, key)
-        for note in () if anyway else poll.notes:
-            if note.code in ("answers-missing", "unreached"):
-                out.warning((await wording_for(client, poll)).note(note))
+        poll = await _get_poll(client, key)
+        if not anyway:
+            # A script is not refused for these reasons alone, so it is at least warned.
+            for note in poll.notes:
+                if note.code in ("answers-missing", "unreached"):
+                    out.warning((await wording_for(client, poll)).note(note))
+        # These flags add refusals: for members who block the owner, have not kept an earlier
+        # answer, or could not answer. Only a terminal gets them, so that scripts go on working.
         request = api.ClosePoll(poll.id, anyway, strict=out.can_ask(), await_absent=out.can_ask())
         try:
-            await _publish(session, client, request)
+            await _publish_about(session, client, request)
         except ApiError as error:
+            # The peer's hint names --anyway if the refusal can be overridden.
             if "--anyway" not in error.hint or not out.can_ask():
                 raise
             out.warning(error.translate(WORDS)[0])
             confirm(out, _("Close anyway?"))
-            await _publish(session, client, api.ClosePoll(poll.id, anyway=True))
+            await _publish_about(session, client, api.ClosePoll(poll.id, anyway=True))
 
 
 @command(
@@ -420,8 +452,10 @@ async def outcome_command(
     """
     body = read_stdin(encoding) if text == "-" else text
     async with session.client() as client:
-        poll = await _get(client, key)
-        await _publish(session, client, api.WriteOutcome(poll.id, body, _chosen(poll, option)))
+        poll = await _get_poll(client, key)
+        await _publish_about(
+            session, client, api.WriteOutcome(poll.id, body, _resolve_labels(poll, option))
+        )
 
 
 @command("again", examples=("lichen poll again %Kwa6Ey --until 1w",), exits=PUBLISHES)
@@ -435,11 +469,13 @@ async def again_command(
 ) -> None:
     """Ask a copy of a question with a new deadline, and print its id."""
     async with session.client() as client:
-        poll = await _get(client, key)
-        place = None if circle is None else await api.GetCircle(circle).call(client)
-        if not (poll.is_private or (place and place.group)):
+        poll = await _get_poll(client, key)
+        target_circle = None if circle is None else await api.GetCircle(circle).call(client)
+        if not (poll.is_private or (target_circle and target_circle.group)):
             _warn_of_public(session.out, asks=not yes)
-        await _ask(session, client, api.AskAgain(poll.id, until, circle, local_zone().name))
+        await _publish_question(
+            session, client, api.AskAgain(poll.id, until, circle, local_zone().name)
+        )
 
 
 @command("pass-down", examples=("lichen poll pass-down %Kwa6Ey",), exits=PUBLISHES)
@@ -450,7 +486,9 @@ async def pass_down_command(session: Session, key: str) -> None:
     It prints the id of the copy, which ends three days earlier. Your peer reports its totals.
     """
     async with session.client() as client:
-        await _ask(session, client, api.PassDown(await resolve_id(client, key, MESSAGE)))
+        await _publish_question(
+            session, client, api.PassDown(await resolve_id(client, key, MESSAGE))
+        )
 
 
 @command(
@@ -503,10 +541,11 @@ async def change_command(
     """
     text = read_stdin(encoding) if body == "-" else body
     async with session.client() as client:
-        poll = await _get(client, key)
+        poll = await _get_poll(client, key)
         if poll.kind.traits.has_dates:
             warn_of_ranges(session.out, add_date, poll.zone)
-        if any(each.start_ms for each in poll.options):
+        # Only a date poll, or a sign-up with shifts, reads added options as dates.
+        if any(option.start_ms for option in poll.options):
             warn_of_doubts(session.out, poll.kind, [*add_date, *add_slot], poll.zone)
         if not poll.kind.traits.has_slots and not yes and wants_preview(session.out, add_date):
             add_date = confirm_added(session.out, add_date, poll.zone)
@@ -515,12 +554,13 @@ async def change_command(
             title=title,
             body=text,
             until=until,
+            # The request's two fields for dates take slots too.
             add_dates=[*add_date, *add_slot],
-            drop_dates=_chosen(poll, [*drop_date, *drop_slot]),
+            drop_dates=_resolve_labels(poll, [*drop_date, *drop_slot]),
             zone=local_zone(is_needed=bool(until)).name,
             rename_slots=dict(rename_slot),
         )
-        await _ask(session, client, request)
+        await _publish_question(session, client, request)
 
 
 @command("withdraw", examples=("lichen poll withdraw %Kwa6Ey",), exits=PUBLISHES)
@@ -531,7 +571,9 @@ async def withdraw_command(session: Session, key: str) -> None:
     To withdraw only your answer: lichen poll answer ID --withdraw
     """
     async with session.client() as client:
-        await _publish(session, client, api.WithdrawPoll(await resolve_id(client, key, MESSAGE)))
+        await _publish_about(
+            session, client, api.WithdrawPoll(await resolve_id(client, key, MESSAGE))
+        )
 
 
 @command("take-over", examples=("lichen poll take-over %Kwa6Ey",), exits=PUBLISHES)
@@ -542,7 +584,9 @@ async def take_over_command(session: Session, key: str) -> None:
     It prints the new id. The answers are kept, and the question becomes yours.
     """
     async with session.client() as client:
-        await _ask(session, client, api.TakeOver(await resolve_id(client, key, MESSAGE)))
+        await _publish_question(
+            session, client, api.TakeOver(await resolve_id(client, key, MESSAGE))
+        )
 
 
 @command("give-up", examples=("lichen poll give-up %Kwa6Ey 2",), exits=PUBLISHES)
@@ -552,24 +596,35 @@ async def take_over_command(session: Session, key: str) -> None:
 async def give_up_command(session: Session, key: str, choices: Sequence[str], guest: str) -> None:
     """Give up slots of a sign-up, and keep your other ones."""
     async with session.client() as client:
-        poll = await _get(client, key)
-        seen = await resolve_id(client, key, MESSAGE)  # numbers refer to this version
-        await _publish(session, client, api.GiveUp(seen, _chosen(poll, choices), guest))
+        poll = await _get_poll(client, key)
+        typed_version_id = await resolve_id(client, key, MESSAGE)  # numbers refer to this version
+        await _publish_about(
+            session, client, api.GiveUp(typed_version_id, _resolve_labels(poll, choices), guest)
+        )
 
 
-async def _get(client: "Client", typed: str) -> api.PollDetails:
+async def _get_poll(client: "Client", typed: str) -> api.PollDetails:
+    """Return the newest version of the poll whose id, or its beginning, was typed."""
     return await api.GetPoll(await resolve_id(client, typed, MESSAGE)).call(client)
 
 
-def _chosen(poll: api.PollDetails, typed: Sequence[int | str]) -> list[int | str]:
-    """Replace translated labels of options by their indexes. The peer parses everything else."""
+def _resolve_labels(poll: api.PollDetails, typed: Sequence[int | str]) -> list[int | str]:
+    """Replace each text that equals an option's printed label by the option's index from 0.
+
+    Labels are printed in the user's language, which the peer does not match. Everything else, such
+    as an option's number from 1, is left for the peer to parse.
+    """
     say = Wording(WORDS, short_id)
     labels = [safe_line(say.option(poll, index)).casefold() for index in range(len(poll.options))]
-    words = [safe_line(str(each)).casefold() for each in typed]
-    return [labels.index(w) if w in labels else each for w, each in zip(words, typed, strict=True)]
+    choices: list[int | str] = []
+    for choice in typed:
+        text = safe_line(str(choice)).casefold()
+        choices.append(labels.index(text) if text in labels else choice)
+    return choices
 
 
 def _warn_of_public(out: Output, *, asks: bool) -> None:
+    """Say that a poll is public. With ``asks``, a terminal also has to confirm publishing."""
     if asks and out.can_ask():
         out.warning(_PUBLIC)
         confirm(out, _("Publish it?"))
@@ -577,10 +632,10 @@ def _warn_of_public(out: Output, *, asks: bool) -> None:
         out.info(_PUBLIC)
 
 
-async def _ask(
+async def _publish_question(
     session: Session, client: "Client", request: api.Ask | api.ChangePoll | api.PollRequest
 ) -> None:
-    """Open a poll, and print its readers, deadline and options as the peer has parsed them."""
+    """Open or change a poll, and print its readers, deadline and options as the peer read them."""
     done = await request.call(client)
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
@@ -589,30 +644,38 @@ async def _ask(
     report(session.out, done, *lines)
     if isinstance(request, api.Ask | api.ChangePoll) and request.until and poll.deadline_ms:
         warn_of_deadline(session.out, request.until, poll.deadline_ms, request.zone)
+    # A sign-up that was just published and has answers is a new version, with answers carried over.
     if poll.kind.traits.has_slots and poll.answer_count and poll.id in done.messages:
-        words = _(
+        warning = _(
             "Anybody who still has Lichen 0.3.0 sees the taken slots only as a note, and can "
             "overbook them."
         )
-        session.out.alert(words)
+        session.out.alert(warning)
     suggest(session.out, poll.id, *next_commands(poll))
 
 
-def _kept_shifts(say: Wording, poll: api.PollDetails, done: api.Done) -> list[str]:
-    """Return a line for each locked shift that a withdrawal has left as it was."""
-    words = _("You keep “{text}”, which can no longer be given up.")
+def _kept_shift_lines(say: Wording, poll: api.PollDetails, done: api.Done) -> list[str]:
+    """Return a line for each shift that the owner keeps in spite of withdrawing.
+
+    A shift that has begun is locked, so the message that withdraws the others still lists it.
+    """
+    sentence = _("You keep “{text}”, which can no longer be given up.")
     rows = (row for row in poll.answers if row.message in done.messages)
-    return [words.format(text=say.option(poll, slot)) for row in rows for slot in row.choices]
+    return [sentence.format(text=say.option(poll, slot)) for row in rows for slot in row.choices]
 
 
 async def _publish_answer(
     session: Session, client: "Client", poll: api.PollDetails, request: api.AnswerPoll
 ) -> None:
-    """Send an answer. If its amount would complete a pledge, ask back, and take a correction."""
+    """Send an answer. If its amount would complete a pledge, ask back, and take a correction.
+
+    The peer refuses such an amount with ``COMPLETES`` while ``ask_back`` is set. The flag stays set
+    for a corrected amount, which may complete the pledge too.
+    """
     out = session.out
     while True:
         try:
-            return await _publish(session, client, request)
+            return await _publish_about(session, client, request)
         except ApiError as error:
             if error.message != COMPLETES:
                 raise
@@ -625,18 +688,19 @@ async def _publish_answer(
             raise ApiError("refused", _("Nothing was published."))
 
 
-async def _publish(session: Session, client: "Client", request: api.PollRequest) -> None:
-    """Send a request about a poll, and print the new answer and the state."""
+async def _publish_about(session: Session, client: "Client", request: api.PollRequest) -> None:
+    """Send a request about a poll, and print the new answer or outcome, and the poll's state."""
     done = await request.call(client)
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
-    own = [answer_line(say, poll, row) for row in poll.answers if row.message in done.messages]
+    lines = [answer_line(say, poll, row) for row in poll.answers if row.message in done.messages]
     is_withdrawal = isinstance(request, api.AnswerPoll) and request.withdraw
-    if done.messages and (is_withdrawal or (isinstance(request, api.GiveUp) and not own)):
-        own = [_("Withdrawn"), *_kept_shifts(say, poll, done)]
+    has_given_up_all = isinstance(request, api.GiveUp) and not lines
+    if done.messages and (is_withdrawal or has_given_up_all):
+        lines = [_("Withdrawn"), *_kept_shift_lines(say, poll, done)]
     if poll.outcome and poll.outcome.message in done.messages:
-        own = [f"{_('Outcome')}: {outcome_line(say, poll, poll.outcome)}"]
-    report(session.out, done, *own, *state_lines(say, poll), wording_line(poll))
+        lines = [f"{_('Outcome')}: {outcome_line(say, poll, poll.outcome)}"]
+    report(session.out, done, *lines, *state_lines(say, poll), wording_line(poll))
 
 
 poll_command = command_group(

@@ -1,4 +1,14 @@
-"""The lines that the ``poll`` commands print."""
+"""The lines that the ``poll`` commands print, and the commands that they suggest.
+
+Titles, reasons and names are written by other people, so they are made safe for the terminal, and
+longer texts are quoted. ``say`` is a ``Wording``, which writes the translated sentences.
+
+A *close* is the message that ends a poll and lists the counted answers; its result is the
+``verdict``. A pledge has *steps*: totals at which people promise to act. A poll with an ``origin``
+is a *copy*, passed down from a wider circle that adds up the totals and decides. A *correction*
+changes a poll's wording. For a proposal, choice or pledge, the original is still what is decided,
+and is shown first unless every answer has seen the correction.
+"""
 
 from collections.abc import AsyncIterator, Iterator, Sequence
 
@@ -28,61 +38,74 @@ def joined(*parts: str) -> str:
 
 
 def quoted(text: str) -> str:
-    """Mark every line of a text, so that none can pass for a result."""
+    """Indent a text and put "> " before each line, so that none can pass for a result."""
     return indented("\n".join(f"> {line}" for line in safe_block(text).strip().splitlines()))
 
 
 async def quoted_markdown(text: str, names: Names) -> str:
-    """Do as ``quoted`` for a text that may have mentions."""
+    """Return a text quoted as by ``quoted``, with names for its mentions; empty if it is blank."""
     return await render_text(text.strip(), names, indented("> ")) if text.strip() else ""
 
 
 async def text_lines(out: Output, poll: api.PollDetails, names: Names) -> AsyncIterator[str]:
-    """Yield the correction and the wordings that were answered before it, unless they are shown."""
-    correction = joined(_("Correction"), _("The original wording is what is decided."))
-    earlier = ((_("Before the correction"), each) for each in poll.earlier_texts)
-    for heading, text in (correction, poll.correction), *earlier:
+    """Yield a heading and a quotation for each wording except the one that heads the poll.
+
+    These are the latest correction, and the earlier wordings that somebody has answered.
+    """
+    correction_heading = joined(_("Correction"), _("The original wording is what is decided."))
+    earlier = ((_("Before the correction"), text) for text in poll.earlier_texts)
+    for heading, text in (correction_heading, poll.correction), *earlier:
         if text is not None and not poll.shows(text):
             yield out.style(heading, "bold")
             yield await quoted_markdown(f"{text.title}\n{text.body}", names)
 
 
 def wording_line(poll: api.PollDetails) -> str:
-    """Return a reminder that a correction is not what is decided; empty if there is none."""
-    is_beneath = poll.correction is not None and not poll.shows(poll.correction)
-    return _("The original wording is what is decided.") if is_beneath else ""
+    """Return a reminder that a correction is not what is decided.
+
+    It is empty if there is no correction, or the poll is shown under it.
+    """
+    is_shown_apart = poll.correction is not None and not poll.shows(poll.correction)
+    return _("The original wording is what is decided.") if is_shown_apart else ""
 
 
 def place_line(poll: api.PollSummary) -> str:
     """Return the kind of a poll, its readers and its circle."""
     kind = WORDS.translate(texts_of(poll.kind).name)
-    age = f" ({_('old circle')})" if poll.is_in_old_circle else ""
-    return joined(kind, readers(is_private=poll.is_private), poll.circle_name + age)
+    # A deputy's continuation has the name of the old circle, and asks its open polls again.
+    suffix = f" ({_('old circle')})" if poll.is_in_old_circle else ""
+    return joined(kind, readers(is_private=poll.is_private), poll.circle_name + suffix)
 
 
 def state_lines(say: Wording, poll: api.PollDetails) -> list[str]:
-    """Return the state of a poll, with its advice and notes."""
-    is_gathering = poll.kind.traits.has_steps and poll.state == rules.OPEN and poll.origin is None
-    progress = say.progress(poll) if is_gathering and not poll.is_withdrawn else ""
+    """Return the state of a poll, with its advice and notes. Some of the lines may be empty."""
+    is_collecting = poll.kind.traits.has_steps and poll.state == rules.OPEN and poll.origin is None
+    progress = say.progress(poll) if is_collecting and not poll.is_withdrawn else ""
     notes = [*map(say.note, poll.notes), *_awaited_lines(say, poll)]
+    # The status of such a pledge says that enough have pledged, instead of naming the deadline.
     is_open_and_reached = poll.is_reached and poll.state == rules.OPEN
     deadline = say.open_until(poll, now_ms()) if is_open_and_reached else ""
     return [say.status(poll, now_ms()), deadline, progress, say.hosts(poll), *notes]
 
 
 def _awaited_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
-    """Yield whose answers keep a poll from closing by itself, unless a note names them."""
+    """Yield whose answers keep a poll from closing by itself, unless a note names them.
+
+    Both lists are filled only for the person who has to close it. ``missing`` has those who could
+    not answer, and ``unheard`` those whose answers may not have arrived yet.
+    """
     if poll.missing and not missing_answers(poll):
-        words = _("Answers that could change the result are missing from: %(names)s.")
-        yield words % {"names": say.people(poll.missing)}
+        sentence = _("Answers that could change the result are missing from: %(names)s.")
+        yield sentence % {"names": say.people(poll.missing)}
     if poll.unheard:
-        words = _("Answers may still be on their way from: %(names)s.")
-        yield words % {"names": say.people(poll.unheard)}
+        sentence = _("Answers may still be on their way from: %(names)s.")
+        yield sentence % {"names": say.people(poll.unheard)}
 
 
 def option_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
     """Yield each option with its total."""
-    has_numbers = is_numbered(poll.kind, [each.label for each in poll.options])
+    # Options cannot be chosen by position if they are numbers themselves, as steps are.
+    has_numbers = is_numbered(poll.kind, [option.label for option in poll.options])
     for index, option in enumerate(poll.options):
         number = f"{index + 1}. " if has_numbers else ""
         parts = [f"{number}{say.option(poll, index)}: {say.total(poll, index)}", say.remark(option)]
@@ -90,13 +113,13 @@ def option_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
 
 
 def answer_line(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
-    """Return an answer with its author and marks."""
-    who = say.people([row.author])
+    """Return an answer with its author, and remarks such as "not counted"."""
+    author = say.people([row.author])
     if row.guest:
-        who = _("{guest}, guest of {person}").format(guest=row.guest, person=who)
+        author = _("{guest}, guest of {person}").format(guest=row.guest, person=author)
     # Somebody who joins a pledge that is met takes part, although the close does not list them.
     takes_part = row.is_acting and poll.verdict is not None
-    marks = {
+    remarks = {
         _("takes part"): takes_part,
         _("done"): row.is_done,
         _("not counted"): not (row.is_counted or row.is_withdrawn or takes_part),
@@ -104,8 +127,8 @@ def answer_line(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
         _("before the correction"): row.earlier_text is not None,
     }
     seat = "" if row.seat is None else say.circle(row.seat)
-    said = f"{joined(who, seat)}: {say.answer(poll, row)}"
-    return joined(said, *(mark for mark, is_so in marks.items() if is_so))
+    answer = f"{joined(author, seat)}: {say.answer(poll, row)}"
+    return joined(answer, *(remark for remark, applies in remarks.items() if applies))
 
 
 def answer_lines(
@@ -117,26 +140,30 @@ def answer_lines(
 
 
 def unanswered_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
-    """Yield each person whose answer is missing, marked if a block stops it."""
+    """Yield each person whose answer is missing, with a remark if a block stops it."""
     for feed in poll.unanswered:
         yield joined(say.people([feed]), _("cannot arrive here") if poll.is_stopped(feed) else "")
 
 
 def outcome_line(say: Wording, poll: api.PollDetails, outcome: api.OutcomeRow) -> str:
-    """Return the author, choices and totals of an outcome."""
-    said = say.options(poll, outcome.choices), say.totals(poll, outcome.totals)
-    return joined(say.people([outcome.author]), *said)
+    """Return the author, choices and totals of an outcome: what follows from a result."""
+    parts = say.options(poll, outcome.choices), say.totals(poll, outcome.totals)
+    return joined(say.people([outcome.author]), *parts)
 
 
 def missing_answers(poll: api.PollDetails) -> api.Note | None:
     """Return the note that names who could not answer, if that could change the result."""
-    return next((each for each in poll.notes if each.code == "answers-missing"), None)
+    return next((note for note in poll.notes if note.code == "answers-missing"), None)
 
 
 def next_commands(poll: api.PollDetails) -> list[str]:
-    """Return the commands that the owner is likely to need next."""
+    """Return the commands that the owner is likely to need next, with ``ID`` for the poll's id.
+
+    ``poll.duty`` is what waits for the owner of this peer; "act" is a promise to keep.
+    """
     if poll.offers_gathering:
         return ["gathering create --poll ID"]
+    # A later deadline comes first, since it lets these people answer.
     if poll.duty == "close" and missing_answers(poll):
         return ["poll change ID --until 3d", "poll close ID"]
     if poll.duty == "close" and poll.unheard:
@@ -147,9 +174,11 @@ def next_commands(poll: api.PollDetails) -> list[str]:
         return [f"poll show {poll.replaced_by[:9]}"]
     if poll.duty == "act":
         return ["poll answer ID --done"]
+    # A pledge takes answers after its verdict too, but only those without one are prompted.
     if poll.cannot_answer is None and not (poll.verdict and poll.is_answered):
         amount = " --amount NUMBER" if poll.unit else ""
         return [f"poll answer ID {texts_of(poll.kind).answer_usage}{amount}"]
+    # A poll that ``counts_people`` is answered in one's own circle, without joining the wider one.
     if poll.cannot_answer == "not-a-member" and not poll.counts_people:
         return [f"circle join {(poll.circle or '')[:9]}"]
     return ["poll again ID"] if poll.state == rules.INVALID else []

@@ -1,4 +1,22 @@
-"""Reads a list of dates or slots for a preview, and names what is doubtful without one."""
+"""Reads a typed or pasted list of the dates of a date poll, or of the slots of a sign-up.
+
+A *slot* is something to sign up for, with the number of people that it needs. It is a *shift* if it
+has a date, and a *job* if not. A sign-up has shifts only if every line has a date.
+
+There are two ways to read a line. The *released grammar* (``input``, ``dates``, ``shifts``) is that
+of commands and methods, and cannot change because scripts rely on it. The *freehand* one
+(``appkit.freehand``) takes the parts of a line in any order and language, and guesses.
+
+- The web forms call ``read_dates`` and ``read_slots``, which read freehand. They return options in
+  the released grammar, and a *notice* for each guess, which the writer checks in a preview.
+- Commands and methods call ``doubts``, which changes no reading, but names the lines that the
+  two ways read differently.
+
+``appkit.freehand`` finds the ``Parts`` of one line; this module adds what only a whole list shows:
+a heading, numbering, columns, and whether 3/4 has the day first. ``Parts.form`` names how the day
+is written: "slashed" (3/4), "weekday" (Sat), "numbered" (Sat 16), "near" (tomorrow), "decimal"
+(16.01), and others. ``lines.folded`` gives lower case without accents, at the same length.
+"""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -28,8 +46,14 @@ from lichen.words import N_
 _LIKE_COUNT = re.compile(r"(?:^|, | (?=\())\(?(?P<words>(?P<number>\d{1,3}) [^\W\d]{3,})\)?(?=$|,)")
 """A number and one word, apart from the rest of a shift's name: "4 vagas"."""
 _JOB_WITH_COUNT = re.compile(r"(\D.*?)(?<! for)[ ,:(-]+(\d{1,3}) [^\W\d]{3,}\)?")
+"""A job that ends in a number and one word, "Bar, 4 vagas", but not "Table for 2 people"."""
 _LIKE_DAY = re.compile(r"\d/\d\d?/\d|\b(?:1[3-9]|[23]\d)[./](?:0?[1-9]|1[0-2])\b(?! [^\W\d])")
+"""Digits that are probably a day: "3/4/27", or a day from 13 on as in "16.1" or "16/1".
+
+The second form does not count before a word.
+"""
 _HEADING = re.compile(r"\D+:|(?=.*[,;|])\D*\b(?:date|datum|fecha|data|التاريخ)\b\D*")
+"""A line without digits that ends in a colon, or that has several cells and a word for "date"."""
 
 
 class Reading(Hidden, frozen=True):
@@ -45,19 +69,25 @@ class Reader(Hidden, frozen=True):
     zone: Zone
     now_ms: float
     order: Order = ""
-    """That of the writer's region. It applies unless the list shows another."""
+    """Whether the writer's region has the day or the month first in 3/4; empty if unknown.
+
+    It applies unless the list shows another order.
+    """
     is_weekly: bool = False
+    """The shifts repeat for several weeks. A weekday alone is then a date: its next occurrence."""
 
     def read_dates(self, typed: Sequence[str]) -> Reading:
         """Return the options of a date poll. Raises ApiError."""
-        texts = [each for line in _items(typed) for each in _dates_in(line)]
-        found = [reader.date_parts(each, self.zone, self.now_ms) for each in texts]
-        order, notices = self._order_in(found)
-        unread = [text for text, parts in zip(texts, found, strict=True) if not parts]
+        texts = [text for line in _list_entries(typed) for text in _dates_in(line)]
+        all_parts = [reader.date_parts(text, self.zone, self.now_ms) for text in texts]
+        order, notices = self._order_in(all_parts)
+        unread = [text for text, parts in zip(texts, all_parts, strict=True) if not parts]
         hint = N_("Write one date in each line: a day with its month, and a time like 15:00.")
+        # This raises only if the released grammar cannot read such a line either.
         reader.refuse_unread(unread, self.zone, self.now_ms, hint)
         options = []
-        for text, parts in zip(texts, found, strict=True):
+        for text, parts in zip(texts, all_parts, strict=True):
+            # The line is left to the released grammar, with a lone time such as "7pm" in 24 hours.
             if parts is None:
                 options.append(reader.by_day(text))
                 continue
@@ -66,35 +96,41 @@ class Reader(Hidden, frozen=True):
         return Reading(options, notices)
 
     def read_slots(self, typed: Sequence[str], *, needs_dates: bool = False) -> Reading:
-        """Return shifts if every line has a date, and else the lines as jobs. Raises ApiError."""
-        items = _items(typed)
-        slots = [*map(_slot_in, items)]
-        found = [self._shift_parts(text) for text, _needed in slots]
-        order, notices = self._order_in(found)
+        """Return shifts if every line has a date, and else the lines as jobs. Raises ApiError.
+
+        ``needs_dates`` is for lines that are added to existing shifts, and so cannot be jobs.
+        """
+        entries = _list_entries(typed)
+        slots = [*map(_split_slot, entries)]
+        all_parts = [self._shift_parts(text) for text, _needed in slots]
+        order, notices = self._order_in(all_parts)
         options = []
         undated = []
         guessed_counts = []
         is_last_cell_a_count = _may_end_with_count(typed)
-        for item, (text, needed), parts in zip(items, slots, found, strict=True):
+        for entry, (text, needed), parts in zip(entries, slots, all_parts, strict=True):
             if (shift := self._shift(text, parts, order)) is None:
                 undated.append(text)
                 continue
             if parts:
-                notices += doubts.about_date(item, parts, self.zone, self.now_ms, order)
-            shift, guesses = _with_count(item, shift, needed, parts.needed if parts else "")
+                notices += doubts.about_date(entry, parts, self.zone, self.now_ms, order)
+            shift, guesses = _with_count(entry, shift, needed, parts.needed if parts else "")
             notices += guesses
-            if needed and not _is_surely_count(item, needed, ends_with_count=is_last_cell_a_count):
-                guessed_counts.append(_as_count(item, needed))
-            if not _is_exact(item):
-                notices += doubts.about_name(item, shift.name, shift.span, self.zone)
+            if needed and not _is_surely_count(entry, needed, ends_with_count=is_last_cell_a_count):
+                guessed_counts.append(_count_notice(entry, needed))
+            if not _is_exact(entry):
+                notices += doubts.about_name(entry, shift.name, shift.span, self.zone)
             options.append(f"{shifts.label_of(shift, self.zone)} = {shift.needed}")
         if not undated:
-            return Reading(options, [*notices, *guessed_counts[:1]])  # all rows are alike
-        if self.is_weekly or needs_dates:  # the first line without a date is refused
+            # The rows of a table are alike, so one notice about a guessed number is enough.
+            return Reading(options, [*notices, *guessed_counts[:1]])
+        if self.is_weekly or needs_dates:
+            # Parsing these options refuses the first line without a date, and names it.
             return Reading([*options, *undated], [])
+        # All lines become jobs. If some had dates, or look as if they had, one notice says why.
         doubtful = undated if options else filter(_looks_dated, undated)
-        notices = [*map(_undated, doubtful)][:1]
-        return Reading(jobs_in(typed), notices or [*filter(None, map(_count_doubt, items))])
+        notices = [*map(_undated_notice, doubtful)][:1]
+        return Reading(jobs_in(typed), notices or [*filter(None, map(_count_doubt, entries))])
 
     def doubts(self, kind: Kind, typed: Sequence[str]) -> list[str]:
         """Return a notice for each line that the released grammar may misread."""
@@ -103,7 +139,7 @@ class Reader(Hidden, frozen=True):
             texts = [*filter(None, map(parse_line, typed[:OPTIONS_MAX]))]
             match kind:
                 case Kind.DATE:
-                    notices += (each for text in texts for each in self._date_doubts(text))
+                    notices += (notice for text in texts for notice in self._date_doubts(text))
                 case Kind.SIGN_UP:
                     notices += self._slot_doubts(texts)
                 case Kind.PROPOSAL | Kind.CHOICE | Kind.PLEDGE | Kind.TASK:
@@ -113,59 +149,75 @@ class Reader(Hidden, frozen=True):
         return notices
 
     def _date_doubts(self, text: str) -> list[str]:
-        """Name another reading than the released one, or else the guesses of both."""
+        """Return the notices for one date that the released grammar reads; none if it refuses it.
+
+        If the freehand reading differs, the notice names both. If they agree, its guesses are
+        named.
+        """
         with suppress(ApiError):
-            (span,) = parse_dates([text], self.zone, self.now_ms)
+            (released,) = parse_dates([text], self.zone, self.now_ms)
             try:
                 reading = self.read_dates([text])
             except ApiError as refusal:
                 return [refusal.message]
-            (meant,) = parse_dates(reading.options, self.zone, self.now_ms)
-            if meant == span:
+            (freehand,) = parse_dates(reading.options, self.zone, self.now_ms)
+            if freehand == released:
                 return reading.notices
-            read, other = (dates.encode_span(each, self.zone) for each in (span, meant))
+            read, other = (dates.encode_span(span, self.zone) for span in (released, freehand))
             return [doubts.read_otherwise(text, read, other)]
         return []
 
     def _slot_doubts(self, texts: Sequence[str]) -> Iterator[str]:
+        """Yield a notice for each slot that loses its date, or that freehand reads otherwise."""
         slots = [*map(parse_slot, texts)]
-        found = [self._shift(name, None, "") for name, _needed in slots]
-        for text, shift, (name, needed) in zip(texts, found, slots, strict=True):
-            is_undated = not shift and (any(found) or _looks_dated(name))
+        released_shifts = [self._shift(name, None, "") for name, _needed in slots]
+        for text, shift, (name, needed) in zip(texts, released_shifts, slots, strict=True):
+            is_undated = not shift and (any(released_shifts) or _looks_dated(name))
             if is_undated:
-                yield _undated(text)
+                yield _undated_notice(text)
             try:
                 reading = self.read_slots([text])
             except ApiError as refusal:
-                yield from [refusal.message] if shift else []
+                if shift:  # otherwise the slot is read as a job, which keeps its text
+                    yield refusal.message
                 continue
             read = f"{shifts.label_of(shift, self.zone) if shift else name} = {needed}"
-            others = [each for each in reading.options if each not in (read, text)]
-            yield from (doubts.read_otherwise(text, read, each) for each in others)
+            others = [option for option in reading.options if option not in (read, text)]
+            yield from (doubts.read_otherwise(text, read, other) for other in others)
             if not (others or is_undated):
                 yield from reading.notices
 
     def _span(self, text: str, parts: Parts, order: Order) -> dates.Span:
+        """Return the date of a line. Raises ApiError if it has passed, or is too far away."""
         span = lines.span_of(parts, self.zone, self.now_ms, order)
+        # Today's weekday would begin in the past, so weekly shifts start next week.
         if self.is_weekly and parts.form == "weekday" and span.start_ms <= self.now_ms:
             span = dates.weeks_later(span, 1, self.zone)
         check_coming(text, span, self.zone, self.now_ms)
         return span
 
     def _shift(self, text: str, parts: Parts | None, order: Order) -> shifts.Shift | None:
-        """Return the shift of a slot, or None. Without a time, a wrong date may be a name."""
+        """Return the shift of a slot, or None if it is a job. Raises ApiError for a wrong date.
+
+        Without ``parts``, the released grammar reads the text.
+        """
         if parts is None:
             return coming_shift(text, self.zone, self.now_ms, is_weekly=self.is_weekly)
         try:
             span = self._span(text, parts, order)
         except ApiError:
+            # Without a time, a wrong date may be part of a name. But "mar. 13" is refused, since it
+            # may be a Tuesday or March.
             if parts.time or any(map(days.weekday_or_month, parts.days)):
                 raise
             return None
         return shifts.Shift(parts.name or parts.period, span)
 
     def _shift_parts(self, text: str) -> Parts | None:
-        """Return the parts of a slot, unless its day may be any Saturday, or "1/2 cake"."""
+        """Return the parts of a slot that has a date, or None to leave it to the released grammar.
+
+        That is so for an exact date, and for what may be no date: any "Saturday", or "1/2 cake".
+        """
         today = dates.moment_in(self.now_ms, self.zone).date()
         parts = None if reader.EXACT.search(text) else lines.find_parts(text, today)
         if parts is None or parts.form == "weekday":
@@ -177,23 +229,32 @@ class Reader(Hidden, frozen=True):
             return parts if day.end() == len(day.string) else None
         if parts.form != "slashed":
             return None
-        is_fraction = re.match(r" [^\W\d]", day.string[day.end() :]) and not days.order_of(day)
+        is_before_word = re.match(r" [^\W\d]", day.string[day.end() :])
+        # Numbers that can be a date in only one order, such as 13/4, are not taken for a fraction.
+        is_fraction = is_before_word and not days.order_of(day)
         return None if is_fraction and not (day["year"] or day["weekday"]) else parts
 
-    def _order_in(self, found: Sequence[Parts | None]) -> tuple[Order, list[str]]:
-        """Return the one order of a list's dates, with a notice if it is not the region's."""
-        slashed = (day for each in found if each and each.form == "slashed" for day in each.days)
-        shown = {days.order_of(day): f"{day['first']}/{day['second']}" for day in slashed}
-        if shown.pop("", None) is None or {*shown} <= {self.order}:
+    def _order_in(self, all_parts: Sequence[Parts | None]) -> tuple[Order, list[str]]:
+        """Return the order of dates like 3/4, with a notice if it is not the region's.
+
+        A date such as 3/15 exists in only one order, and so decides for the whole list. Raises
+        ApiError if such dates disagree while another date depends on them.
+        """
+        slashed = (
+            day for parts in all_parts if parts and parts.form == "slashed" for day in parts.days
+        )
+        examples = {days.order_of(day): f"{day['first']}/{day['second']}" for day in slashed}
+        has_ambiguous_date = examples.pop("", None) is not None
+        if not has_ambiguous_date or {*examples} <= {self.order}:
             return self.order, []
-        if len(shown) > 1:
-            words = N_(
+        if len(examples) > 1:
+            message = N_(
                 "“{day}” has the day first, but “{month}” the month.",
-                day=shown["day"],
-                month=shown["month"],
+                day=examples["day"],
+                month=examples["month"],
             )
-            raise ApiError("usage", words, N_("Write all dates in one order."))
-        ((order, text),) = shown.items()
+            raise ApiError("usage", message, N_("Write all dates in one order."))
+        ((order, text),) = examples.items()
         if order == "day":
             return order, [N_("All dates are read with the day first, like “{text}”.", text=text)]
         return order, [N_("All dates are read with the month first, like “{text}”.", text=text)]
@@ -201,51 +262,61 @@ class Reader(Hidden, frozen=True):
 
 def jobs_in(typed: Sequence[str]) -> list[str]:
     """Return slots whose texts stay as typed, apart from bullets and numbers of people."""
-    return [f"{text} = {needed or 1}" for text, needed in map(lines.split_count, _items(typed))]
+    return [
+        f"{text} = {needed or 1}" for text, needed in map(lines.split_count, _list_entries(typed))
+    ]
 
 
-def _items(typed: Sequence[str]) -> list[str]:
-    """Return the lines of a list without its heading, bullets or numbers. "1. May" is a date."""
-    items = [*filter(None, map(lines.tidied, typed))]
-    if len(items) > 2 * OPTIONS_MAX:  # some may repeat
+def _list_entries(typed: Sequence[str]) -> list[str]:
+    """Return the lines of a list without its heading, bullets or numbers. Raises ApiError.
+
+    The list is numbered if its lines count up from 1, and no number belongs to a date as in "1.
+    May". Otherwise each line is judged by itself.
+    """
+    entries = [*filter(None, map(lines.tidied, typed))]
+    if len(entries) > 2 * OPTIONS_MAX:  # some may repeat
         raise wrong_count(1, OPTIONS_MAX)
-    if _has_heading(items):
-        del items[0]
-    bulleted = {lines.tidied(each) for each in typed if lines.has_bullet(each)}
-    unmarked = [each for each in items if each not in bulleted] or items
-    rests = {}
-    for number, item in enumerate(unmarked, 1):
-        position = items.index(item) + 1  # the numbers may count the lines with bullets, or not
-        found = re.match(rf"(?:{number}|{position})(?:\.-?|-| -),? ", lines.folded(item))
-        rest = item[found.end() :] if found else ""
-        if not rest or _starts_with_day(item, rest):
-            return [_without_number(each, place) for place, each in enumerate(items, 1)]
-        rests[item] = rest
-    return [rests.get(each, each) for each in items]
+    if _has_heading(entries):
+        del entries[0]
+    bulleted = {lines.tidied(line) for line in typed if lines.has_bullet(line)}
+    unbulleted = [entry for entry in entries if entry not in bulleted] or entries
+    without_numbers = {}
+    for number, entry in enumerate(unbulleted, 1):
+        position = entries.index(entry) + 1  # the numbers may count the lines with bullets, or not
+        numbering = re.match(rf"(?:{number}|{position})(?:\.-?|-| -),? ", lines.folded(entry))
+        rest = entry[numbering.end() :] if numbering else ""
+        if not rest or _starts_with_day(entry, rest):
+            return [_without_number(line, index) for index, line in enumerate(entries, 1)]
+        without_numbers[entry] = rest
+    return [without_numbers.get(entry, entry) for entry in entries]
 
 
-def _has_heading(items: Sequence[str]) -> bool:
+def _has_heading(entries: Sequence[str]) -> bool:
     """Return whether the first line is a heading. In "Cake:" and "Salad:", both are jobs."""
-    if len(items) < 2 or not _HEADING.fullmatch(lines.folded(items[0])):
+    if len(entries) < 2 or not _HEADING.fullmatch(lines.folded(entries[0])):
         return False
-    has_colon = [each.endswith(":") for each in items]
-    return (has_colon[0] and not any(has_colon[1:])) or all(map(_looks_dated, items[1:]))
+    has_colon = [entry.endswith(":") for entry in entries]
+    return (has_colon[0] and not any(has_colon[1:])) or all(map(_looks_dated, entries[1:]))
 
 
-def _without_number(item: str, place: int) -> str:
-    """Drop the number before a whole date, in a list of which only some lines are numbered."""
-    found = re.fullmatch(r"(\d\d?)\. (\w.*)", item)
-    if found is None or int(found[1]) > place or _starts_with_day(item, found[2]):
-        return item
-    parts = lines.find_parts(lines.split_count(found[2])[0])
-    return found[2] if parts and parts.days[0].start() == 0 else item
+def _without_number(entry: str, position: int) -> str:
+    """Drop the number before a whole date, in a list of which only some lines are numbered.
+
+    ``position`` is that of the line, from 1. A higher number cannot be the list's numbering.
+    """
+    numbered = re.fullmatch(r"(\d\d?)\. (\w.*)", entry)
+    if numbered is None or int(numbered[1]) > position or _starts_with_day(entry, numbered[2]):
+        return entry
+    parts = lines.find_parts(lines.split_count(numbered[2])[0])
+    return numbered[2] if parts and parts.days[0].start() == 0 else entry
 
 
-def _starts_with_day(item: str, rest: str) -> bool:
+def _starts_with_day(entry: str, rest: str) -> bool:
     """Return whether the number before the rest of a line belongs to its date."""
-    parts = lines.find_parts(item)
+    parts = lines.find_parts(entry)
     if parts is None or parts.days[0].start() > 0:
         return False
+    # If that reading leaves text over, and the rest has a date by itself, the number is the list's.
     return not (parts.name and lines.find_parts(rest))
 
 
@@ -255,29 +326,39 @@ def _is_exact(slot: str) -> bool:
     return bool(sign and reader.EXACT.search(label))
 
 
-def _slot_in(line: str) -> tuple[str, str]:
-    """Return a line or a row without its number of people, and that number."""
+def _split_slot(line: str) -> tuple[str, str]:
+    """Return a line or a table row without its number of people, and that number or ""."""
     return lines.split_count(line if _is_exact(line) else lines.with_range(lines.as_row(line)))
 
 
 def _with_count(
-    text: str, shift: shifts.Shift, stated: str, bare: str
+    text: str, shift: shifts.Shift, stated: str, after_time: str
 ) -> tuple[shifts.Shift, list[str]]:
     """Return a shift with its number of people, and a notice if that is a guess.
 
-    ``bare`` is a number after the time. One with two digits may be the minutes: 18h 30.
+    The first of these counts:
+
+    - ``stated``, a number that is marked as one, such as "= 2", or has a cell of its own;
+    - ``after_time``, a bare number after the time. With two digits it may be the minutes: 18h 30;
+    - a number with one word in the shift's name, such as "4 vagas".
     """
     if stated:
-        name = ", ".join(filter(None, [shift.name, bare]))
+        name = ", ".join(filter(None, [shift.name, after_time]))
         return replace(shift, name=name, needed=int(stated)), []
-    if bare:
-        return replace(shift, needed=int(bare)), [_as_count(text, bare)] if bare[1:] else []
-    found = _LIKE_COUNT.search(shift.name)
-    if found is None or text.startswith(found["words"]):  # "3 cakes, 9 Jul"
+    if after_time:
+        notices = [_count_notice(text, after_time)] if len(after_time) > 1 else []
+        return replace(shift, needed=int(after_time)), notices
+    count_in_name = _LIKE_COUNT.search(shift.name)
+    # In "3 cakes, 9 Jul" the number begins the line, and is part of the name.
+    if count_in_name is None or text.startswith(count_in_name["words"]):
         return shift, []
-    name = (shift.name[: found.start()] + shift.name[found.end() :]).removeprefix(", ")
-    name = name or found["words"].split()[1]  # "9 Jul, 3 cakes" keeps its only name
-    return replace(shift, name=name, needed=int(found["number"])), [_as_count(text, found["words"])]
+    name = (shift.name[: count_in_name.start()] + shift.name[count_in_name.end() :]).removeprefix(
+        ", "
+    )
+    name = name or count_in_name["words"].split()[1]  # "9 Jul, 3 cakes" keeps its only name
+    return replace(shift, name=name, needed=int(count_in_name["number"])), [
+        _count_notice(text, count_in_name["words"])
+    ]
 
 
 def _may_end_with_count(typed: Sequence[str]) -> bool:
@@ -288,29 +369,40 @@ def _may_end_with_count(typed: Sequence[str]) -> bool:
 
 
 def _is_surely_count(row: str, number: str, *, ends_with_count: bool) -> bool:
-    """Return whether a number of people is no end of a range, nor a cell that may be a room."""
+    """Return whether the number that was taken from a row needs no notice.
+
+    It needs one if it ends a range, as in "2-3 people". It also does if it is a cell by itself,
+    which may be a room or a week, unless it is the last cell and ``ends_with_count`` says that this
+    column can be trusted.
+    """
     plain = lines.folded(row)
     if re.search(rf"\d-{number} ?[^\W\d]+\)?$", plain) and lines.names_people(plain):
         return False
-    cells = [each.strip() for each in re.split("[,;|]", plain)]
+    cells = [cell.strip() for cell in re.split("[,;|]", plain)]
     return number not in cells or (ends_with_count and cells[-1] == number)
 
 
-def _as_count(text: str, part: str) -> str:
+def _count_notice(text: str, part: str) -> str:
     return N_("In “{text}”, “{part}” is read as the number of people.", text=text, part=part)
 
 
 def _count_doubt(job: str) -> str:
-    """Return a notice for a job that ends like "4 vagas", which may as well be "2 litres"."""
-    found = None if lines.split_count(job)[1] else _JOB_WITH_COUNT.fullmatch(job)
-    return doubts.read_otherwise(job, f"{job} = 1", f"{found[1]} = {found[2]}") if found else ""
+    """Return a notice for a job that ends like "4 vagas", which may as well be "2 litres".
+
+    Such a job keeps its text, and needs one person. The result is empty for any other job.
+    """
+    match = None if lines.split_count(job)[1] else _JOB_WITH_COUNT.fullmatch(job)
+    return doubts.read_otherwise(job, f"{job} = 1", f"{match[1]} = {match[2]}") if match else ""
 
 
 def _dates_in(line: str) -> list[str]:
-    """Split a line that lists several dates."""
+    """Split a line at commas and at words for "or", if each piece is a date by itself.
+
+    A weekday, "tomorrow" or "16.30" is not enough, since it may be part of one date: "Sat, 9 Jul".
+    """
     pieces = re.split("[,;\u060c] ?| (?:or|oder|ou?|أو) ", line)
-    found = map(lines.find_parts, pieces)
-    is_list = all(each and each.form not in ("weekday", "near", "decimal") for each in found)
+    all_parts = map(lines.find_parts, pieces)
+    is_list = all(parts and parts.form not in ("weekday", "near", "decimal") for parts in all_parts)
     return pieces if is_list else [line]
 
 
@@ -318,7 +410,7 @@ def _looks_dated(text: str) -> bool:
     """Return whether a text has a day in digits or a time of day, even if it cannot be read."""
     plain = lines.folded(text)
     parts = lines.find_parts(lines.split_count(text)[0])
-    has_time = any(re.search(r"\d", each[0]) for each in clocks.find_times(plain))
+    has_time = any(re.search(r"\d", time[0]) for time in clocks.find_times(plain))
     has_numbers = re.search(r"\d.* \d[\d:.]* ?(?:- ?\d|:\d\d|[ap]m\b)", plain)
     has_parts = parts and (parts.time or parts.form == "numbered")
     return bool(
@@ -326,5 +418,5 @@ def _looks_dated(text: str) -> bool:
     )
 
 
-def _undated(text: str) -> str:
+def _undated_notice(text: str) -> str:
     return N_("“{text}” has no clear date, so this is a list of jobs without dates.", text=text)

@@ -1,4 +1,9 @@
-"""The owner's shifts in a rota, as a file for a calendar."""
+"""The owner's shifts in a rota, as an iCalendar file for /questions/ID/shifts.ics.
+
+A *rota* is a sign-up whose slots, the *shifts*, have dates. The owner of this peer can also sign up
+*guests*, who have no peer. Changing the shifts gives the poll a new version with a new id, and a
+circle that is *continued* as a new one asks the rota again there.
+"""
 
 import asyncio
 from collections.abc import Iterator
@@ -14,6 +19,7 @@ from lichen.sdk.web import Answer, Sent, Visit, digest_of, segment_of
 from lichen.words import N_
 
 LEAD_MINUTES = 60
+"""How long before a shift its alarm rings."""
 DAY_LEAD_MINUTES = 6 * 60
 """The alarm of a whole day rings on the evening before."""
 _DOWNLOAD = {"content-disposition": "attachment", "cache-control": "no-store"}
@@ -29,25 +35,30 @@ async def send_shifts(visit: Visit) -> Answer:
 
 
 def _events(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Event]:
-    """Yield an event for each shift. Its id stays when shifts are added, removed or renamed.
+    """Yield an event for each shift of the owner or a guest that is not over.
 
-    It also stays when a continuation asks the rota again, so that a calendar has each shift once.
+    An event's ``uid`` stays when shifts are added, removed or renamed, or the rota is asked again,
+    so that a calendar has each shift once. It is therefore made of the id of the very first
+    version, and of the shift's label as it was signed, which a correction of its name leaves
+    unchanged.
     """
     if rota.next_shift(tally, peer.id, now_ms) is None:
         return
     poll = tally.poll
+    # Only shifts that last a whole day are in here.
     day_ends = dates.day_ends(poll)
-    signed = signed_labels(poll)
+    labels = signed_labels(poll)
     first_key = [tally, *queries.originals(peer, tally)][-1].first_key
     ended = rota.ended(poll, now_ms)
-    for answer in (each for each in tally.latest.answers if each.author == peer.id):
+    for answer in (answer for answer in tally.latest.answers if answer.author == peer.id):
         for slot in sorted(rota.slots_of(answer) - ended):
+            # Where the rota was asked again, this shift has no place left.
             if is_filled_again(peer, tally, slot):
                 continue
             title = ": ".join(filter(None, [tally.title, shifts.slot_name(poll.options[slot])]))
-            shift = digest_of([signed[slot], poll.starts[slot], answer.guest.casefold()])
+            shift_digest = digest_of([labels[slot], poll.starts[slot], answer.guest.casefold()])
             yield Event(
-                uid=f"{segment_of(first_key)}-{shift}",
+                uid=f"{segment_of(first_key)}-{shift_digest}",
                 changed_ms=now_ms,
                 title=f"{title} ({answer.guest})" if answer.guest else title,
                 start_ms=poll.starts[slot],

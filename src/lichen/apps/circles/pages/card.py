@@ -1,11 +1,20 @@
-"""The form of a card, and what ``cards.js`` asks for: one card, and which cards have changed."""
+"""The form of a card, and what ``cards.js`` asks for: one card, and which cards have changed.
+
+A *card* shows a poll's options as buttons: in a chat, on Home, or on the poll's page. A *tap* on
+one changes that option of the owner's answer, and keeps the rest. ``cards.js`` posts a tap to
+``submit``, and updates the card from the result. Without scripts the form goes to the poll's page,
+which calls ``tap`` and then returns to ``back_of``.
+
+A pledge closes once its highest step is reached, so one mistyped amount could decide it. Such an
+amount raises ``CompletingError``, and is published only after ``ask_back`` has had it confirmed.
+"""
 
 import asyncio
 import re
 from collections.abc import Mapping
 
 from lichen.apps.circles import queries
-from lichen.apps.circles.pages.frame import shown
+from lichen.apps.circles.pages.frame import shown_page
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.polls import taps
 from lichen.apps.circles.polls.actions import CompletingError
@@ -16,16 +25,25 @@ from lichen.sdk import ApiError, JsonValue
 from lichen.sdk.web import Answer, Shown, Visit, chosen_in, message_at, message_in, number_in
 
 WATCHED_MAX = 500
-"""The most cards of one page: the lines of the longest chat."""
+"""The most cards that one page can watch: the number of lines in the longest chat page."""
 
 _match_local_path = re.compile(r"/(?!/)[!-\[\]-~]*").fullmatch
+"""Matches a path of printable ASCII without a backslash that does not begin with "//".
+
+A browser could take anything else for the address of another site.
+"""
 
 
 async def show(visit: Visit, error: ApiError | None = None) -> Answer:
-    """Show a card without a page around it. The query ``rows`` lists the options to keep."""
+    """Show a card without a page around it; with ``error``, after a tap that was refused.
+
+    The query ``rows`` lists the options that are on the screen. The card shows the same ones, so
+    that no row moves under a finger. ``place`` says where on its page the card stands.
+    """
     tally = await queries.open_tally(visit.peer, message_at(visit, "poll"))
     card = await asyncio.to_thread(card_of, visit.peer, tally, visit.now * 1000)
     data = {
+        # For whoever has to close the poll, this adds whose answers may still be on their way.
         "card": await with_unheard(visit.peer, card, visit.now * 1000),
         "place": visit.query.get("place", ""),
         "kept": {*map(int, re.findall(r"[0-9]{1,5}", visit.query.get("rows", "")))},
@@ -46,12 +64,18 @@ async def submit(visit: Visit) -> Answer:
 
 
 async def tap(visit: Visit) -> None:
-    """Perform the form of a card. Raises ApiError."""
+    """Publish the answer that results from the form of a card. Raises ApiError.
+
+    ``choice`` replaces the chosen options, ``none`` says that no date suits, and ``add`` and
+    ``drop`` change one option. ``saw`` is the id of the correction that the card showed, and the
+    tap is refused if the wording has changed since. None in the ``Tap`` keeps that part of the last
+    answer.
+    """
     peer = visit.peer
     form = visit.form
     choice = number_in(form, "choice")
     choices = None if choice is None else [choice]
-    wanted = taps.Tap(
+    wanted_tap = taps.Tap(
         key=message_at(visit, "poll"),
         saw=form.get("saw", ""),
         choices=[] if "none" in form else choices,
@@ -59,46 +83,57 @@ async def tap(visit: Visit) -> None:
         drop=number_in(form, "drop"),
         amount=form.get("amount", ""),
         reason=form.get("reason"),
+        # Only a form with ``with`` has the list "Only if certain people take part".
         companions=chosen_in(form) if "with" in form else None,
         ask_back=not is_confirmed(form),
     )
-    await taps.perform(peer, wanted)
+    await taps.perform(peer, wanted_tap)
 
 
 def is_confirmed(form: Mapping[str, str]) -> bool:
-    """Return whether a form sends the very amount about which ``ask_back`` has asked."""
+    """Return whether a form sends the very amount about which ``ask_back`` has asked.
+
+    An amount that was corrected on that page differs, and so is checked again.
+    """
     return form.get("confirmed") == form.get("amount", "")
 
 
 async def ask_back(visit: Visit, error: CompletingError) -> Answer:
     """Ask whether an amount that completes a pledge is meant. The page sends the form again."""
-    key = message_at(visit, "poll")
-    tally = await queries.open_tally(visit.peer, key)
+    poll_id = message_at(visit, "poll")
+    tally = await queries.open_tally(visit.peer, poll_id)
     data = {
         "poll": await asyncio.to_thread(poll_summary, visit.peer, tally, visit.now * 1000),
         "amount": error.amount,
         "typed": visit.form,
-        "form_path": poll_path(key),
+        "form_path": poll_path(poll_id),
         "back": back_of(visit),
         "fault": error,  # an outbox that cannot show the page shows this
     }
-    return await shown(visit, "completing", data, status=403)
+    return await shown_page(visit, "completing", data, status=403)
 
 
 def back_of(visit: Visit) -> str:
-    """Return the local address of the card that has sent a form, or nothing."""
+    """Return the path of the page with the card that has sent a form.
+
+    It is empty unless the field ``back`` has a local path, since the browser is redirected there.
+    """
     back = visit.form.get("back", "")
     return back if _match_local_path(back) else ""
 
 
 async def watch_cards(visit: Visit) -> JsonValue:
-    """Return the stamp of each card that a page lists."""
-    listed = visit.query.get("of", "").split(",")[:WATCHED_MAX]
-    keys = {segment: key for segment in listed if (key := message_in(segment))}
+    """Return the stamp of each card in the query ``of``, by the path segment of its poll's id.
+
+    A stamp changes with anything that the card shows, and the page then fetches that card again.
+    Malformed ids, and polls that cannot be counted here, are left out.
+    """
+    segments = visit.query.get("of", "").split(",")[:WATCHED_MAX]
+    poll_ids = {segment: key for segment in segments if (key := message_in(segment))}
     await folded(visit.peer)
 
     def read() -> JsonValue:
-        cards = {segment: read_card(visit.peer, key) for segment, key in keys.items()}
+        cards = {segment: read_card(visit.peer, key) for segment, key in poll_ids.items()}
         return {segment: card.stamp for segment, card in cards.items() if card}
 
     return await asyncio.to_thread(read)

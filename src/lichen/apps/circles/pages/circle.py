@@ -1,4 +1,17 @@
-"""The page of a circle, and its minutes."""
+"""The page of a circle, and its minutes: the steward's record of members and decisions.
+
+While the public network is switched off, the page of one circle is also Home. It has the *agenda*
+(what is next), the polls, and *parts*, which are sections from other apps. A poll is shown from a
+``Card``, which can take the owner's answer, or else from a summary. Tasks are on the *board*.
+
+A deputy can *continue* a circle as a new one. Members see both as one *street*, or ``community``,
+so the page also lists polls of the earlier circles. Removal *for good* shuts somebody out of a
+private circle by changing its key.
+
+An open page renews itself when ``watch_page`` returns another version than the page has. Scripts
+can fetch a page's data as JSON, which is called its *twin*. They rely on its keys, so these stay,
+even where the template does not use them.
+"""
 
 import asyncio
 
@@ -10,7 +23,7 @@ from lichen.apps.circles.expiry import has_just_finished
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import access, results, stewardship
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
-from lichen.apps.circles.pages.frame import begin, circle_at, people_in, shown
+from lichen.apps.circles.pages.frame import circle_at, current_version, people_in, shown_page
 from lichen.apps.circles.pages.members import by_name
 from lichen.apps.circles.pages.overview import FACES_MAX, summaries
 from lichen.apps.circles.pages.switcher import Other, chosen_circle, others_of, switcher
@@ -34,27 +47,37 @@ from lichen.sdk.web import (
 )
 
 CARDS_MAX = 10
+"""How many open polls get a card."""
 TASK_CARDS_MAX = 3
+"""How many tasks get a card."""
 ROWS_MAX = 20
-"""The open polls, and the tasks, that are listed after their cards."""
+"""How many more open polls, and how many more tasks, are listed after those with cards."""
 CLOSED_ROWS_MAX = 5
 TWIN_ROWS_MAX = {"open": 30, "closed": 5, board.NEEDED: 20, board.TAKEN: 20, board.FADED: 10}
+"""The length of each of the twin's ``lists``. Tasks are listed by their status."""
 
 
 class Polls(msgspec.Struct, frozen=True):
-    """The polls on a circle's page. ``left`` and ``staying`` are in those that it continues."""
+    """The polls on a circle's page. ``open`` and ``tasks`` have those that got no card."""
 
     open_cards: list[Card]
     open: list[api.PollSummary]
     task_cards: list[Card]
     tasks: list[api.PollSummary]
     closed: list[api.PollSummary]
+    """The latest closed polls of the street. Only the twin shows them."""
     left: list[api.PollSummary]
+    """The open polls of an earlier circle that have yet to be asked again in this one."""
     staying: list[api.PollSummary]
+    """The open polls and tasks that go on in an earlier circle, such as pledges."""
     just_finished: list[api.PollSummary]
-    """The closed polls that the page shows. Only its JSON form has ``closed``."""
+    """The closed polls that the page shows: those that have ended within the last week."""
     just_answered: list[MsgId]
-    """The open polls that keep their place among the waiting ones if they take further taps."""
+    """The open polls that the owner answered a moment ago.
+
+    If an answer can take several taps, as for dates or slots, the poll stays under "Waiting for
+    you", so that it does not move away after the first.
+    """
 
     def cards(self, *, are_waiting: bool) -> list[Card]:
         """Return the open cards under "Waiting for you", or the others."""
@@ -68,7 +91,7 @@ class Polls(msgspec.Struct, frozen=True):
 
 async def show(visit: Visit) -> Answer:
     """Show what is next and what is open in a circle, and the sections of other apps."""
-    version = await begin(visit)
+    version = await current_version(visit)
     try:
         circle = await circle_at(visit)
     except ApiError as error:
@@ -78,14 +101,18 @@ async def show(visit: Visit) -> Answer:
 
 async def show_chosen(visit: Visit) -> Shown | None:
     """Return the page of the circle that stands for Home, if the owner has one."""
-    version = await begin(visit)
+    version = await current_version(visit)
     circle = await asyncio.to_thread(chosen_circle, visit.peer)
     return await _show(visit, circle, version) if circle else None
 
 
 async def watch_page(visit: Visit) -> JsonValue:
-    """Return a version that changes with anything on the page of a circle, except its chat."""
-    version = await begin(visit)
+    """Return a version that changes with anything on the page of a circle, except its chat.
+
+    The query ``circle`` names the circle. A watch must take any arguments, so an unknown or
+    malformed id gives the general version instead of an error.
+    """
+    version = await current_version(visit)
     try:
         circle = await circle_at(replace(visit, path={"circle": visit.query.get("circle", "")}))
     except ApiError:
@@ -96,22 +123,30 @@ async def watch_page(visit: Visit) -> JsonValue:
 
 
 def _page_version(version: str, agenda: Agenda, parts: list[Shown], others: list[Other]) -> str:
-    versions = [each.data.get("version") for each in parts if not each.data.get("is_talk")]
-    return digest_of([version, agenda.news, versions, [each.waiting for each in others]])
+    """Combine the version of all circles and polls with what else an open page shows.
+
+    The part with ``is_talk`` is the chat's row. It is left out, since each chat message would
+    otherwise make every open page render again.
+    """
+    versions = [part.data.get("version") for part in parts if not part.data.get("is_talk")]
+    return digest_of([version, agenda.news, versions, [other.waiting for other in others]])
 
 
 async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
     peer = visit.peer
     agenda = await read_agenda(visit, circle)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
+    # This is false once the owner can no longer write there, as after leaving its group.
     is_open = await asyncio.to_thread(peer.circles.is_open, circle)
     is_member = is_open and details.role in ("steward", "member")
     polls = await asyncio.to_thread(_polls, peer, circle, visit.now * 1000, is_member=is_member)
-    cards = [await with_unheard(peer, each, visit.now * 1000) for each in polls.open_cards]
+    cards = [await with_unheard(peer, card, visit.now * 1000) for card in polls.open_cards]
     polls = replace(polls, open_cards=cards)
+    # The founding message would otherwise count as unread in a private circle's chat.
     mark_read(peer, circle.minutes[0].statement)
     parts = await circle_parts(visit, circle)
-    places = ["circle", "private circle"] if circle.group else ["circle"]
+    composer_places = ["circle", "private circle"] if circle.group else ["circle"]
+    # There is only one member, or nothing to show: every list in ``polls`` is empty.
     is_new = details.remaining_count == 1 or not (agenda or any(astuple(polls)))
     data = {
         "version": version,
@@ -119,63 +154,79 @@ async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
         "details": details,
         "agenda": agenda,
         "polls": polls,
+        # The wider and the smaller circles that are linked with this one by seats.
         "nesting": await asyncio.to_thread(nest, peer, [circle]),
         "parts": parts,
-        "pending": [each for each in peer.circles.pending() if each.id == circle.id],
+        # The owner has used a link or a poster, and waits to be let in.
+        "pending": [wait for wait in peer.circles.pending() if wait.id == circle.id],
         "is_open": is_open,
         "is_member": is_member,
+        # False once the owner has joined a continuation. The page then offers no actions.
         "is_current": not await asyncio.to_thread(stewardship.followed, peer, circle),
         "needs_first_step": is_member and is_new and not (details.moves or agenda.request_count),
+        # A steward who has left is offered to hand the circle back to this person.
         "predecessor": _predecessor(circle),
-        "composers": peer.composers(*places),
+        "composers": peer.composers(*composer_places),
     }
-    people = [*_named(details), *circle.members[:FACES_MAX], *faces_in(parts)]
+    people = [*_people_in_details(details), *circle.members[:FACES_MAX], *faces_in(parts)]
     people += people_in([*polls.open, *polls.tasks, *polls.closed, *polls.left, *polls.staying])
     people += people_in(polls.just_finished)
     if visit.is_twin:
-        listed = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
-        data |= {"lists": listed, "is_invited": "invited" in visit.query}
-        people += people_in(poll for each in listed.values() for poll in each)
+        twin_lists = await asyncio.to_thread(_twin_lists, peer, circle, visit.now * 1000)
+        data |= {"lists": twin_lists, "is_invited": "invited" in visit.query}
+        people += people_in(poll for polls_of_list in twin_lists.values() for poll in polls_of_list)
     else:
+        # This also remembers the circle as the one that Home shows.
         others = await switcher(visit, circle)
         data |= {"others": others, "version": _page_version(version, agenda, parts, others)}
         data["invitation"] = peer.own_invitation(circle.id)
-    return await shown(visit, "circle", data, people)
+    return await shown_page(visit, "circle", data, people)
 
 
 async def _show_missing(visit: Visit, version: str, error: ApiError) -> Answer:
-    """Say how to get into a circle that cannot be read here. Raises ``error`` if it is none."""
+    """Say how to get into a circle that cannot be read here.
+
+    That is for an id whose message has not arrived, or cannot be decrypted. If the message can be
+    read, it is no circle, and ``error`` is raised. The twin always gets ``error``.
+    """
     peer = visit.peer
-    key = message_at(visit, "circle")
-    stored = await asyncio.to_thread(peer.log.get, key)
+    circle_id = message_at(visit, "circle")
+    stored = await asyncio.to_thread(peer.log.get, circle_id)
+    # Encrypted content is a string.
     is_private = stored is not None and isinstance(content_of(stored), str)
-    if visit.is_twin or (stored and not is_private) or peer.private.get(key):
+    if visit.is_twin or (stored and not is_private) or peer.private.get(circle_id):
         raise error
     parts = await circle_parts(visit, None)
-    founder = (await asyncio.to_thread(peer.circles.awaited)).get(key)
+    # The owner has joined this circle, but its messages are gone. A block of its founder can cause
+    # that.
+    founder = (await asyncio.to_thread(peer.circles.awaited)).get(circle_id)
     data = {
         "version": version,
         "circle": None,
         "is_private": is_private,
         "blocked_founder": founder if founder and peer.relation(founder) == BLOCKS else None,
-        "pending": [each for each in peer.circles.pending() if each.id == key],
+        "pending": [wait for wait in peer.circles.pending() if wait.id == circle_id],
         "parts": parts,
     }
-    return await shown(visit, "missing", data, faces_in(parts), 404)
+    return await shown_page(visit, "missing", data, faces_in(parts), 404)
 
 
 async def show_minutes(visit: Visit) -> Answer:
-    """Show the requests to join, the members, and a page of changes and decisions."""
+    """Show the requests to join, the members, and a page of changes and decisions.
+
+    The page has the last rows, or those that precede the position in the query ``before``.
+    """
     peer = visit.peer
-    version = await begin(visit)
+    version = await current_version(visit)
     circle = await circle_at(visit)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
     before = query_number(visit, "before")
     start, rows = await asyncio.to_thread(minutes.page_of, peer, circle, before, visit.now * 1000)
     is_steward = circle.steward == peer.id
     readers = await asyncio.to_thread(access.outside_readers, peer, circle)
-    listed = {*details.invited, *(each.feed for each in details.applicants)}
+    invited_or_asking = {*details.invited, *(applicant.feed for applicant in details.applicants)}
     members = await by_name(peer, circle.remaining())
+    # The steward comes first, and then the deputy.
     members.sort(key=lambda feed: (feed != circle.steward, feed != circle.deputy))
     community = await asyncio.to_thread(peer.circles.community, circle)
     data = {
@@ -183,33 +234,44 @@ async def show_minutes(visit: Visit) -> Answer:
         "details": details,
         "members": members,
         "later_members": community.latest.remaining() if community.after(circle) else [],
+        # The names with which people asked by poster.
         "asked_names": {} if visit.is_twin else circle.names,
         "rows": rows,
         "earlier": start,
         "is_steward": is_steward,
         "has_sites": bool(circle.sites()),
         "has_invited": "invited" in visit.query,
-        "other_readers": [feed for feed in readers if feed not in listed],
+        "other_readers": [feed for feed in readers if feed not in invited_or_asking],
+        # Those who were invited, but cannot read new messages.
         "keyless": [feed for feed in details.invited if circle.group and feed not in readers],
         "removable": await asyncio.to_thread(_removable, peer, circle) if is_steward else [],
     }
-    people = [*_named(details), *members, *listed, *readers, *_authors(rows)]
-    return await shown(visit, "minutes", data, people)
+    people = [
+        *_people_in_details(details),
+        *members,
+        *invited_or_asking,
+        *readers,
+        *_people_in_minutes(rows),
+    ]
+    return await shown_page(visit, "minutes", data, people)
 
 
 async def download_minutes(visit: Visit) -> Answer:
-    """Send the minutes as CSV. A file is passed on, so it lacks the owner's private names."""
+    """Send the minutes as CSV. A file is passed on, so it lacks the owner's private names.
+
+    A person gets the name that they gave themselves in the circle, or else their public one.
+    """
     peer = visit.peer
     now_ms = visit.now * 1000
     circle = await circle_at(visit)
     await folded(peer)
     rows = await asyncio.to_thread(minutes.rows_of, peer, circle, now_ms)
-    faces = await peer.faces(_authors(rows))
-    given = await asyncio.to_thread(peer.circles.names_in, circle)
+    faces = await peer.faces(_people_in_minutes(rows))
+    names_in_circle = await asyncio.to_thread(peer.circles.names_in, circle)
 
     def name(feed: FeedId) -> str:
         public = faces[feed].public_name if feed in faces else None
-        return given.get(feed) or public or f"{feed[:9]}…"
+        return names_in_circle.get(feed) or public or f"{feed[:9]}…"
 
     wording = Wording(visit.words, name)
     lines = minutes.encode_csv(rows, visit.words, wording, now_ms)
@@ -217,63 +279,72 @@ async def download_minutes(visit: Visit) -> Answer:
 
 
 def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Polls:
-    """Return the polls of the page. Members get cards, visitors rows, and invited people wait."""
+    """Return the polls of the page. Members get cards for the first ones, and others only rows.
+
+    Somebody who waits to be admitted to a private circle gets none.
+    """
     is_waiting = circle.group is not None and results.role_of(circle, peer.id) == "applicant"
     tallies = [] if is_waiting else queries.in_circle(peer, circle, now_ms)
-    asked, tasks = (queries.select(peer, tallies, which, now_ms) for which in ("open", "board"))
+    open_polls = queries.select(peer, tallies, "open", now_ms)
+    all_tasks = queries.select(peer, tallies, "board", now_ms)
     street = [] if is_waiting else moves.in_street(peer, circle, now_ms, CLOSED_ROWS_MAX)
     closed = queries.select(peer, street, "closed", now_ms)
-    tasks = [e for e in tasks if board.task_of(e, now_ms).status in (board.NEEDED, board.TAKEN)]
-    cards, task_cards = (CARDS_MAX, TASK_CARDS_MAX) if is_member else (0, 0)
-    just_finished = [each for each in closed if has_just_finished(each, now_ms)]
+    unfinished = (board.NEEDED, board.TAKEN)
+    tasks = [task for task in all_tasks if board.task_of(task, now_ms).status in unfinished]
+    card_count = CARDS_MAX if is_member else 0
+    task_card_count = TASK_CARDS_MAX if is_member else 0
+    just_finished = [tally for tally in closed if has_just_finished(tally, now_ms)]
     return Polls(
         just_finished=summaries(peer, just_finished[:CLOSED_ROWS_MAX], now_ms),
         just_answered=[
-            each.poll.key for each in asked[:cards] if queries.is_just_answered(peer, each, now_ms)
+            tally.poll.key
+            for tally in open_polls[:card_count]
+            if queries.is_just_answered(peer, tally, now_ms)
         ],
-        open_cards=[card_of(peer, each, now_ms) for each in asked[:cards]],
-        open=summaries(peer, asked[cards:][:ROWS_MAX], now_ms),
-        task_cards=[card_of(peer, each, now_ms) for each in tasks[:task_cards]],
-        tasks=summaries(peer, tasks[task_cards:][:ROWS_MAX], now_ms),
+        open_cards=[card_of(peer, tally, now_ms) for tally in open_polls[:card_count]],
+        open=summaries(peer, open_polls[card_count:][:ROWS_MAX], now_ms),
+        task_cards=[card_of(peer, task, now_ms) for task in tasks[:task_card_count]],
+        tasks=summaries(peer, tasks[task_card_count:][:ROWS_MAX], now_ms),
         closed=summaries(peer, closed[:CLOSED_ROWS_MAX], now_ms),
         left=summaries(peer, moves.left_behind(peer, circle, now_ms) if is_member else (), now_ms),
         staying=summaries(peer, moves.staying(peer, circle, now_ms) if is_member else (), now_ms),
     )
 
 
-def _lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.PollSummary]]:
-    """Return the polls of the twin, with those to ask again of a continued circle as ``left``."""
-    found = {
+def _twin_lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.PollSummary]]:
+    """Return the twin's released ``lists``. A continuation also has ``left``, as in ``Polls``."""
+    tallies_by_list = {
         which: lists.page(lists.in_circle(peer, circle, which, now_ms), 0, TWIN_ROWS_MAX[which])
         for which in ("open", "closed")
     }
-    for each in lists.in_circle(peer, circle, "board", now_ms):
-        found.setdefault(board.task_of(each, now_ms).status, []).append(each)
-    listed = {name: found.get(name, [])[:most] for name, most in TWIN_ROWS_MAX.items()}
+    for task in lists.in_circle(peer, circle, "board", now_ms):
+        tallies_by_list.setdefault(board.task_of(task, now_ms).status, []).append(task)
+    listed = {name: tallies_by_list.get(name, [])[:most] for name, most in TWIN_ROWS_MAX.items()}
     if circle.continues is not None:
         listed["left"] = moves.left_behind(peer, circle, now_ms)
-    return {name: summaries(peer, each, now_ms) for name, each in listed.items()}
+    return {name: summaries(peer, tallies, now_ms) for name, tallies in listed.items()}
 
 
 def _removable(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return who is not a member, but can be removed for good."""
+    """Return who is not a member, but has the circle's key, and can be removed for good."""
     return [] if access.removal_obstacle(peer, circle) else access.other_readers(peer, circle)
 
 
 def _predecessor(circle: Circle) -> FeedId | None:
     """Return who handed the circle to its steward, if they are still a member."""
-    handed = stewardship.last_hand_over(circle)
-    feed = handed.statement.author if handed else None
+    hand_over = stewardship.last_hand_over(circle)
+    feed = hand_over.statement.author if hand_over else None
     return feed if feed in circle.remaining() else None
 
 
-def _named(details: api.CircleDetails) -> list[FeedId]:
-    people = [details.steward, *(each.feed for each in details.applicants)]
+def _people_in_details(details: api.CircleDetails) -> list[FeedId]:
+    """Return the people whom the head and the notes of a page name, so that they get faces."""
+    people = [details.steward, *(applicant.feed for applicant in details.applicants)]
     people += [feed for note in details.notes for feed in note.people]
     people += [feed for seat in details.seats for feed in seat.delegates]
     people += [details.deputy] if details.deputy else []
-    return people + [each.new.steward for each in details.moves]
+    return people + [move.new.steward for move in details.moves]
 
 
-def _authors(rows: list[api.MinutesRow]) -> list[FeedId]:
+def _people_in_minutes(rows: list[api.MinutesRow]) -> list[FeedId]:
     return [feed for row in rows for feed in (row.author, *row.people)]

@@ -1,4 +1,8 @@
-"""The routes of circles."""
+"""The routes of circles.
+
+``everyday`` opens a page to paired devices, such as a phone. ``form_page`` gives two routes: a
+page, and the POST of its form, which shows the page again if it is refused.
+"""
 
 from lichen.appkit.forms import form_page
 from lichen.apps.circles.pages import (
@@ -15,8 +19,10 @@ from lichen.apps.circles.pages import (
 from lichen.sdk.web import Page, everyday
 
 _EXPORTS = (Page("/circles/{circle}/minutes.csv", circle.download_minutes),)
+"""These work only on the peer's computer, since a phone is lost more easily."""
 PAGES = _EXPORTS + everyday(
     Page("/circles", overview.show),
+    # This comes before "/circles/{circle}", which would match it too.
     Page("/circles/new", members.create),
     Page("/circles/new", members.create, "POST"),
     Page("/circles/{circle}", circle.show),

@@ -1,4 +1,11 @@
-"""What the app's pages share: finding what a path names, names of people, and live updates."""
+"""What the pages of circles and polls share: what a path names, people's names, and versions.
+
+A ``Visit`` is one request for a page. A *face* is a person's name and picture. A ``Wording`` writes
+the translated sentences about circles, including that of each ``api.Note``.
+
+A live page has the ``current_version`` from before it read its data. It renews itself when the live
+query ``watch_version`` returns another one.
+"""
 
 import asyncio
 from collections.abc import Iterable, Iterator, Mapping
@@ -16,10 +23,14 @@ from lichen.sdk import Circle, Face, JsonValue, Peer, content_of, is_msg_id, net
 from lichen.sdk.web import Shown, Visit, digest_of, message_at
 
 _PAGES_OF_KEYS = ("minutes", "member", "removal", "replacement", "replacement_choice")
-"""These show a replaced key under its own name, so that members can see what the steward did."""
+"""The templates that show a replaced key under its own name.
+
+Elsewhere, a key in whose place the steward has admitted a new one has the new key's face. Here
+members must be able to see what the steward did.
+"""
 
 
-async def begin(visit: Visit) -> str:
+async def current_version(visit: Visit) -> str:
     """Wait for the newest messages, and return the current version of circles and polls."""
     await folded(visit.peer)
     return digest_of(version_of(visit.peer))
@@ -27,45 +38,60 @@ async def begin(visit: Visit) -> str:
 
 async def watch_version(visit: Visit) -> JsonValue:
     """Return a version that changes with any circle or poll."""
-    return {"version": await begin(visit)}
+    return {"version": await current_version(visit)}
 
 
 async def circle_at(visit: Visit) -> Circle:
     """Return the circle that the path names, by any of its messages. Raises ApiError."""
-    key = await asyncio.to_thread(subject_of, visit.peer, message_at(visit, "circle"), "circle")
-    return await visit.peer.circles.find(key)
+    circle_id = await asyncio.to_thread(
+        subject_of, visit.peer, message_at(visit, "circle"), "circle"
+    )
+    return await visit.peer.circles.find(circle_id)
 
 
-def subject_of(peer: Peer, key: MsgId, member: str) -> MsgId:
-    """Return the circle or poll that a message links in ``member``; without a link, ``key``."""
+def subject_of(peer: Peer, key: MsgId, field: str) -> MsgId:
+    """Return the id of the circle or poll that a message links in ``field``, or else ``key``.
+
+    So the id of any message about a circle or poll, such as an answer, leads to its page.
+    """
     stored = peer.log.get(key)
     content = content_of(stored) if stored else None
-    if isinstance(content, str) and (opened := peer.private.get(key)):
-        content = opened.content
-    is_first = isinstance(content, dict) and content.get("type") == "poll" and member == "root"
-    named = content.get(member) if isinstance(content, dict) and not is_first else None
-    return named if is_msg_id(named) else key
+    if isinstance(content, str) and (decrypted := peer.private.get(key)):
+        content = decrypted.content
+    if not isinstance(content, dict):
+        return key
+    if field == "root" and content.get("type") == "poll":
+        return key  # a poll is its own subject, even if it has a ``root``
+    linked_id = content.get(field)
+    return linked_id if is_msg_id(linked_id) else key
 
 
-async def shown(
+async def shown_page(
     visit: Visit,
     template: str,
     data: Mapping[str, object],
     people: Iterable[FeedId] = (),
     status: int = 200,
 ) -> Shown:
-    """Return a page whose template also gets these people's ``faces``, and a Wording as ``say``."""
+    """Return a page whose template also gets these people's ``faces``, and a Wording as ``say``.
+
+    The people in the notes under ``data["warnings"]`` are added. Anybody else is shown by their id.
+    ``hidden`` and ``blocked`` tell the template which of the people the owner hides or blocks.
+    """
     details = data.get("details")
     applicants = details.applicants if isinstance(details, api.CircleDetails) else ()
     warnings = data.get("warnings")
     if isinstance(warnings, list):
-        people = [*people, *(feed for each in warnings for feed in each.people)]
-    unpictured = {each.feed for each in applicants if each.is_request}
+        people = [*people, *(feed for note in warnings for feed in note.people)]
+    # The pictures of unknown people who ask to join are neither shown nor fetched.
+    unpictured = {applicant.feed for applicant in applicants if applicant.is_request}
     circle = await asyncio.to_thread(_circle_in, visit.peer, data)
     faces = await visit.peer.faces(people, unpictured=unpictured, circle=circle, is_private=True)
-    if template in _PAGES_OF_KEYS and (earlier := [f for f in faces if faces[f].replaced_by]):
-        own_faces = await visit.peer.faces(earlier, is_private=True)
-        faces |= {feed: own_faces[feed] for feed in earlier}
+    if template in _PAGES_OF_KEYS:
+        replaced = [feed for feed, face in faces.items() if face.replaced_by]
+        if replaced:
+            own_faces = await visit.peer.faces(replaced, is_private=True)  # outside the circle
+            faces |= {feed: own_faces[feed] for feed in replaced}
     network = network_of(visit.peer, visit.peer.id)
     shared = {
         "faces": faces,
@@ -77,17 +103,17 @@ async def shown(
 
 
 def _circle_in(peer: Peer, data: Mapping[str, object]) -> Circle | None:
-    """Return the circle that a page is about, if it is about one."""
-    for each in map(data.get, ("details", "circle", "poll")):
-        if isinstance(each, Circle | api.CircleSummary):
-            return peer.circles.get(each.id)
-        if isinstance(each, api.PollSummary) and each.circle:
-            return peer.circles.get(each.circle)
+    """Return the circle that a page is about, in which people have their names; else None."""
+    for subject in map(data.get, ("details", "circle", "poll")):
+        if isinstance(subject, Circle | api.CircleSummary):
+            return peer.circles.get(subject.id)
+        if isinstance(subject, api.PollSummary) and subject.circle:
+            return peer.circles.get(subject.circle)
     return None
 
 
 def wording_of(visit: Visit, faces: Mapping[FeedId, Face]) -> Wording:
-    """Return a wording that uses these names."""
+    """Return a wording that uses the names of these faces, and short ids for everybody else."""
 
     def name(feed: FeedId) -> str:
         face = faces.get(feed)
@@ -99,36 +125,51 @@ def wording_of(visit: Visit, faces: Mapping[FeedId, Face]) -> Wording:
 
 
 async def report_warnings(peer: Peer, circle: Circle, feed: FeedId) -> list[api.Note]:
-    """Return what it means for open polls, seats and continuations if somebody is removed."""
+    """Return the warnings before somebody leaves a circle, or is removed from it.
+
+    For the owner of this peer, they are about leaving. The codes of the notes mean:
+
+        reported        an open poll loses the totals that they reported as a delegate
+        signed-up       their shifts or slots become free
+        overdue-answer  their answer to a poll that is past its deadline stops counting
+        undo            they continued the circle as its deputy, which a removal for good undoes
+        undo-left       the steward has left, and would then have to hand the circle over
+
+    ``removal_notes`` adds what concerns their seat in a wider circle.
+    """
     await folded(peer)
 
     def read() -> list[api.Note]:
-        found = [api.Note("reported", [feed])] if feed in reporters_of(peer, circle) else []
+        warnings = [api.Note("reported", [feed])] if feed in reporters_of(peer, circle) else []
         if feed in signed_up(peer, circle):
-            found.append(api.Note("signed-up", [feed]))
+            warnings.append(api.Note("signed-up", [feed]))
         if feed == peer.id:
-            return found
+            return warnings
         if feed in overdue_voters(peer, circle):
-            found.append(api.Note("overdue-answer", [feed]))
+            warnings.append(api.Note("overdue-answer", [feed]))
         notes = steward_notes(peer, circle)
-        if any(each.code == "undo" and feed in each.people for each in notes):
-            found += [api.Note("undo", [feed]), *(e for e in notes if e.code == "undo-left")]
-        return found + removal_notes(peer, circle, [feed])
+        if any(note.code == "undo" and feed in note.people for note in notes):
+            warnings += [
+                api.Note("undo", [feed]),
+                *(note for note in notes if note.code == "undo-left"),
+            ]
+        return warnings + removal_notes(peer, circle, [feed])
 
     return await asyncio.to_thread(read)
 
 
 def percent_in(form: Mapping[str, str]) -> int:
     """Return the field ``quorum`` of a form; 0 if it is empty. Raises ApiError."""
+    # U+066A is the Arabic percent sign. Anything but a short number becomes -1, which is refused.
     text = form.get("quorum", "").strip(" %\u066a") or "0"
     return check_quorum(int(text) if text.isdecimal() and len(text) <= 3 else -1)
 
 
 def people_in(polls: Iterable[api.PollSummary]) -> Iterator[FeedId]:
-    """Yield the feeds that these polls mention."""
+    """Yield the feeds that the rows of these polls name, so that their faces can be read."""
     for poll in polls:
         yield poll.asker
-        yield from (each.host for each in poll.hosts)
+        yield from (share.host for share in poll.hosts)
         if poll.need:
             yield from poll.need.people
         if poll.task:

@@ -1,4 +1,8 @@
-"""The button "Keep my answers"."""
+"""The button "Keep my answers", which signs the owner's earlier answers again.
+
+An answer does not count after its key was replaced, or in a poll that a new circle has asked again.
+The button is in a circle's agenda, and ``polls.keep`` decides which answers are repeated.
+"""
 
 from lichen.apps.circles import api
 from lichen.apps.circles.pages.frame import circle_at

@@ -1,4 +1,14 @@
-"""Founding a circle, and the forms for its members and its steward."""
+"""Founding a circle, and the forms for its members and its steward.
+
+``circle_routes`` has the paths. The functions of ``membership`` check who may do what, and raise
+ApiError. The *owner* is the person who uses this peer. A private circle lives in a *group*, which
+has its key and its chat.
+
+The *steward* admits and removes members, and can hand the circle over to an *heir*. Removal *for
+good* also changes the key. A new circle can *continue* an old one: if the *deputy* starts it, the
+members follow automatically, and if another member does, each decides. A *delegate* holds their
+circle's *seat* in a wider circle. A *poster* is a reusable link for asking to join.
+"""
 
 import asyncio
 from collections.abc import Sequence
@@ -12,7 +22,7 @@ from lichen.apps.circles.membership import actions, delegation, deputies, invita
 from lichen.apps.circles.membership.blocks import blocked_members
 from lichen.apps.circles.membership.stewardship import continued_circles
 from lichen.apps.circles.pages import departure
-from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown
+from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown_page
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.message import FeedId
 from lichen.feed.uris import to_uri
@@ -25,72 +35,92 @@ PEOPLE_MAX = 500
 
 
 async def create(visit: Visit) -> Answer:
-    """Show the form for a new circle, or found it. It may continue one, or live in a group."""
+    """Show the form for a new circle, or found it. It may continue one, or live in a group.
+
+    The field ``readers`` is "public", "private" for a new group, or "same" for the group of the
+    continued circle. ``group`` is sent by the menu of an existing group's chat.
+    """
     peer = visit.peer
     form = visit.form
     error = None
-    continued = form.get("continues") or message_in(visit.query.get("continues", ""))
-    old = await peer.circles.find(continued) if continued else None
+    continued_id = form.get("continues") or message_in(visit.query.get("continues", ""))
+    old = await peer.circles.find(continued_id) if continued_id else None
     group = form.get("group") or None
     if form.get("act") == "create":
         is_private = form.get("readers") != "public"
         group = old.group if old and form.get("readers") == "same" else group
+        # People are invited only into a new group. An existing one has its readers already.
         people = chosen_in(form) if is_private and not group else []
-        request = api.Create(form.get("name", ""), is_private, group, [*people], continued)
+        request = api.Create(
+            name=form.get("name", ""),
+            private=is_private,
+            group=group,
+            people=[*people],
+            continues=continued_id,
+        )
         try:
             return Moved(circle_path((await actions.create(peer, request)).id))
         except ApiError as refusal:
             error = refusal
     offered = [] if group else await asyncio.to_thread(_invitable, peer, old)
-    # After a removal for good, it is clear who should come along.
+    # If somebody was removed for good but still has the key, it is clear who should come along.
     suggested = old.remaining() if old and old.removals.still_reading else []
     data = {
         "old": results.circle_summary(peer, old) if old else None,
         "group": form.get("group"),
         "typed": {"name": results.name_of(old), "readers": "private", **form},
         "offered": await by_name(peer, offered),
+        # The form marks these keys, whose owners have a newer one.
         "old_identities": sorted(await asyncio.to_thread(old_identities, peer, offered)),
         "chosen": chosen_in(form) if error else suggested,
         "fault": error,
     }
-    return await shown(visit, "new", data, offered, 400 if error else 200)
+    return await shown_page(visit, "new", data, offered, 400 if error else 200)
 
 
 async def act(visit: Visit) -> Answer:
-    """Perform the action of a form about a circle."""
+    """Perform the action that the button ``act`` of a form names, and go on to a fitting page.
+
+    That is the page with the members and minutes, or with ``subpage`` empty the circle's own.
+    """
     peer = visit.peer
     form = visit.form
-    key = (await circle_at(visit)).id
+    circle_id = (await circle_at(visit)).id
     people: list[str] = [*chosen_in(form)]
-    page = "/minutes"
+    subpage = "/minutes"
     match form.get("act"):
         case "join":
-            page = ""
-            await actions.join(peer, api.Join(key, form.get("seat") or None))
+            subpage = ""
+            await actions.join(peer, api.Join(circle_id, form.get("seat") or None))
         case "leave":
-            page = ""
-            await actions.leave(peer, api.Leave(key))
+            subpage = ""
+            await actions.leave(peer, api.Leave(circle_id))
         case "change":
-            page = ""
+            subpage = ""
             quorum = percent_in(form)
-            await actions.change(peer, api.Change(key, form.get("name"), form.get("rule"), quorum))
+            await actions.change(
+                peer, api.Change(circle_id, form.get("name"), form.get("rule"), quorum)
+            )
         case "admit":
-            await actions.admit(peer, api.Admit(key, people, as_new="as-new" in form))
+            # ``as-new`` confirms that somebody who may be a member under another key is another
+            # person.
+            await actions.admit(peer, api.Admit(circle_id, people, as_new="as-new" in form))
         case "remove":
-            await actions.remove(peer, api.Remove(key, people))
+            await actions.remove(peer, api.Remove(circle_id, people))
         case "unseat":
-            await actions.unseat(peer, api.Unseat(key, people))
+            await actions.unseat(peer, api.Unseat(circle_id, people))
         case "hand-over":
-            await actions.hand_over(peer, api.HandOver(key, "".join(people)))
+            # Joining the list gives a valid id only if exactly one person is chosen.
+            await actions.hand_over(peer, api.HandOver(circle_id, "".join(people)))
         case "invite":
-            page = "/minutes?invited"
-            await actions.invite(peer, api.Invite(key, people))
+            subpage = "/minutes?invited"
+            await actions.invite(peer, api.Invite(circle_id, people))
         case "unpin":
-            page = ""
-            await pins.unpin(peer, api.Unpin(key))
+            subpage = ""
+            await pins.unpin(peer, api.Unpin(circle_id))
         case _:
             raise ApiError("usage", N_("This form could not be read."))
-    return Moved(circle_path(key) + page)
+    return Moved(circle_path(circle_id) + subpage)
 
 
 async def leave_for_good(visit: Visit) -> Answer:
@@ -102,10 +132,10 @@ async def leave_for_good(visit: Visit) -> Answer:
 
 async def name_deputy(visit: Visit) -> Answer:
     """Make the chosen member the deputy, or nobody if none is chosen."""
-    key = (await circle_at(visit)).id
+    circle_id = (await circle_at(visit)).id
     deputy = next(iter(chosen_in(visit.form)), None)
-    await deputies.name_deputy(visit.peer, api.NameDeputy(key, deputy))
-    return Moved(f"{circle_path(key)}/minutes")
+    await deputies.name_deputy(visit.peer, api.NameDeputy(circle_id, deputy))
+    return Moved(f"{circle_path(circle_id)}/minutes")
 
 
 async def show_continue(visit: Visit) -> Answer:
@@ -113,9 +143,10 @@ async def show_continue(visit: Visit) -> Answer:
     circle = await deputies.deputised(visit.peer, (await circle_at(visit)).id)
     data = {
         "details": results.circle_summary(visit.peer, circle),
+        # The note says that a continuation cannot get a new key, and so cannot shut anybody out.
         "warnings": [api.Note("continued")] if circle.group else [],
     }
-    return await shown(visit, "continue", data)
+    return await shown_page(visit, "continue", data)
 
 
 async def continue_circle(visit: Visit) -> Answer:
@@ -128,8 +159,10 @@ async def show_settings(visit: Visit) -> Answer:
     """Show the name and rules, and the forms to take a seat, to continue and to leave."""
     peer = visit.peer
     circle = await circle_at(visit)
+    # The owner's other circles, for which the owner could ask for a seat in this one.
     offered = await asyncio.to_thread(delegation.offered, peer, circle)
-    children = [results.circle_summary(peer, each) for each in offered]
+    children = [results.circle_summary(peer, child) for child in offered]
+    # This is false once the owner can no longer write there, as after leaving its group.
     is_open = await asyncio.to_thread(peer.circles.is_open, circle)
     has_chat = await departure.has_own_chat(visit, circle)
     data = {
@@ -141,22 +174,26 @@ async def show_settings(visit: Visit) -> Answer:
         "hosting": departure.host_warnings(peer, circle, has_chat=has_chat),
         "must_hand_over": departure.must_hand_over(peer, circle),
         "is_leaving": "leave" in visit.query,
+        # Present and former members can, unless they were removed for good.
         "can_continue": peer.id in circle.ever_members - circle.removals.excluded,
         "is_deputy": circle.deputy == peer.id and circle.has_joined(peer.id),
     }
-    return await shown(visit, "settings", data, [peer.id])
+    return await shown_page(visit, "settings", data, [peer.id])
 
 
 async def show_invite(visit: Visit) -> Answer:
     """Show how to invite people: with a poster, with a link, or directly."""
     peer = visit.peer
     circle = await circle_at(visit)
+    # This raises ApiError if a newcomer could not see the circle without keys from its steward.
     await asyncio.to_thread(peer.circles.check_inviter, circle)
 
     def read() -> dict[FeedId, Phrase | None]:
+        """Return the people who might be invited, each with a reason against it or None."""
         if circle.group is None:
-            return {}
+            return {}  # a direct invitation sends a key, which a public circle does not have
         old = next(iter(continued_circles(peer, circle)), None)
+        # The members of a continued circle cannot see a new group until they are invited.
         is_new_group = old is not None and old.group != circle.group
         known = _invitable(peer, old if is_new_group else None)
         others = (feed for feed in known if feed not in circle.members)
@@ -171,7 +208,8 @@ async def show_invite(visit: Visit) -> Answer:
         "old_identities": sorted(await asyncio.to_thread(old_identities, peer, reasons)),
         "reasons": {feed: reason for feed, reason in reasons.items() if reason},
     }
-    page = await shown(visit, "invite", data, reasons)
+    page = await shown_page(visit, "invite", data, reasons)
+    # The open invitation on the local network is left out of the JSON that scripts can fetch.
     return replace(page, template_only={"invitation": peer.own_invitation(circle.id)})
 
 
@@ -182,32 +220,41 @@ async def show_member(visit: Visit) -> Answer:
     if feed not in circle.members:
         return Moved(f"{circle_path(circle.id)}/minutes")
     details = await asyncio.to_thread(results.circle_details, visit.peer, circle)
-    later = (await asyncio.to_thread(visit.peer.circles.community, circle)).after(circle)
+    continuations = (await asyncio.to_thread(visit.peer.circles.community, circle)).after(circle)
+    # The heir's Lichen may be too old to show the requests that people make with the poster.
     heir_warnings = [api.Note("old-heir", [feed])] if feed in details.without_posters else []
+    # A steward's public block cuts those members off from the circle.
     if blocked := blocked_members(visit.peer, circle, feed):
         heir_warnings.append(api.Note("heir-blocks", blocked))
     data = {
         "details": details,
-        "new_circle": later[-1].id if later else None,
-        "has_continued": bool(later) and feed == later[0].founder,
+        "new_circle": continuations[-1].id if continuations else None,
+        # This member is the deputy who has continued the circle.
+        "has_continued": bool(continuations) and feed == continuations[0].founder,
         "feed": feed,
         "heir_warnings": heir_warnings,
         "warnings": await report_warnings(visit.peer, circle, feed),
         "is_delegate": feed in circle.seats,
         "is_deputy": feed == circle.deputy,
     }
-    return await shown(visit, "member", data, [feed, *blocked])
+    return await shown_page(visit, "member", data, [feed, *blocked])
 
 
 async def by_name(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
     """Sort people by name, and put those without one last."""
     faces = await peer.faces(feeds, is_private=True)
+    # NFKD splits off accents, so that "É" sorts beside "E".
     names = {feed: normalize("NFKD", faces[feed].name or "").casefold() for feed in feeds}
     return sorted(feeds, key=lambda feed: (not names[feed], names[feed]))
 
 
 def _invitable(peer: Peer, old: Circle | None) -> list[FeedId]:
-    """Return the members of a continued circle, or else the people whom the owner knows."""
+    """Return the members of a continued circle, or else the people whom the owner knows.
+
+    The owner and blocked people are left out.
+    """
     follows = network_of(peer, peer.id).follows
     people = old.members if old else sorted({*follows, *peer.known()})
-    return [f for f in people if f != peer.id and peer.relation(f) != BLOCKS][:PEOPLE_MAX]
+    return [feed for feed in people if feed != peer.id and peer.relation(feed) != BLOCKS][
+        :PEOPLE_MAX
+    ]

@@ -1,4 +1,8 @@
-"""What the forms for dates share: the settings of the calendar, and the page of the preview."""
+"""What the forms for dates share: the settings of the calendar, and the page of the preview.
+
+``ask`` and ``change`` use this. Typed dates are read with guesses, and "tomorrow" means another day
+after midnight. So a preview shows what was understood, and its form sends back exact texts.
+"""
 
 from collections.abc import Mapping, Sequence
 
@@ -6,7 +10,7 @@ from lichen.appkit.freehand.days import order_in
 from lichen.apps.circles import preview
 from lichen.apps.circles.content import OPTIONS_MAX, Poll
 from lichen.apps.circles.dates import moment_in, spans_of, zone_of
-from lichen.apps.circles.pages.frame import shown
+from lichen.apps.circles.pages.frame import shown_page
 from lichen.sdk import FeedId
 from lichen.sdk.web import Shown, Visit
 
@@ -14,7 +18,11 @@ __all__ = ["calendar_of", "order_in", "shown_preview"]
 
 
 def calendar_of(visit: Visit, zone: str, offered: Sequence[str] = ()) -> dict[str, object]:
-    """Return the settings for ``picker.js``. A poll has ``offered`` already. Monday is day 0."""
+    """Return the settings for ``picker.js``, the calendar in which dates are picked.
+
+    ``offered`` has the dates that a poll has already, if it is being changed. ``now`` is the time
+    in the poll's zone, and in ``firstWeekday`` Monday is 0.
+    """
     from babel import Locale  # noqa: PLC0415 (slow to import)
 
     return {
@@ -33,12 +41,19 @@ async def shown_preview(
     data: Mapping[str, object],
     people: Sequence[FeedId] = (),
 ) -> Shown:
-    """Return the preview of a poll. Its form has what was typed, and the ``exact`` fields."""
+    """Return the preview of a poll that is not yet published.
+
+    Its form has the typed fields, so that its button Back can return to them, and the ``exact``
+    fields, which are published. ``seen`` is a fingerprint of the times shown, and the caller
+    refuses the form if they have changed. ``people`` are the others in a private conversation.
+    """
+    # The preview has its own buttons (``act``), and its own token against sending twice (``once``).
     typed = {name: text for name, text in visit.form.items() if name not in ("act", "once")}
     shared = {
         "lines": preview.lines_of(poll, visit.words),
-        "zone": poll.zone if any(not each.is_day for each in spans_of(poll)) else "",
+        # The time zone is named only if some date has a time of day.
+        "zone": poll.zone if any(not span.is_day for span in spans_of(poll)) else "",
         "deadline": preview.deadline_line(poll, visit.words),
         "fields": {**typed, **exact, "seen": preview.fingerprint(poll)},
     }
-    return await shown(visit, "preview", {**shared, **data, "people": people}, people)
+    return await shown_page(visit, "preview", {**shared, **data, "people": people}, people)

@@ -1,4 +1,21 @@
-"""The page of a poll: the owner's answer, the count, and what the closer and asker can do."""
+"""The page of a poll: the owner's answer, the count, and what the closer and asker can do.
+
+The *owner* is the person who uses this peer. A ``Tally`` is a poll with its answers counted. The
+*close* is the message that ends a poll, and only the *closer* may write it; their peer usually does
+so by itself after the deadline. The *card* has the options as buttons, and a date poll has a
+*grid*. The *companions* of a pledge are people who must take part for it to hold.
+
+Changing the options publishes a new *version* of a poll, with a new id. A path may name any
+version, while ``tally.poll`` is the newest. Forms name options by index, so a form from a version
+with other options must not be applied to it.
+
+A wider circle can ask everybody in the circles that have a *seat* in it (``counts_people``). Each
+of these gets a *copy* of the poll, whose totals a *delegate* reports. A person may answer only one
+copy. A key is *replaced* when the steward admits a person's new key in its place.
+
+The keys of the page's data, including those of the ``TypedDict`` classes, are read by ``poll.html``
+and by scripts that fetch the page as JSON.
+"""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -11,7 +28,7 @@ from lichen.apps.circles.content import Poll, SignedAnswer
 from lichen.apps.circles.corrections import is_worth_extending
 from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.pages import card
-from lichen.apps.circles.pages.frame import begin, people_in, shown, subject_of
+from lichen.apps.circles.pages.frame import current_version, people_in, shown_page, subject_of
 from lichen.apps.circles.pages.grid import grid_of
 from lichen.apps.circles.pages.links import links_to
 from lichen.apps.circles.paths import circle_path, poll_path
@@ -30,22 +47,27 @@ from lichen.words import N_, Phrase
 ROWS_MAX = 400
 """The most answers that are listed: twice the largest circle. Other polls can have more."""
 COMPANIONS_SHOWN_MAX = 30
-"""With more people to choose from, a link opens that list."""
+"""The most possible companions that are listed at once. With more, a link opens the list."""
 
 
 class _OwnAnswers(TypedDict):
     """The owner's latest answers."""
 
     own: api.AnswerRow | None
+    """The answer for the owner themselves; None if there is none, or it is withdrawn."""
     guests: list[api.AnswerRow]
+    """The answers for people without a peer, whom the owner has signed up."""
 
 
 class _Condition(TypedDict):
     """The list under "Only if certain people take part"."""
 
     companions: list[FeedId]
+    """The people whom the owner can name."""
     own_companions: list[FeedId]
+    """The people whom the owner's answer names."""
     is_choosing: bool
+    """The list is unfolded."""
     shows_companions: bool
 
 
@@ -54,6 +76,7 @@ class _Rights(TypedDict):
 
     is_steward: bool
     can_ask: bool
+    """The owner can ask the poll again, or make a gathering of its date."""
     can_join: bool
     can_withdraw: bool
     can_contest: bool
@@ -67,23 +90,23 @@ class _Related(TypedDict):
     copy: str | None
     """The copy of this one in which the owner can answer."""
     answered: MsgId | None
-    """The copy in which the owner has to withdraw first."""
+    """The copy in which the owner has to withdraw first, in order to answer this poll."""
     discussion: str
     chosen_date: dict[str, str] | None
-    """The fields for the form of a gathering."""
+    """The fields for the form that makes a gathering, an event, of the chosen date."""
 
 
 async def tally_at(visit: Visit) -> Tally:
     """Return the poll that the path names, by any of its messages. Raises ApiError."""
-    key = await asyncio.to_thread(subject_of, visit.peer, message_at(visit, "poll"), "root")
-    return await queries.open_tally(visit.peer, key)
+    poll_id = await asyncio.to_thread(subject_of, visit.peer, message_at(visit, "poll"), "root")
+    return await queries.open_tally(visit.peer, poll_id)
 
 
 async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show a poll; after a form that was refused, with its error and what was typed."""
     peer = visit.peer
     now_ms = visit.now * 1000
-    version = await begin(visit)
+    version = await current_version(visit)
     tally = await tally_at(visit)
     poll = tally.poll
     is_current = _version_at(visit, tally).key == poll.key
@@ -94,7 +117,8 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
     rows = details.answers[-ROWS_MAX:]
     mark_poll_read(peer, tally)
-    mine = _own_answers(details, peer.id)
+    own_answers = _own_answers(details, peer.id)
+    # Why the poll's wording is folded away, such as a block of its asker; None if it is not.
     cause = hiding_cause(peer, tally)
     traits = poll.kind.traits
     own_card = await asyncio.to_thread(card_of, peer, tally, now_ms)
@@ -106,11 +130,12 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "card": await with_unheard(peer, own_card, now_ms),
         "grid": grid_of(details, rows, peer.id, typed, visit.words) if traits.has_dates else None,
         "free_slots": sorted(queries.open_slots(tally, now_ms)) if traits.has_slots else [],
-        **mine,
-        **_condition(visit, tally, mine["own"]),
-        **_rights(tally, details, peer.id, mine["own"]),
+        **own_answers,
+        **_condition(visit, tally, own_answers["own"]),
+        **_rights(tally, details, peer.id, own_answers["own"]),
         **await asyncio.to_thread(_related, peer, tally),
-        "composers": [each for each in peer.composers("circle") if each.takes_date],
+        "composers": [composer for composer in peer.composers("circle") if composer.takes_date],
+        # An answer sends this back, to record which correction of the wording its author has read.
         "saw": tally.correction_key or "",
         "cause": cause,
         "links": links_to(visit, poll.key, tally.circle.host_origins() if tally.circle else ()),
@@ -121,42 +146,52 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     people = _mentioned(details, rows)
     if cause:
         people += cause.named
-    page = await shown(visit, "poll", data, people, 400 if error else 200)
+    page = await shown_page(visit, "poll", data, people, 400 if error else 200)
+    # A host has the keys of the members whom it hosts, so the page says if their answers decide.
     deciding_hosts = await asyncio.to_thread(deciding_shares, peer, tally, details)
-    extra = {"deciding_hosts": deciding_hosts, "unanswered": _without_row(tally, details)}
-    return replace(page, template_only=extra)
+    template_only = {
+        "deciding_hosts": deciding_hosts,
+        "unanswered": _unanswered_without_row(tally, details),
+    }
+    return replace(page, template_only=template_only)
 
 
 async def act(visit: Visit) -> Answer:
-    """Perform the action of a form about a poll."""
+    """Perform the action of a form about a poll. A refusal shows the page again with the error.
+
+    The form of a card has the field ``tap``, and the button that gives up a slot has ``drop``.
+    Other forms name their action in ``act``.
+    """
     peer = visit.peer
     form = visit.form
     tally = await tally_at(visit)
-    key = tally.poll.key
-    seen = _version_at(visit, tally)
+    poll_id = tally.poll.key
+    shown_version = _version_at(visit, tally)
     action = form.get("act", "answer")
     try:
         if "tap" in form:
             await card.tap(visit)
         elif action == "close":
-            await closes.close(peer, api.ClosePoll(key, anyway=True))
+            # ``show_close`` has shown the reasons to wait already.
+            await closes.close(peer, api.ClosePoll(poll_id, anyway=True))
         elif action == "join" and tally.circle is not None:
             await peer.circles.join(tally.circle.id)
         elif action == "pass-down":
-            key = (await actions.pass_down(peer, api.PassDown(key))).id
+            poll_id = (await actions.pass_down(peer, api.PassDown(poll_id))).id
         elif action == "take-over":
-            key = (await changes.take_over(peer, api.TakeOver(message_at(visit, "poll")))).id
+            poll_id = (await changes.take_over(peer, api.TakeOver(message_at(visit, "poll")))).id
         elif "drop" in form:
-            dropped = _numbers(form, "drop")
+            dropped = _index_in(form, "drop")
             guest = form.get("guest", "")
-            await slots.give_up(peer, api.GiveUp(seen.key, dropped, guest))
-        elif action in ("answer", "guest") and not seen.has_options_of(tally.poll):
+            await slots.give_up(peer, api.GiveUp(shown_version.key, dropped, guest))
+        elif action in ("answer", "guest") and not shown_version.has_options_of(tally.poll):
             return await show(visit, ApiError("refused", DATES_CHANGED))
         elif action == "outcome":
-            request = api.WriteOutcome(key, form.get("body", ""), _numbers(form, "choice"))
+            request = api.WriteOutcome(poll_id, form.get("body", ""), _index_in(form, "choice"))
             await closes.write_outcome(peer, request)
         else:
-            await actions.answer(peer, _answer(peer, tally, form))
+            await actions.answer(peer, _answer_request(peer, tally, form))
+    # The amount would complete a pledge, which then closes, so it has to be confirmed first.
     except actions.CompletingError as error:
         return await card.ask_back(visit, error)
     except ApiError as error:
@@ -164,7 +199,7 @@ async def act(visit: Visit) -> Answer:
     is_from_board = tally.poll.kind.traits.is_on_board and form.get("back") == "circle"
     if is_from_board and tally.circle is not None:
         return Moved(f"{circle_path(tally.circle.id)}#board")
-    return Moved(card.back_of(visit) or poll_path(key))
+    return Moved(card.back_of(visit) or poll_path(poll_id))
 
 
 async def show_close(visit: Visit) -> Answer:
@@ -175,25 +210,35 @@ async def show_close(visit: Visit) -> Answer:
     if tally.state != rules.OPEN:
         return Moved(poll_path(tally.poll.key))
     closes.check_closer(tally, peer.id, now_ms)
+    # This refuses a close that could give a second result to a poll that a new circle has asked
+    # again.
     await asyncio.to_thread(moves.check_close, peer, tally)
     doubts = closes.reasons_to_wait(peer, tally, now_ms)
-    answered = {each.author for each in tally.count.answers if not each.unseen}
+    # If every member has answered, including any added dates, an early close is not warned of.
+    answered = {answer.author for answer in tally.count.answers if not answer.unseen}
     if tally.circle and answered.issuperset(tally.circle.members):
-        doubts = [each for each in doubts if each.code != "not-due"]
+        doubts = [doubt for doubt in doubts if doubt.code != "not-due"]
     doubts = await asyncio.to_thread(closes.with_remarks, peer, tally, doubts)
     data = {
         "poll": await asyncio.to_thread(results.poll_details, peer, tally, now_ms),
         "verdict": tally.count.verdict,
-        "cautions": [(each, caution(each)) for each in doubts],
+        "cautions": [(doubt, caution(doubt)) for doubt in doubts],
         "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
-        "lacks_answers": any(each.code in ("host-away", "not-kept") for each in doubts),
+        # People could not answer, or have yet to repeat an answer. The page then offers a later
+        # deadline.
+        "lacks_answers": any(doubt.code in ("host-away", "not-kept") for doubt in doubts),
         "is_extendable": is_worth_extending(tally.poll, visit.now * 1000),
     }
-    return await shown(visit, "close", data, [feed for each in doubts for feed in each.people])
+    return await shown_page(
+        visit, "close", data, [feed for doubt in doubts for feed in doubt.people]
+    )
 
 
-def _without_row(tally: Tally, details: api.PollDetails) -> list[FeedId]:
-    """Return who has not answered, except those who are listed with an earlier key's answer."""
+def _unanswered_without_row(tally: Tally, details: api.PollDetails) -> list[FeedId]:
+    """Return who has not answered, except those who are listed with a replaced key's answer.
+
+    Such an answer no longer counts, but has a row under the person's name, who would appear twice.
+    """
     circle = tally.circle
     if circle is None:
         return details.unanswered
@@ -203,7 +248,7 @@ def _without_row(tally: Tally, details: api.PollDetails) -> list[FeedId]:
 
 
 def _version_at(visit: Visit, tally: Tally) -> Poll:
-    """Return the version of a poll that the path names."""
+    """Return the version of a poll that the path names; the newest for any other message."""
     return tally.versions.get(message_at(visit, "poll"), tally.poll)
 
 
@@ -217,53 +262,56 @@ def _reasons_to_wait(
     # A computer that has heard from nobody cannot have its clock confirmed, and need not check it.
     if not peer.neighbours() and any(reason.code == "unheard" for reason in reasons):
         reasons = [reason for reason in reasons if reason.code != "clock"]
-    return [caution(each) for each in reasons if each not in details.notes]  # those are shown too
+    return [
+        caution(reason) for reason in reasons if reason not in details.notes
+    ]  # those are shown too
 
 
-def _own_answers(details: api.PollDetails, feed: FeedId) -> _OwnAnswers:
+def _own_answers(details: api.PollDetails, owner_id: FeedId) -> _OwnAnswers:
     # An answer that was changed after the close is listed too, but forms start from the latest.
-    mine = [each for each in details.answers if each.author == feed and each.is_latest]
+    own_rows = [row for row in details.answers if row.author == owner_id and row.is_latest]
     return _OwnAnswers(
-        own=next((each for each in mine if not each.guest and not each.is_withdrawn), None),
-        guests=[each for each in mine if each.guest],
+        own=next((row for row in own_rows if not row.guest and not row.is_withdrawn), None),
+        guests=[row for row in own_rows if row.guest],
     )
 
 
-def _condition(visit: Visit, tally: Tally, own: api.AnswerRow | None) -> _Condition:
+def _condition(visit: Visit, tally: Tally, own_answer: api.AnswerRow | None) -> _Condition:
     offered = _companions(visit.peer, tally) if tally.poll.kind.traits.takes_companions else []
-    named = own.companions if own else []
+    named = own_answer.companions if own_answer else []
     # The list is unfolded once it has a choice, so that no condition is sent unseen.
     is_choosing = bool("with" in visit.query or chosen_in(visit.form) or named)
     return _Condition(
         companions=offered,
-        own_companions=_newest_keys(tally, named),  # so that saving renews a pledge after a move
+        # Saving the form then renews a pledge that names somebody whose key was replaced.
+        own_companions=_newest_keys(tally, named),
         is_choosing=is_choosing,
         shows_companions=is_choosing or len(offered) <= COMPANIONS_SHOWN_MAX,
     )
 
 
 def _rights(
-    tally: Tally, details: api.PollDetails, feed: FeedId, own: api.AnswerRow | None
+    tally: Tally, details: api.PollDetails, owner_id: FeedId, own_answer: api.AnswerRow | None
 ) -> _Rights:
     circle = tally.circle
     # A poll is asked again in the same place, which cannot be a circle that is not here.
-    is_inside = circle.has_joined(feed) if circle else tally.poll.circle is None
+    is_inside = circle.has_joined(owner_id) if circle else tally.poll.circle is None
     return _Rights(
-        is_steward=circle is not None and circle.steward == feed,
+        is_steward=circle is not None and circle.steward == owner_id,
         can_ask=is_inside and details.cannot_answer != "excluded",
         can_join=circle is not None and not is_inside,
-        can_withdraw=own is not None and _can_withdraw(details, own),
-        can_contest=_can_contest(tally, feed),
+        can_withdraw=own_answer is not None and _can_withdraw(details, own_answer),
+        can_contest=_can_contest(tally, owner_id),
     )
 
 
 def _related(peer: Peer, tally: Tally) -> _Related:
-    above = queries.above(peer, tally)
+    parent = queries.above(peer, tally)
     return _Related(
-        above=above.poll.key if above else None,
+        above=parent.poll.key if parent else None,
         copy=_own_copy(peer, tally),
         answered=queries.to_withdraw(peer, tally),
-        discussion=_discussion(peer, tally),
+        discussion=_discussion_path(peer, tally),
         chosen_date=gatherings.composer_fields(peer, tally),
     )
 
@@ -273,19 +321,21 @@ def _mentioned(details: api.PollDetails, rows: Sequence[api.AnswerRow]) -> list[
     people = [*people_in([details]), *details.unanswered]
     if details.closer:
         people.append(details.closer)
-    people += [feed for each in rows for feed in (each.author, *each.companions)]
+    people += [feed for row in rows for feed in (row.author, *row.companions)]
     people += [feed for note in details.notes for feed in note.people]
     if details.outcome:
         people.append(details.outcome.author)
     return people
 
 
-def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll:
-    """Return the request for a form. A sign-up's buttons add one slot."""
-    key = tally.poll.key
+def _answer_request(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll:
+    """Return the request for the form of an answer. A sign-up's buttons ``add`` one slot."""
+    poll_id = tally.poll.key
     action = form.get("act")
     guest = form.get("guest", "")
-    request = api.AnswerPoll(key, reason=form.get("reason", ""), guest=guest, saw=form.get("saw"))
+    request = api.AnswerPoll(
+        poll_id, reason=form.get("reason", ""), guest=guest, saw=form.get("saw")
+    )
     last = queries.own_answer(tally, peer.id, actions.own_guest(tally, peer.id, guest))
     if action in ("withdraw", "done", "contest"):
         request.withdraw = action == "withdraw"
@@ -294,14 +344,14 @@ def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll
         return request
     match tally.poll.kind:
         case Kind.DATE:
-            said = [form.get(f"date-{index}") for index in range(len(tally.poll.options))]
-            request.choices = [index for index, each in enumerate(said) if each == "yes"]
-            request.maybe = [index for index, each in enumerate(said) if each == "maybe"]
+            marks = [form.get(f"date-{index}") for index in range(len(tally.poll.options))]
+            request.choices = [index for index, mark in enumerate(marks) if mark == "yes"]
+            request.maybe = [index for index, mark in enumerate(marks) if mark == "maybe"]
         case Kind.PROPOSAL | Kind.CHOICE | Kind.PLEDGE | Kind.SIGN_UP | Kind.TASK:
             if "add" in form:
                 request.choices = _with_added(form, last)
             else:
-                request.choices = _numbers(form, "choice")
+                request.choices = _index_in(form, "choice")
                 request.amount = form.get("amount", "")
                 request.companions = [*chosen_in(form)]
                 request.ask_back = not card.is_confirmed(form)
@@ -315,19 +365,28 @@ def _with_added(form: Mapping[str, str], last: SignedAnswer | None) -> list[int 
     if form.get("act") == "guest" and not form.get("guest", "").strip():
         raise ApiError("usage", N_("Type the name of the guest."))
     held = last.vote.choices if last and last.vote else ()
-    return [*held, *_numbers(form, "add")]
+    return [*held, *_index_in(form, "add")]
 
 
-def _numbers(form: Mapping[str, str], name: str) -> list[int | str]:
+def _index_in(form: Mapping[str, str], name: str) -> list[int | str]:
+    """Return the index of the option in a form's field as a list; empty if it has no number."""
     return [] if (number := number_in(form, name)) is None else [number]
 
 
 def _companions(peer: Peer, tally: Tally) -> list[FeedId]:
-    """Return the people whom the owner can name as companions in a pledge."""
-    answered = [each.author for each in tally.latest.answers[-COMPANIONS_SHOWN_MAX:]]
+    """Return the people whom the owner can name as companions in a pledge.
+
+    These are the members of its circle or conversation. A poll without such a list offers some of
+    those who have answered. A delegate who answers for a seat, and not as a person, is left out.
+    """
+    answered = [answer.author for answer in tally.latest.answers[-COMPANIONS_SHOWN_MAX:]]
     people = tally.circle.members if tally.circle else queries.electors(tally) or answered
     poll = tally.poll
-    return [f for f in people if f != peer.id and rules.voter_of(poll, tally.circle, f) == f]
+    return [
+        feed
+        for feed in people
+        if feed != peer.id and rules.voter_of(poll, tally.circle, feed) == feed
+    ]
 
 
 def _newest_keys(tally: Tally, feeds: Sequence[FeedId]) -> list[FeedId]:
@@ -335,33 +394,48 @@ def _newest_keys(tally: Tally, feeds: Sequence[FeedId]) -> list[FeedId]:
 
 
 def _own_copy(peer: Peer, tally: Tally) -> str | None:
-    """Return a copy of a poll that was passed down to one of the owner's circles."""
+    """Return the id of a copy of a poll in which the owner can answer; None if there is none.
+
+    A copy that counts people itself is passed further down, so only the lowest ones are considered.
+    """
     copies = queries.copies_of(peer, tally.poll) if tally.poll.counts_people else []
-    lowest = (each for each in copies if each.circle and not each.poll.counts_people)
-    return next((e.poll.key for e in lowest if peer.id in queries.electors(e)), None)
+    lowest = (copy for copy in copies if copy.circle and not copy.poll.counts_people)
+    return next((copy.poll.key for copy in lowest if peer.id in queries.electors(copy)), None)
 
 
-def _can_withdraw(poll: api.PollDetails, own: api.AnswerRow) -> bool:
-    if poll.kind.traits.has_slots or own.is_done:
+def _can_withdraw(poll: api.PollDetails, own_answer: api.AnswerRow) -> bool:
+    """Return whether to offer the button that withdraws the owner's answer."""
+    if poll.kind.traits.has_slots or own_answer.is_done:
         return False  # slots are given up one by one, and what is done stays done
+    # A delegate cannot answer here as a person, but can withdraw such an answer. A report stays.
     if poll.cannot_answer == "delegate":
-        return poll.state == rules.OPEN and not own.totals
-    if poll.cannot_answer == "asked-again":  # an answer to a copy keeps its author from the new one
+        return poll.state == rules.OPEN and not own_answer.totals
+    # In a continued circle, an answer to the old copy keeps its author from answering the new one.
+    if poll.cannot_answer == "asked-again":
         return poll.origin is not None
+    # An answer to another copy prevents answering here, but not withdrawing.
     return poll.cannot_answer in (None, queries.ELSEWHERE, queries.ELSEWHERE_PENDING)
 
 
-def _can_contest(tally: Tally, own: FeedId) -> bool:
-    """Return whether the other delegate of the owner's seat has a report that still counts."""
+def _can_contest(tally: Tally, owner_id: FeedId) -> bool:
+    """Return whether the other delegate of the owner's seat has a report that still counts.
+
+    Contesting it keeps the seat's totals from counting.
+    """
     seats = tally.circle.seats if tally.circle and tally.state == rules.OPEN else {}
-    reporters = [each.author for each in tally.latest.answers if each.vote and each.vote.report]
-    return own in seats and any(f != own and seats.get(f) == seats[own] for f in reporters)
+    reporters = [
+        answer.author for answer in tally.latest.answers if answer.vote and answer.vote.report
+    ]
+    return owner_id in seats and any(
+        feed != owner_id and seats.get(feed) == seats[owner_id] for feed in reporters
+    )
 
 
-def _discussion(peer: Peer, tally: Tally) -> str:
+def _discussion_path(peer: Peer, tally: Tally) -> str:
     """Return the path of the poll's thread: public, in its group, or its conversation.
 
-    It is empty for a silenced poll, whose message its group does not show.
+    The thread belongs to the poll's first version. The path is empty for a *silenced* poll, such as
+    one from somebody who was removed for good, since its group does not show the message.
     """
     if tally.versions[tally.first_key].statement.is_silenced:
         return ""
@@ -369,8 +443,8 @@ def _discussion(peer: Peer, tally: Tally) -> str:
     thread = segment_of(tally.first_key)
     if not readers:
         return f"/thread/{thread}"
-    info = peer.groups.get(readers) if group_of_readers(readers) else None
-    if info is not None:
-        return f"/groups/{segment_of(info.root)}/thread/{thread}"
+    group = peer.groups.get(readers) if group_of_readers(readers) else None
+    if group is not None:
+        return f"/groups/{segment_of(group.root)}/thread/{thread}"
     others = [feed for feed in readers.split() if feed != peer.id] or [peer.id]
     return f"/private/{'.'.join(map(segment_of, others))}"
