@@ -163,7 +163,7 @@ def next_commands(poll: api.PollDetails) -> list[str]:
     """
     if poll.offers_gathering:
         return ["gathering create --poll ID"]
-    # A later deadline comes first, since it lets these people answer.
+    # A later deadline is suggested first, since it lets those answer who could not.
     if poll.duty == "close" and missing_answers(poll):
         return ["poll change ID --until 3d", "poll close ID"]
     if poll.duty == "close" and poll.unheard:
@@ -174,7 +174,7 @@ def next_commands(poll: api.PollDetails) -> list[str]:
         return [f"poll show {poll.replaced_by[:9]}"]
     if poll.duty == "act":
         return ["poll answer ID --done"]
-    # A pledge takes answers after its verdict too, but only those without one are prompted.
+    # A pledge takes answers after its verdict too, but an owner who has answered is not prompted.
     if poll.cannot_answer is None and not (poll.verdict and poll.is_answered):
         amount = " --amount NUMBER" if poll.unit else ""
         return [f"poll answer ID {texts_of(poll.kind).answer_usage}{amount}"]

@@ -1,8 +1,8 @@
 """Shows typed dates as they were understood, and on a terminal asks before they are signed.
 
-``poll create`` and ``poll change`` use this. Scripts rely on how commands read a date, so that
-reading stays even where the web form would guess another. The ``warn_of_`` functions only name the
-doubt.
+``poll create`` and ``poll change`` use this. Scripts rely on how commands read a date. So a command
+keeps its reading where the web form would guess another, and the ``warn_of_`` functions only name
+the doubt.
 
 A text such as "tomorrow" can mean another day by the time it is confirmed. So the ``confirm_``
 functions return exact texts for what was shown, to be sent in place of the typed ones.

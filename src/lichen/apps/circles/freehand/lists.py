@@ -5,7 +5,7 @@ has a date, and a *job* if not. A sign-up has shifts only if every line has a da
 
 There are two ways to read a line. The *released grammar* (``input``, ``dates``, ``shifts``) is that
 of commands and methods, and cannot change because scripts rely on it. The *freehand* one
-(``appkit.freehand``) takes the parts of a line in any order and language, and guesses.
+(``appkit.freehand``) takes the parts of a line in any order and in several languages, and guesses.
 
 - The web forms call ``read_dates`` and ``read_slots``, which read freehand. They return options in
   the released grammar, and a *notice* for each guess, which the writer checks in a preview.
@@ -270,8 +270,8 @@ def jobs_in(typed: Sequence[str]) -> list[str]:
 def _list_entries(typed: Sequence[str]) -> list[str]:
     """Return the lines of a list without its heading, bullets or numbers. Raises ApiError.
 
-    The list is numbered if its lines count up from 1, and no number belongs to a date as in "1.
-    May". Otherwise each line is judged by itself.
+    The list is numbered if its lines count up from 1, and no number belongs to a date as in
+    "1. May". Otherwise each line is judged by itself.
     """
     entries = [*filter(None, map(lines.tidied, typed))]
     if len(entries) > 2 * OPTIONS_MAX:  # some may repeat
@@ -352,13 +352,11 @@ def _with_count(
     # In "3 cakes, 9 Jul" the number begins the line, and is part of the name.
     if count_in_name is None or text.startswith(count_in_name["words"]):
         return shift, []
-    name = (shift.name[: count_in_name.start()] + shift.name[count_in_name.end() :]).removeprefix(
-        ", "
-    )
+    start, end = count_in_name.span()
+    name = (shift.name[:start] + shift.name[end:]).removeprefix(", ")
     name = name or count_in_name["words"].split()[1]  # "9 Jul, 3 cakes" keeps its only name
-    return replace(shift, name=name, needed=int(count_in_name["number"])), [
-        _count_notice(text, count_in_name["words"])
-    ]
+    notice = _count_notice(text, count_in_name["words"])
+    return replace(shift, name=name, needed=int(count_in_name["number"])), [notice]
 
 
 def _may_end_with_count(typed: Sequence[str]) -> bool:

@@ -47,7 +47,7 @@ from lichen.sdk.web import Answer, Moved, Visit, digest_of, message_in, number_i
 PLACES = ("circle", "group", "conversation")
 """The fields that say where a poll is asked; without any, in public."""
 _BULLET = re.compile(r"^\s*(?:[•◦▪‣·]|[-*\u2013](?=\s+[^\d\s]))")
-"""The mark of a pasted list. A dash or a star before a number stays, since it may be a sign."""
+"""The mark of a pasted list. A dash or a star before a number stays, as in "- 5 degrees"."""
 
 
 async def ask(visit: Visit) -> Answer:

@@ -45,7 +45,7 @@ def _events(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Event]:
     if rota.next_shift(tally, peer.id, now_ms) is None:
         return
     poll = tally.poll
-    # Only shifts that last a whole day are in here.
+    # This has only the shifts that last a whole day.
     day_ends = dates.day_ends(poll)
     labels = signed_labels(poll)
     first_key = [tally, *queries.originals(peer, tally)][-1].first_key

@@ -30,7 +30,7 @@ WATCHED_MAX = 500
 _match_local_path = re.compile(r"/(?!/)[!-\[\]-~]*").fullmatch
 """Matches a path of printable ASCII without a backslash that does not begin with "//".
 
-A browser could take anything else for the address of another site.
+A browser takes "//" for the address of another site, and treats a backslash like a slash.
 """
 
 
@@ -67,9 +67,9 @@ async def tap(visit: Visit) -> None:
     """Publish the answer that results from the form of a card. Raises ApiError.
 
     ``choice`` replaces the chosen options, ``none`` says that no date suits, and ``add`` and
-    ``drop`` change one option. ``saw`` is the id of the correction that the card showed, and the
-    tap is refused if the wording has changed since. None in the ``Tap`` keeps that part of the last
-    answer.
+    ``drop`` change one option. ``saw`` is the id of the correction that the card showed. If the
+    wording has changed since, the tap is refused, unless it gives up a slot or a pledge. None in
+    the ``Tap`` keeps that part of the last answer.
     """
     peer = visit.peer
     form = visit.form

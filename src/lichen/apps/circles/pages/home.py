@@ -63,7 +63,7 @@ class Section(msgspec.Struct, frozen=True):
 
 
 async def show_part(visit: Visit) -> Shown | None:
-    """Return the part of Home; None if the owner has no circle, waiting poll or notice of removal.
+    """Return the part of Home; None if the owner has no circle, and there is nothing to show.
 
     Besides the sections, it has the circles that the owner waits to enter (``pending``), the
     owner's open invitations on the local network (``inviting``), and the circles that have
@@ -182,7 +182,8 @@ def _quiet_links(peer: Peer, circles: Sequence[Circle]) -> list[api.CircleSummar
 def _listed_polls(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Listed]]:
     """Return the polls to list, by circle id (None outside circles), the nearest deadline first.
 
-    An answer changes no order. Polls of unknown people outside circles are left out.
+    An answer changes no order. Requests, which are polls that strangers have sent outside the
+    owner's circles and groups, are left out.
     """
     hidden = network_of(peer, peer.id).hidden
     polls_by_circle: dict[MsgId | None, list[Listed]] = {}

@@ -81,7 +81,7 @@ async def create(visit: Visit) -> Answer:
 async def act(visit: Visit) -> Answer:
     """Perform the action that the button ``act`` of a form names, and go on to a fitting page.
 
-    That is the page with the members and minutes, or with ``subpage`` empty the circle's own.
+    An action about other people leads to the members and minutes, and any other to the circle.
     """
     peer = visit.peer
     form = visit.form
@@ -255,6 +255,5 @@ def _invitable(peer: Peer, old: Circle | None) -> list[FeedId]:
     """
     follows = network_of(peer, peer.id).follows
     people = old.members if old else sorted({*follows, *peer.known()})
-    return [feed for feed in people if feed != peer.id and peer.relation(feed) != BLOCKS][
-        :PEOPLE_MAX
-    ]
+    invitable = [feed for feed in people if feed != peer.id and peer.relation(feed) != BLOCKS]
+    return invitable[:PEOPLE_MAX]

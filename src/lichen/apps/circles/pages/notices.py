@@ -1,8 +1,8 @@
 """What the owner's circles add to the notices of Home. ``app.py`` declares this hook.
 
-The *owner* is the person who uses this peer. Home shows the most urgent notice as a banner, and
-lists the others. The first argument of a ``Notice`` is a name that tells it from the others.
-``is_everyday`` says that a button's page also works on a paired phone.
+The *owner* is the person who uses this peer. A notice's ``Urgency`` decides whether Home may show
+it as a banner; a checklist has all of them. The first argument of a ``Notice`` is a name that tells
+it from the others. ``is_everyday`` says that a button's page also works on a paired phone.
 """
 
 import asyncio

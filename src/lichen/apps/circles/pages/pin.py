@@ -1,8 +1,8 @@
 """The form with which the steward pins a notice to the top of a circle's page.
 
 The steward writes a new notice, or chooses a member's post. A pin stands under the steward's name,
-so it holds only for the text that the steward approved. If its author edits the post, the pin is
-*taken down* until the steward has read the new text, and pins it again.
+so it holds only for the text that the steward approved. If another member edits their pinned post,
+the pin is *taken down* until the steward has read the new text, and pins it again.
 """
 
 import asyncio

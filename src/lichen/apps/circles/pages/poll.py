@@ -262,9 +262,8 @@ def _reasons_to_wait(
     # A computer that has heard from nobody cannot have its clock confirmed, and need not check it.
     if not peer.neighbours() and any(reason.code == "unheard" for reason in reasons):
         reasons = [reason for reason in reasons if reason.code != "clock"]
-    return [
-        caution(reason) for reason in reasons if reason not in details.notes
-    ]  # those are shown too
+    # The page shows the poll's notes too, so they are not repeated.
+    return [caution(reason) for reason in reasons if reason not in details.notes]
 
 
 def _own_answers(details: api.PollDetails, owner_id: FeedId) -> _OwnAnswers:

@@ -92,7 +92,8 @@ async def submit(visit: Visit) -> Answer:
         circle=circle.id, person=person, old=old, for_good=for_good, anyway=anyway
     )
     await replacement.replace(visit.peer, request)
-    # If the person came by poster, the steward returns to the list of those requests.
+    # If the person came by poster, the steward returns to the list of those requests. ``circle`` is
+    # from before the replacement, so their request still counts as open.
     requests = await asyncio.to_thread(visit.peer.circles.poster_requests, circle)
     page = (
         "requests?admitted=1" if any(request.feed == person for request in requests) else "minutes"
