@@ -236,6 +236,9 @@ async def _initial_fields(visit: Visit) -> dict[str, str]:
     # default.
     if old_deadline_ms > max(visit.now * 1000, default_deadline(old, zone, visit.now * 1000)):
         typed["until"] = moment_in(old_deadline_ms, zone).date().isoformat()
+    # As with ``polls.again``, people are counted again only in a circle that has seats.
+    if old.counts_people and target is not None and target.seats:
+        typed["count-people"] = "on"
     return typed | {
         "again": again,
         "kind": old.kind,
