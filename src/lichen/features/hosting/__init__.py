@@ -1,4 +1,11 @@
-"""Runs a peer for each neighbour who has only a phone."""
+"""Hosting: one computer runs a peer for each neighbour who has only a phone.
+
+That computer is the *host*. Its *members* use their peers in a browser, through the host's *site*.
+``README.md`` in this folder has the rules and a list of the files.
+
+This module declares the feature. Every peer imports it and most host nobody, so it names everything
+with ``later``, which imports on first use. Hooks are described in ``Feature``.
+"""
 
 from typing import TYPE_CHECKING
 
@@ -11,8 +18,12 @@ if TYPE_CHECKING:
     from lichen.node.interface.page import OwnVisit
 
 FOLDER = "hosting"
+"""The folder of hosting inside the host's data folder."""
 WAS_HOST = "hosting"
-"""The setting by which a restore knows that members are missing."""
+"""A setting that says whether hosting was on.
+
+Backups contain it, so a restore that finds no members can tell that they are missing.
+"""
 _missing_notices = later("lichen.features.hosting.missing_site:page_notices")
 _host_notices = later("lichen.features.hosting.notices:page_notices")
 _is_superseded = later("lichen.features.hosting.notices:is_superseded")
@@ -20,12 +31,16 @@ _standby_notices = later("lichen.features.hosting.standby.notices:notices_at")
 
 
 def _page_notices(visit: "OwnVisit", path: str) -> "list[Notice]":
-    """Return the notices of a host, and of the members of a circle that has one."""
+    """Return a page's notices for a host, or for somebody in a circle that has a host."""
     service = visit.service
+    # If hosting is off, that may be because a restore lacked the members' backups.
     own_notices = _host_notices if service.home.is_host else _missing_notices
     notices: list[Notice] = [*own_notices(visit, path)]
     needs = service.circle_feeds.needs
-    if (needs.hosts or needs.streets) and not (service.home.is_host and _is_superseded(service)):
+    knows_a_host = needs.hosts or needs.streets  # hosted fellows, or circles that have a host
+    # A host that may run on another computer gives no advice about standbys, the people who could
+    # take a circle's hosting over.
+    if knows_a_host and not (service.home.is_host and _is_superseded(service)):
         notices += _standby_notices(visit, path)
     return notices
 
@@ -52,6 +67,7 @@ FEATURE = Feature(
             "hosting", N_("Hosting"), "network", later("lichen.features.hosting.problems:findings")
         ),
     ),
+    # Unlike ``checks``, these also run while ``is_used`` is False, as after such a restore.
     health_checks=(
         Check(
             "hosting",

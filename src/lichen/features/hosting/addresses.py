@@ -1,11 +1,20 @@
-"""The addresses at which members reach a host. All of them lead to the same site.
+"""The web addresses at which members' phones reach their host. All serve the same pages.
 
     public   a lasting name
     wifi     the computer's private address, alone or beside the public one
-    former   earlier public names, until the host closes them
+    former   earlier public names, which stay open until the host closes them, since printed
+             posters and signed-in phones still use them
 
-Posters and links lead to the main address: the public one, or without it the Wi-Fi's. A name from
-Tailscale Funnel can stay unknown for hours, so it becomes the main one at its first outside visit.
+An *origin* is an address as browsers write it, ``https://HOST[:PORT]``. Links and posters (the
+printed links for joining a circle) lead to the *main* address: the public one, or without it the
+Wi-Fi's.
+
+A public address is *untried* until something shows that it leads here: a visit, or a certificate
+that Lichen has obtained from an authority such as Let's Encrypt. Until then, nobody is sent on to
+it from another address. A name from Tailscale Funnel can stay unknown for hours, so it does not
+even replace the main address before its first visit from the internet.
+
+``Host`` owns the ``Addresses``, and updates posters and members' records when the main one changes.
 """
 
 import hashlib
@@ -27,11 +36,14 @@ from lichen.node.runtime.service import Service
 from lichen.words import N_
 
 ARRIVAL = "/arrive"
-"""The path to which the host's other addresses send a form, to carry a browser over."""
+"""The path at the public address that accepts a form from the host's other addresses.
+
+The form has a ticket, with which a browser stays signed in when it changes address.
+"""
 
 
 class Addresses:
-    """The sites of one host. ``make_app`` is given the origin of each."""
+    """The sites of one host. ``make_app`` returns the web application for a site's origin."""
 
     def __init__(self, service: Service, make_app: Callable[[str], ASGIApp]) -> None:
         folder = service.home.directory / FOLDER
@@ -42,10 +54,11 @@ class Addresses:
         self.wifi = WifiSite(service, folder / "wifi", make_app)
         self.former: list[Website] = []
         self.proved: tuple[str, float] = ("", 0)
-        """The origin whose proof was last opened from the internet, and when. It is not saved."""
-        self._reached = ""
+        """The origin whose test page was last opened from the internet, and when. Not saved."""
+        self._reached_origin = ""
+        """The last public origin that is known to have led here, or ""."""
         with suppress(OSError):
-            self._reached = (self._sites / REACHED_FILE).read_text("latin-1")
+            self._reached_origin = (self._sites / REACHED_FILE).read_text("latin-1")
 
     @property
     def origin(self) -> str:
@@ -53,11 +66,14 @@ class Addresses:
         return self._interim_origin() or self.public.origin or self.wifi.origin
 
     def _interim_origin(self) -> str:
-        """Return the origin that stays the main one while a name from Funnel is untried, or ""."""
+        """Return the origin that stays the main one while a name from Funnel is untried, or "".
+
+        That is the last one that was reached, if it is among the former ones, or else the Wi-Fi's.
+        """
         if not (funnel.is_funnel_name(self.public.host) and self.is_untried):
             return ""
-        is_kept = any(each.origin == self._reached for each in self.former)
-        return self._reached if is_kept else self.wifi.origin
+        is_among_former = any(site.origin == self._reached_origin for site in self.former)
+        return self._reached_origin if is_among_former else self.wifi.origin
 
     def status(self) -> SiteStatus:
         """Return the state of the public site, or without it of the Wi-Fi's."""
@@ -74,37 +90,46 @@ class Addresses:
         return bool(self.wifi.origin) and not self.public.origin
 
     def others(self) -> list[Website | WifiSite]:
-        """Return the sites beside the public one."""
+        """Return the former sites, and the Wi-Fi's if there is also a public one."""
         has_both = self.wifi.origin and self.public.origin
         return [self.wifi, *self.former] if has_both else [*self.former]
 
     def local_host(self, origin: str) -> str:
-        """Return the IP address of an origin at which others can pose as this host, or else ""."""
+        """Return the IP address of a *local* origin, or "" for any other origin.
+
+        A local origin is a private IP address, where others on the network can pose as this host. A
+        site behind a reverse proxy does not count as local.
+        """
         sites = (self.public, *self.former)
-        is_proxied = any(each.origin == origin and each.address.is_proxied for each in sites)
+        is_proxied = any(site.origin == origin and site.address.is_proxied for site in sites)
         return "" if is_proxied else local_host(origin)
 
     def onward(self, origin: str) -> str:
-        """Return the public origin if the visitors of another one should go there, or else ""."""
-        to = self.public.origin
+        """Return the public origin if visitors at ``origin`` should be sent there, or else ""."""
+        public_origin = self.public.origin
         is_ready = self.public.is_open and not (self.is_untried or self.public.has_wrong_name)
-        return to if to != origin and is_ready and not self.local_host(to) else ""
+        return (
+            public_origin
+            if public_origin != origin and is_ready and not self.local_host(public_origin)
+            else ""
+        )
 
     @property
     def is_untried(self) -> bool:
         """Return whether neither an authority nor a visitor has reached the public address."""
-        return not self.public.address.uses_authority and self._reached != self.public.origin
+        return not self.public.address.uses_authority and self._reached_origin != self.public.origin
 
     def is_first_visit(self, origin: str, headers: Mapping[str, str]) -> bool:
         """Return whether a request is the first to show that the public address leads here."""
         is_awaited = origin == self.public.origin and self.is_untried
+        # Devices in the host's own Tailscale account reach the name even if nobody else can.
         return is_awaited and not funnel.is_from_own_account(self.public.host, headers)
 
     def note_reached(self) -> None:
         """Note that the public address leads here."""
-        self._reached = self.public.origin
-        with suppress(ApiError):  # then the first visit after a restart counts
-            save(self._sites / REACHED_FILE, self._reached.encode())
+        self._reached_origin = self.public.origin
+        with suppress(ApiError):  # unsaved, it is untried again after a restart, until a visit
+            save(self._sites / REACHED_FILE, self._reached_origin.encode())
 
     async def start(self) -> None:
         """Open all sites."""
@@ -119,22 +144,25 @@ class Addresses:
         await self._close_former()
 
     async def forget(self) -> None:
-        """Close all sites for good. Raises ApiError."""
-        for each in (*self.others(), self.public, self.wifi):
-            await each.forget()
+        """Close all sites, and delete their settings. Raises ApiError."""
+        for site in (*self.others(), self.public, self.wifi):
+            await site.forget()
         self.former = []
 
     async def set_public(self, address: SiteAddress) -> None:
-        """Move to a public address, and keep the one before it open. Raises ApiError."""
+        """Move to a public address, and keep the one before it as a former one. Raises ApiError."""
         if address.domain and address.uses_authority and local_host(_origin_of(address.domain)):
-            words = N_("{host} is an address on your own network.", host=address.domain.strip())
-            raise ApiError("usage", words, N_("To host there: lichen host start --wifi"))
+            message = N_("{host} is an address on your own network.", host=address.domain.strip())
+            raise ApiError("usage", message, N_("To host there: lichen host start --wifi"))
         check_address(address)
+        # The authority has reached the present address. ``_interim_origin`` needs to know that
+        # once it is a former one.
         if self.public.is_open and self.public.address.uses_authority:
-            self.note_reached()  # by the authority
-        digest = hashlib.sha256(self.public.host.encode()).hexdigest()
-        if not self._interim_origin():  # otherwise no poster or phone was ever sent there
-            self.public.copy_settings(FORMER + digest[:16])
+            self.note_reached()
+        host_digest = hashlib.sha256(self.public.host.encode()).hexdigest()
+        # With an interim origin, no poster or phone was ever sent to the present public address.
+        if not self._interim_origin():
+            self.public.copy_settings(FORMER + host_digest[:16])
         await self._close_former()  # the new address may need the name or the port of one
         try:
             await self.public.configure(address)
@@ -142,31 +170,36 @@ class Addresses:
             await self._open_former()
 
     async def close(self, typed: str) -> None:
-        """Close one address for good. Raises ApiError."""
+        """Close the site that ``find`` returns, and delete its settings. Raises ApiError.
+
+        The main address must stay, but the public one may go if the Wi-Fi's can take its place.
+        """
         site = self.find(typed)
         is_main = site.origin == self.origin or site is self.public
         if is_main and not (site is self.public and self.wifi.origin):
-            words = N_("Posters lead to this address. Choose another one first.")
-            raise ApiError("refused", words, N_("To stop hosting: lichen host end"))
+            message = N_("Posters lead to this address. Choose another one first.")
+            raise ApiError("refused", message, N_("To stop hosting: lichen host end"))
         await site.forget()
-        self.former = [each for each in self.former if each is not site]
+        self.former = [former for former in self.former if former is not site]
 
     def find(self, typed: str) -> Website | WifiSite:
-        """Return the site with an origin or host name, or ``wifi``. Raises ApiError."""
+        """Return the site for a typed origin, host name or the word "wifi". Raises ApiError."""
         is_wifi = typed.strip().casefold().replace("-", "") == "wifi"
-        wanted = host_of(self.wifi.origin if is_wifi else _origin_of(typed))
+        wanted_host = host_of(self.wifi.origin if is_wifi else _origin_of(typed))
         sites: list[Website | WifiSite] = [self.public, self.wifi, *self.former]
-        for each in sites:
-            if each.origin and host_of(each.origin) == wanted:
-                return each
-        words = N_("This is none of your addresses.")
-        raise ApiError("not-found", words, N_("See: lichen host status"))
+        for site in sites:
+            if site.origin and host_of(site.origin) == wanted_host:
+                return site
+        message = N_("This is none of your addresses.")
+        raise ApiError("not-found", message, N_("See: lichen host status"))
 
     async def _open_former(self) -> None:
+        """Open a site for each settings file of a former address."""
         await self._close_former()
         for file in sorted(self._sites.glob(f"{FORMER}*.json")):
             site = Website(self._service, self._sites, self._make_app, name=file.stem)
-            if site.host == self.public.host:  # the change has failed, or was taken back
+            # The change of address has failed, or the host has gone back to this name.
+            if site.host == self.public.host:
                 with suppress(ApiError):
                     await site.forget()
             elif site.origin:

@@ -1,4 +1,19 @@
-"""How people become members: with a poster that the host has agreed to, or by moving here."""
+"""How people become members of a host: by a circle's poster, or by moving their key here.
+
+A *poster* is a link, usually printed, for asking to join a circle. A host *agrees* to one by
+publishing in the circle its own link, ``ORIGIN/join/SECRET``. The secret is derived from the
+poster's id and the host's key, so ``poster_for`` can check it without a saved list.
+
+When a visitor sends the form at that link, the site calls ``ask``. That makes a key and a folder,
+signs a request with the key, and forwards it to the circle's *steward*, who decides who may join.
+``watch`` follows the answer. The member's peer must not run before it is "admitted".
+
+The host has a limited number of *seats*. An open request takes one, and a refused or withdrawn
+request does not. So each way in calls ``require_seat``, which raises ApiError if none is free.
+
+A step inside ``postponed.attempt`` logs an ApiError instead of raising it, and is left to the next
+round of ``watch``.
+"""
 
 import asyncio
 import base64
@@ -34,7 +49,7 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 SECRET_CHARACTERS = 12
-"""60 bits, which can still be typed from a poster."""
+"""The length of a link's secret: 60 bits, which can still be typed from a poster."""
 _ASK_FOR_NEW = N_("Ask a member for a new poster.")
 _ASK_HOW = N_("Try again in a few days, or ask a member how to join.")
 
@@ -44,7 +59,10 @@ class Admission:
 
     def __init__(self, service: Service, roster: Roster, require_seat: Callable[[], None]) -> None:
         self.is_outside = False
-        """Whether the host shared no circle with its members at the last call of ``agreed``."""
+        """The host was in no circle with a hosted member when ``agreed`` last ran.
+
+        ``problems.py`` then warns that the members' messages may not get out.
+        """
         self._service = service
         self._circles = service.peer_for("").circles
         self._roster = roster
@@ -53,41 +71,57 @@ class Admission:
     # Posters
 
     async def agree(self, circle: str, origin: str) -> str:
-        """Agree to a circle's poster, and return its link; without one, offer. Raises ApiError."""
-        found = await self._circles.find(circle)
+        """Agree to a circle's poster, and return the host's link for it. Raises ApiError.
+
+        If the circle has no valid poster, this only offers to host, and returns "".
+        """
+        hosted_circle = await self._circles.find(circle)
         # Without a poster, the link leads nowhere until this host has taken the circle over.
-        link = f"{origin}/join/{self._secret_of(found.poster.id if found.poster else found.id)}"
-        await offer_hosting(self._service, found.id, link)
-        return link if found.id in {each.id for each in await self.agreed()} else ""
+        link_id = hosted_circle.poster.id if hosted_circle.poster else hosted_circle.id
+        link = f"{origin}/join/{self._secret_of(link_id)}"
+        await offer_hosting(self._service, hosted_circle.id, link)
+        agreed_ids = {agreed.id for agreed in await self.agreed()}
+        return link if hosted_circle.id in agreed_ids else ""
 
     async def withdraw(self, circle: str) -> None:
         """Take no more requests for a circle. Raises ApiError."""
         await offer_hosting(self._service, circle, "")
-        await self.agreed()
+        await self.agreed()  # to update ``is_outside``
 
     async def agreed(self) -> list[Circle]:
-        """Return the circles with a poster that leads here, and has not expired."""
+        """Return the circles whose poster leads here and has not expired.
+
+        Updates ``is_outside``.
+        """
         joined = await asyncio.to_thread(self._circles.joined)
         self.is_outside = await self._is_outside(joined)
-        return [each for each in joined if self._poster_state(each) == "open"]
+        return [circle for circle in joined if self._poster_state(circle) == "open"]
 
     async def _is_outside(self, joined: list[Circle]) -> bool:
-        hosted = {each.record.feed for each in self._roster.all() if each.should_run}
-        if not hosted or any(hosted.intersection(each.members) for each in joined):
+        """Return whether members' peers should run, but none of them is in a circle of the host."""
+        hosted_feeds = {member.record.feed for member in self._roster.all() if member.should_run}
+        if not hosted_feeds or any(hosted_feeds.intersection(circle.members) for circle in joined):
             return False
         # After a restore, the circles appear only once their messages are decrypted again.
         await self._circles.folded()
-        is_read = await self._service.groups.memberships.caught_up()
+        is_decrypted = await self._service.groups.memberships.caught_up()
         joined = await asyncio.to_thread(self._circles.joined)
-        return is_read and all(hosted.isdisjoint(each.members) for each in joined)
+        return is_decrypted and all(hosted_feeds.isdisjoint(circle.members) for circle in joined)
 
     async def circle_for(self, secret: str) -> tuple[Circle, ApiError | None] | None:
-        """Return the circle of a link's secret, and why its poster takes no requests."""
-        found = await self.poster_for(secret)
-        return (found[0], await self._why_closed(*found)) if found else None
+        """Return the circle of a link's secret, and why its poster takes no requests.
+
+        The error is None if the poster does take them. For an unknown secret, the result is None.
+        """
+        match = await self.poster_for(secret)
+        return (match[0], await self._why_closed(*match)) if match else None
 
     async def poster_for(self, secret: str) -> tuple[Circle, Poster] | None:
-        """Return the circle and the poster of a link's secret."""
+        """Return the circle and poster of a link's secret, or None if the secret is unknown.
+
+        Replaced and revoked posters are found too, so that the visitor can be told what happened.
+        Case and punctuation are ignored, since the secret may be typed from paper.
+        """
         typed = "".join(filter(str.isalnum, secret.casefold())).encode("utf-8", "replace")
         keyring = self._service.keyring
         keys = keyring.derive_keys(b"hosting")  # a poster may be older than the host's identity
@@ -99,7 +133,10 @@ class Admission:
         return None
 
     async def closed_as(self, circle: Circle, poster: Poster) -> Refusal | None:
-        """Return why a poster takes no requests, in the word that a computer gets."""
+        """Return None if a poster takes requests, or else the reason as the protocol names it.
+
+        This is for a request from another computer. A browser gets the error of ``circle_for``.
+        """
         if await self._why_closed(circle, poster) is None:
             return None
         if await self.has_moved(circle):
@@ -107,38 +144,45 @@ class Admission:
         return "expired" if poster.until_ms <= time.time() * 1000 else "revoked"
 
     async def has_moved(self, circle: Circle) -> bool:
-        """Return whether a deputy has continued a circle, so that its poster takes no requests."""
+        """Return whether a circle's deputy has replaced it by a new one, which ends its poster."""
         return await asyncio.to_thread(Helper.of(self._service).has_moved, circle)
 
     async def _why_closed(self, circle: Circle, poster: Poster) -> ApiError | None:
-        own, *earlier = self._service.keyring.own_ids
-        if poster != circle.poster:
-            return _standby_refusal(circle, own) or _refusal("revoked")
+        """Return why a poster takes no requests here, or None if it does."""
+        own_id, *earlier_ids = self._service.keyring.own_ids
+        if poster != circle.poster:  # it was replaced or revoked
+            return _standby_refusal(circle, own_id) or _refusal("revoked")
         if await self.has_moved(circle):
             return _refusal("moved")
-        is_open = await asyncio.to_thread(self._circles.is_open, circle)
-        is_member = is_open and circle.has_joined(own) and own in circle.remaining()
+        can_write = await asyncio.to_thread(self._circles.is_open, circle)
+        is_member = can_write and circle.has_joined(own_id) and own_id in circle.remaining()
         state = self._poster_state(circle)
         if is_member and state != "revoked":
             return None if state == "open" else _refusal(state)
-        if own not in circle.host_offers and any(feed in circle.host_offers for feed in earlier):
-            words = N_("The host has a new identity, and cannot take requests yet.")
-            return ApiError("refused", words, _ASK_HOW)
+        # Only an earlier key of the host has agreed. The poster works again once this one has.
+        if own_id not in circle.host_offers and any(
+            earlier_id in circle.host_offers for earlier_id in earlier_ids
+        ):
+            message = N_("The host has a new identity, and cannot take requests yet.")
+            return ApiError("refused", message, _ASK_HOW)
         if is_member:
             return _refusal(state)
         return ApiError("refused", N_("The host is no longer in this circle."), _ASK_HOW)
 
     def _poster_state(self, circle: Circle) -> str:
+        """Return "open", "expired", or "revoked" if the host has agreed to no present poster."""
         if circle.poster is None or self._service.keyring.id not in circle.poster_hosts():
             return "revoked"
         return "open" if time.time() * 1000 < circle.poster.until_ms else "expired"
 
     def secrets_for(self, circle: Circle) -> list[str]:
         """Return the secrets of all links that this host may have offered to a circle."""
-        return [*map(self._secret_of, (circle.id, *(each.id for each in circle.posters)))]
+        poster_ids = [poster.id for poster in circle.posters]
+        return [self._secret_of(link_id) for link_id in (circle.id, *poster_ids)]
 
-    def _secret_of(self, poster: str) -> str:
-        return _secret(poster, self._service.keyring.derive_keys(b"hosting")[0])
+    def _secret_of(self, link_id: str) -> str:
+        """Return the secret for the id of a poster or circle, under the host's present key."""
+        return _secret(link_id, self._service.keyring.derive_keys(b"hosting")[0])
 
     # Requests
 
@@ -152,17 +196,27 @@ class Admission:
         was_here: bool = False,
         place: str = "",
     ) -> Member:
-        """Make a key, and ask the steward in its name. Raises ApiError, and then keeps nothing."""
+        """Make a key and a folder, and ask the steward in that key's name.
 
-        def describe(identity: Identity) -> MemberRecord:
-            ask = _new_ask(identity, circle, name, note, place, was_here=was_here)
+        ``zone`` is the browser's time zone, ``place`` a house number, and ``was_here`` tells the
+        steward that the person had another key in the circle. Raises ApiError if no seat is free or
+        the request is refused at once, and then keeps no key.
+        """
+
+        def make_record(identity: Identity) -> MemberRecord:
+            ask = _new_ask(identity, circle, name, note, place=place, was_here=was_here)
             return MemberRecord(
-                identity.id, ask.request.name, "asking", time.time(), ask, has_seen_words=False
+                feed=identity.id,
+                name=ask.request.name,
+                state="asking",
+                since_s=time.time(),
+                ask=ask,
+                has_seen_words=False,
             )
 
         async with self._roster.lock:
             self._require_seat()
-            member = await self._roster.add(None, zone, describe)
+            member = await self._roster.add(None, zone, make_record)
             await self._forward(member)
             if (ask := member.record.ask) and ask.is_refused:
                 await self._roster.delete(member)
@@ -180,19 +234,21 @@ class Admission:
         place: str = "",
     ) -> None:
         """Correct a request, or ask to join another circle. Raises ApiError."""
-        old = member.record.ask
-        is_new = member.record.state == "asking"
-        if old is not None and old.circle != circle.id and not old.is_refused:
+        old_ask = member.record.ask
+        is_newcomer = member.record.state == "asking"
+        # A record holds one request, so this one would replace the other.
+        if old_ask is not None and old_ask.circle != circle.id and not old_ask.is_refused:
             raise ApiError("refused", N_("Wait until your other request is answered."))
-        if is_new and old is not None and old.is_refused:
-            self._require_seat()
-        ask = _new_ask(member.identity(), circle, name, note, place, was_here=was_here)
-        member.change(ask=ask, name=ask.request.name if is_new else member.record.name)
+        if is_newcomer and old_ask is not None and old_ask.is_refused:
+            self._require_seat()  # the refusal had freed theirs
+        ask = _new_ask(member.identity(), circle, name, note, place=place, was_here=was_here)
+        member.change(ask=ask, name=ask.request.name if is_newcomer else member.record.name)
         await self._forward(member)
 
     async def watch(self) -> None:
-        """Forward requests, and follow the steward's answers."""
+        """Sign stolen keys out, forward requests and follow the answers, until cancelled."""
         while True:
+            # Taken first, so that a change during this round starts the next one at once.
             changed = self._service.circle_feeds.next_change()
             await self._sign_out_stolen()
             for member in self._roster.all():
@@ -203,38 +259,47 @@ class Admission:
     async def end_withdrawn(self) -> None:
         """Tell the steward of requests that have ended, and delete keys that nobody can admit."""
         await self.report_deleted()
-        for member in [each for each in self._roster.members.values() if each.is_withdrawn]:
+        withdrawn = [member for member in self._roster.members.values() if member.is_withdrawn]
+        for member in withdrawn:
             with self._service.context.postponed.attempt(f"end-request {member.folder.name}"):
                 await self._end_request(member)
 
     async def _end_request(self, member: Member) -> None:
         """Delete the key of a withdrawn request, or host it if it was admitted all the same.
 
-        A steward on another peer can admit it before hearing of this, even in place of the key
-        that the person uses. So it is then kept for as long as a refused one.
+        A steward on another peer can admit the key before hearing of the withdrawal, even in place
+        of the key that the person uses. Deleting it would then lock them out. So unless the host is
+        the steward, the key is kept for as long as a refused one.
         """
         if (ask := member.record.ask) is None:
             return
         async with self._circles.lock:  # the owner may be admitting it right now
             await self._circles.folded()
             circle = await asyncio.to_thread(self._circles.get, ask.circle)
-            is_final = circle is not None and await asyncio.to_thread(self._is_final, circle, ask)
+            can_delete = circle is not None and await asyncio.to_thread(
+                self._cannot_be_admitted, circle, ask
+            )
         async with self._roster.lock:
             if circle is None or not member.is_withdrawn:
                 return
             if member.record.feed in circle.remaining():
+                # ``_forward`` skips a withdrawn request, and otherwise records the admission.
                 member.change(ask=replace(ask, state="waiting"))
                 await self._forward(member)
-            elif is_final:
+            elif can_delete:
                 await self._roster.delete(member)
 
-    def _is_final(self, circle: Circle, ask: Ask) -> bool:
-        """Return whether the owner is the steward, and no longer has a request listed. Blocks."""
-        own = self._service.keyring.id
-        if circle.steward != own or not self._circles.has_feed(own):
+    def _cannot_be_admitted(self, circle: Circle, ask: Ask) -> bool:
+        """Return whether the host is the steward, and does not list the request any more.
+
+        Blocks.
+        """
+        own_id = self._service.keyring.id
+        # Until the host's own messages are indexed, the list could lack the request.
+        if circle.steward != own_id or not self._circles.has_feed(own_id):
             return False
         listed = self._circles.poster_requests(circle, with_declined=True)
-        return all(each.feed != ask.request.feed for each in listed)
+        return all(request.feed != ask.request.feed for request in listed)
 
     async def report_deleted(self) -> None:
         """Tell the steward of requests that were withdrawn, deleted, or lost with a restore."""
@@ -244,23 +309,30 @@ class Admission:
             await report_deleted(self._service, self._kept_feeds)
 
     def _kept_feeds(self) -> set[FeedId]:
-        return {each.record.feed for each in self._roster.all()}
+        return {member.record.feed for member in self._roster.all()}
 
     async def _forward(self, member: Member) -> None:
+        """Send a member's request to the steward unless that is done, and save its state.
+
+        A newcomer who is admitted becomes active, which starts their peer.
+        """
         ask = member.record.ask
         if ask is None or ask.state == "admitted" or member.is_withdrawn:
             return
         with self._service.context.postponed.attempt(f"forward-request {member.folder.name}"):
             state = await forward_hosted(self._service, ask.circle, ask.request)
+            # The request has changed meanwhile, and this answer must not undo that.
             if member.record.ask != ask:
                 return
             answered = replace(ask, state=state)
-            is_new = member.record.state == "asking"
-            if is_new and ask.is_refused and not answered.is_refused:
+            is_newcomer = member.record.state == "asking"
+            if is_newcomer and ask.is_refused and not answered.is_refused:
+                # The steward has reconsidered, but the refusal had freed the seat. If there is
+                # none, the request stays refused for now, and the flag stays set for the pages.
                 member.lacks_seat = state == "admitted"
                 self._require_seat()
             member.lacks_seat = False
-            if is_new and state == "admitted":
+            if is_newcomer and state == "admitted":
                 member.change(ask=answered, state="active")
                 self._roster.follow()
             else:
@@ -269,15 +341,19 @@ class Admission:
     # Stolen keys
 
     async def refuse_stolen(self, feed: FeedId) -> None:
-        """Raise ApiError for the words of a stolen key. A restored record may not say so yet."""
+        """Raise ApiError if somebody gives the recovery words of a key that was declared stolen.
+
+        The circles are asked as well as the member's record, which may come from an older backup.
+        """
         stolen = await asyncio.to_thread(self._stolen_keys)
         member = self._roster.with_feed(feed)
         if feed in stolen or (member and member.record.is_stolen):
-            words = N_("These words no longer work here, since somebody else may have them.")
+            message = N_("These words no longer work here, since somebody else may have them.")
             hint = N_("To read your old private chats, ask your host for a sign-in link.")
-            raise ApiError("refused", words, hint)
+            raise ApiError("refused", message, hint)
 
     async def _sign_out_stolen(self) -> None:
+        """Sign out all browsers of each member whose key has newly been declared stolen."""
         postponed = self._service.context.postponed
         with postponed.attempt("find-stolen"):
             for feed in await asyncio.to_thread(self._stolen_keys):
@@ -286,41 +362,57 @@ class Admission:
                         member.note_theft()
 
     def _stolen_keys(self) -> set[FeedId]:
-        """Ask only the circles that this host has agreed to: anybody can found another. Blocks."""
-        own = self._service.keyring.own_ids
-        hosted = (each for each in self._circles.joined() if each.host_offers.keys() & own)
-        return {feed for each in hosted for feed in stolen_in(each)}
+        """Return the keys that the host's circles have declared stolen. Blocks.
+
+        Only circles that this host has agreed to host count, since anybody can found another.
+        """
+        own_ids = self._service.keyring.own_ids
+        hosted_circles = (
+            circle for circle in self._circles.joined() if circle.host_offers.keys() & own_ids
+        )
+        return {feed for circle in hosted_circles for feed in stolen_in(circle)}
 
     # Moving here
 
     async def move_here(self, identity: Identity, name: str, zone: str = "") -> Member:
-        """Take in an existing key, which signs nothing until it is confirmed. Raises ApiError."""
+        """Host an existing key. Raises ApiError.
+
+        The key has signed elsewhere, so it signs nothing here until the member has confirmed that
+        their newest message has arrived.
+        """
         await self.refuse_stolen(identity.id)
         record = MemberRecord(
-            identity.id, name, "active", time.time(), is_unconfirmed=True, has_words=True
+            feed=identity.id,
+            name=name,
+            state="active",
+            since_s=time.time(),
+            is_unconfirmed=True,
+            has_words=True,
         )
         async with self._roster.lock:
-            known = self._roster.with_feed(identity.id)
-            is_here = known is not None and known.record.state != "left"
+            existing = self._roster.with_feed(identity.id)
+            is_here = existing is not None and existing.record.state != "left"
             if is_here or identity.id in self._service.keyring.own_ids:
-                words = N_("These words are already in use at this host.")
-                raise ApiError("refused", words, N_("Sign in instead."))
+                message = N_("These words are already in use at this host.")
+                raise ApiError("refused", message, N_("Sign in instead."))
             self._require_seat()
-            if known is not None:
-                await self._roster.delete(known)
+            # They were hosted here before and have left. A key must not get a second folder.
+            if existing is not None:
+                await self._roster.delete(existing)
             member = await self._roster.add(identity, zone, lambda _identity: record)
         self._roster.follow()
         return member
 
 
-def _secret(poster: str, key: bytes) -> str:
-    digest = hashlib.blake2b(poster.encode(), key=key).digest()
+def _secret(link_id: str, key: bytes) -> str:
+    digest = hashlib.blake2b(link_id.encode(), key=key).digest()
     return base64.b32encode(digest).decode().lower()[:SECRET_CHARACTERS]
 
 
 def _new_ask(
-    identity: Identity, circle: Circle, name: str, note: str, place: str, *, was_here: bool
+    identity: Identity, circle: Circle, name: str, note: str, *, place: str, was_here: bool
 ) -> Ask:
+    """Sign a request for the circle's present poster. Its note has the house number ``place``."""
     assert circle.poster is not None, "its link has led here"
     place = clean_line(place, PLACE_CHARACTERS_MAX)
     note = note_with_place(place, note)
@@ -328,13 +420,17 @@ def _new_ask(
     return Ask(circle.id, request, place=place)
 
 
-def _standby_refusal(circle: Circle, own: FeedId) -> ApiError | None:
-    """Explain an earlier link of a standby, which the present poster may name."""
+def _standby_refusal(circle: Circle, own_id: FeedId) -> ApiError | None:
+    """Return the refusal for an earlier link of this host if it is a standby, or else None.
+
+    A standby has offered a site in case the circle's host is lost, but hosts none of its members,
+    and the poster's QR code leads to somebody else. The present poster may still name its link.
+    """
     hosts = circle.poster_hosts()
-    if own not in circle.hosts or not hosts or own in (hosts[0], *circle.hosts_in_use()):
+    if own_id not in circle.hosts or not hosts or own_id in (hosts[0], *circle.hosts_in_use()):
         return None
-    words = N_("This link takes requests only if the host's computer is gone for good.")
-    return ApiError("refused", words, N_("Scan the code on the newest poster."))
+    message = N_("This link takes requests only if the host's computer is gone for good.")
+    return ApiError("refused", message, N_("Scan the code on the newest poster."))
 
 
 def _refusal(state: str) -> ApiError:

@@ -1,4 +1,14 @@
-"""The requests and results of hosting. Times are Unix times."""
+"""The requests and results of hosting, in which a host runs its members' peers for them.
+
+``service.py`` has the handlers. ``lichen host`` and the pages in Settings are the callers, and the
+docstrings here go into the API reference. Times are Unix times, in seconds.
+
+A *poster* is a link for asking to join a circle, and a circle's *steward* admits people. A member's
+*words* are their secret key as recovery words. Others on the Wi-Fi can pose as the host, so what a
+member asks there, such as seeing their words, has to be completed at the host's computer.
+
+``Hidden`` keeps a result's fields out of its ``repr``, and so out of logs.
+"""
 
 from collections.abc import Mapping
 from typing import Annotated, Literal
@@ -24,12 +34,12 @@ class HostedPoster(Record, Hidden, WithSecrets, frozen=True):
     circle: str
     name: str
     link: str
-    """Empty after a withdrawal, or if the circle has no poster."""
+    """The link for joining. Empty after a withdrawal, or if the circle has no poster."""
     has_moved: bool = False
-    """In the status: a deputy has continued the circle, so the link takes no requests."""
+    """Set only in the status: a deputy has continued the circle, so the link takes no requests."""
 
     def secret_members(self) -> tuple[str, ...]:
-        """Return the link. An empty one stays, since it says that there is none."""
+        """Return the secret fields. An empty link is not one, since it says that there is none."""
         return ("link",) if self.link else ()
 
 
@@ -38,11 +48,11 @@ class Standby(Record, Hidden, frozen=True):
 
     circle: str
     name: str
-    """That of the circle."""
+    """The name of the circle."""
     feed: str | None
-    """The steward or else the deputy, if they have another computer of their own."""
+    """The steward or else the deputy, if they have their own computer; null if neither has."""
     synced_at: Number | None
-    """When that computer was last connected here, and had the host's newest message."""
+    """When that computer was last connected here and had the host's newest message, if known."""
 
 
 class HostingStatus(Record, frozen=True):
@@ -54,10 +64,12 @@ class HostingStatus(Record, frozen=True):
     address: SiteAddress
     """The settings of the public site."""
     members: int = 0
-    """Those who are hosted, or wait for admission."""
+    """How many people are hosted, or wait for admission."""
     members_max: int = limits.MEMBERS_DEFAULT
     quota_bytes: int = limits.QUOTA_BYTES_DEFAULT
+    """The space for what each member writes and uploads."""
     ends_at: Number | None = None
+    """The announced end of hosting, or null if there is none."""
     posters: tuple[HostedPoster, ...] = ()
     problems: tuple[Problem, ...] = ()
     wifi: SiteStatus | None = None
@@ -72,7 +84,7 @@ class HostingStatus(Record, frozen=True):
     """The Wi-Fi's interface, subnet and gateway, if its router's hardware address cannot be read
     and they are not trusted yet."""
     trusted_route: str = ""
-    """What the owner has trusted with ``lichen.trustWifi``."""
+    """The interface, subnet and gateway that the owner has trusted with ``lichen.trustWifi``."""
 
 
 class MemberRow(Record, Hidden, frozen=True):
@@ -86,6 +98,7 @@ class MemberRow(Record, Hidden, frozen=True):
     """``asking``, ``refused``, ``active``, ``unconfirmed``, ``stopped``, ``leaving``, ``left`` or
     ``removed``."""
     since: Number
+    """When they asked, were admitted, began to leave or left, whichever was last."""
     used_bytes: int
     """Their own messages, uploads and drafts. Their folder also holds what others wrote."""
     has_words: bool
@@ -93,7 +106,7 @@ class MemberRow(Record, Hidden, frozen=True):
     is_steward: bool
     """They are the steward of one of the host's circles."""
     needs_address: bool = False
-    """No phone of theirs is signed in at the main address."""
+    """They need the site, but no phone of theirs is signed in at the main address."""
     asks_for_words: bool = False
     """They have asked on the Wi-Fi to see their recovery words on the host's screen."""
     place: str = ""
@@ -101,7 +114,7 @@ class MemberRow(Record, Hidden, frozen=True):
     is_replaced: bool = False
     """Another identity has their place in one of the host's circles."""
     is_stolen: bool = False
-    """That circle has also removed this key for good, so its browsers were signed out."""
+    """A circle has declared this key stolen, so its browsers were signed out."""
     asks_to_delete: bool = False
     """They have asked on the Wi-Fi to move away and delete their posts, which the host confirms."""
     circles: tuple[str, ...] = ()
@@ -109,7 +122,7 @@ class MemberRow(Record, Hidden, frozen=True):
 
 
 class MemberLink(Record, Hidden, frozen=True):
-    """A link that works once."""
+    """A link that works once, to sign a member in or to let somebody move here."""
 
     link: str
     name: str
@@ -117,6 +130,7 @@ class MemberLink(Record, Hidden, frozen=True):
     feed: str = ""
     """Whom it signs in; empty for a link to move here."""
     place: str = ""
+    """The member's house number, which tells namesakes apart."""
 
 
 class ListedPerson(Record, Hidden, frozen=True):
@@ -136,7 +150,7 @@ class ListedCircle(Record, Hidden, frozen=True):
 
 
 class HostQuestion(Record, frozen=True):
-    """The question for which a host and its members wait."""
+    """The question that the host's owner has to answer before host and members sign again."""
 
     question: Question | None = None
     """``elsewhere``: has this Lichen been set up on another computer? ``removals``: was anybody
@@ -151,7 +165,7 @@ class HostQuestion(Record, frozen=True):
     circles: tuple[ListedCircle, ...] = ()
     """For ``removals``: the present members."""
     is_unmarked: bool = False
-    """For ``removals``: the restore could not mark the backup disk, so the old host goes on."""
+    """For ``removals``: the restore left no mark on the backup disk to stop the old computer."""
 
 
 class StartHosting(OwnRequest[HostingStatus], forbid_unknown_fields=True):
@@ -173,7 +187,7 @@ class HostOnWifi(OwnRequest[HostingStatus], forbid_unknown_fields=True):
     METHOD = "lichen.hostOnWifi"
 
     interface: str = ""
-    """That address, if the computer is on several networks."""
+    """The private IP address to use, if the computer is on several networks."""
     port: Port = 0
     """0: the one that is in use, or else the first free one from 8993."""
 
@@ -211,7 +225,7 @@ class EndHosting(OwnRequest[HostingStatus], forbid_unknown_fields=True):
     METHOD = "lichen.endHosting"
 
     days: Annotated[int, msgspec.Meta(ge=0, le=365)] | None = limits.NOTICE_DAYS_DEFAULT
-    """Null cancels the end."""
+    """The days until the end. Null cancels an announced end."""
 
 
 class HostPoster(OwnRequest[HostedPoster], forbid_unknown_fields=True):
@@ -353,7 +367,7 @@ class AnswerHostQuestion(OwnRequest[HostQuestion], forbid_unknown_fields=True):
 
     question: Question
     answer: Reply
-    """``no`` ends the wait, and so does ``done`` once a removal has been repeated."""
+    """``no`` ends the wait. For ``removals``, so does ``done``, once the removal is repeated."""
 
 
 class HostMoved(Record, frozen=True):
@@ -364,6 +378,7 @@ class HostMoved(Record, frozen=True):
     is_spare: bool = False
     """The last backup is in another folder. This is an ordinary one."""
     done: bool = True
+    """Always true. It tells this record from the progress records before it."""
 
 
 class CheckHostMove(OwnRequest[bool], forbid_unknown_fields=True):
@@ -383,7 +398,7 @@ class MoveHost(OwnStreamRequest[Progress | HostMoved], forbid_unknown_fields=Tru
     METHOD = "lichen.moveHost"
 
     folder: PathToWrite | None = None
-    """It becomes the folder of the automatic backups. Null: their present one."""
+    """The folder for the last backup and all later automatic ones. Null: their present one."""
 
     def _type_of(self, record: Mapping[str, JsonValue]) -> type[Progress | HostMoved]:
         return HostMoved if record.get("done") else Progress

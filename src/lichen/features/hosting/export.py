@@ -1,7 +1,8 @@
-"""The download for a member who has moved out: an ordinary encrypted backup, as one ZIP file.
+"""The download for a member who has left their host: an ordinary encrypted backup, as a ZIP file.
 
-The backup is kept in the member's folder, so repeated downloads need no more space, and it is
-deleted with the member.
+A backup has several files, and a phone can download only one. ``site/account.py`` sends the ZIP
+piece by piece. The backup is kept in the member's folder, so repeated downloads need no more space,
+and it is deleted with the member.
 """
 
 import io
@@ -29,22 +30,26 @@ _one_at_a_time = threading.Lock()
 
 
 class _Download(EncryptedBackup):
-    """A backup inside its data folder, which can be made during an automatic one."""
+    """A backup inside its data folder.
+
+    It has its own lock and staging folder, so that it can be made during an automatic backup.
+    """
 
     staging_folder = f"{DOWNLOAD_FOLDER}/staging"
     lock_file = f"{DOWNLOAD_FOLDER}/lock"
 
     def _refuse_inside(self, to: Path) -> None:
-        pass
+        """Allow a place inside the data folder, which other backups refuse."""
 
 
 class _Pipe(io.BytesIO):
-    """A buffer without a position, so that ``zipfile`` only appends to it."""
+    """A buffer without a position, so that ``zipfile`` never goes back to what was sent."""
 
     def tell(self) -> int:
         raise io.UnsupportedOperation
 
     def take(self) -> bytes:
+        """Return what was written since the last call, and empty the buffer."""
         data = self.getvalue()
         self.seek(0)
         self.truncate()
@@ -62,31 +67,34 @@ def backup_archive(folder: Path, identity: Identity) -> Iterator[bytes]:
 
 
 def _current_backup(folder: Path, identity: Identity) -> Path | None:
-    for found in find_backups(folder / DOWNLOAD_FOLDER):
+    """Return an earlier download's backup if it is intact and the log has the same counts."""
+    for backup in find_backups(folder / DOWNLOAD_FOLDER):
         with suppress(StoreError), opening(folder):
-            check = Verification(found.path, identity)
+            verification = Verification(backup.path, identity)
             facts = read_facts(folder / LOG_FILE)
-            deque(check.run(), 0)
-            saved = check.manifest
-            if (saved.own_sequence, saved.messages) == (facts.own_sequence, facts.messages):
-                return found.path
+            deque(verification.run(), 0)  # runs it to the end, and ignores the progress
+            manifest = verification.manifest
+            if (manifest.own_sequence, manifest.messages) == (facts.own_sequence, facts.messages):
+                return backup.path
     return None
 
 
 def _new_backup(folder: Path, identity: Identity) -> Path:
-    to = folder / DOWNLOAD_FOLDER
+    """Delete any earlier download, make a backup, and return its folder."""
+    destination = folder / DOWNLOAD_FOLDER
     program = f"Lichen {__version__}"
-    remove_folder(to)
+    remove_folder(destination)
     with copying_to(folder):
-        to.mkdir(0o700, exist_ok=True)
-    work = _Download(folder, to, identity, program=program, now_ms=time.time() * 1000)
-    deque(work.run(), 0)
-    return work.path
+        destination.mkdir(0o700, exist_ok=True)
+    backup = _Download(folder, destination, identity, program=program, now_ms=time.time() * 1000)
+    deque(backup.run(), 0)
+    return backup.path
 
 
 def _zip(files: list[Path]) -> Iterator[bytes]:
     pipe = _Pipe()
-    # Java's reader, as on Android, refuses a stored entry whose size follows its data.
+    # Java's reader, as on Android, refuses a stored entry whose size follows its data. So the
+    # entries are deflated, at level 0 because they are encrypted.
     with zipfile.ZipFile(pipe, "w", zipfile.ZIP_DEFLATED, compresslevel=0) as archive:
         for file in files:
             with archive.open(f"{file.parent.name}/{file.name}", "w") as entry:

@@ -1,9 +1,12 @@
-"""Moves Python's full garbage collections to times when no member uses the site.
+"""Moves Python's full garbage collections to times when no member uses the host's site.
 
-A full collection visits the objects of all members and stops them all meanwhile. Python starts one
-after many objects were created, which is when somebody is waiting. Only cycles that have outlived
-two collections of new objects need it, such as a stopped peer. Nothing is frozen, since frozen
-cycles are never freed.
+A host runs all members' peers in one process, so a full collection visits the objects of all and
+stops them all meanwhile. Python starts one after many objects were created, which is when somebody
+is waiting. Only cycles that have outlived two collections of new objects need it, such as a stopped
+peer. ``gc.freeze`` is not used, since frozen cycles are never freed.
+
+A *promotion* is a collection of the middle generation, whose survivors become old. ``Host`` calls
+``QuietCollector.check`` once a minute, and the site's router reports the members' requests.
 
 Each check also returns free memory to the system. A member's first sync needs much more heap than
 their peer does afterwards, and the C library would keep it.
@@ -14,16 +17,23 @@ import gc
 from lichen.system.memory import return_free_memory
 
 QUIET_CHECKS = 5
-"""The host's checks without a request after which nobody is expected to notice a pause."""
+"""After this many checks without a request, nobody is expected to notice a pause."""
 PROMOTIONS_MIN = 10
-"""A full collection is due after objects have become old so many times, as by Python's default."""
+"""A full collection is due after this many promotions, as by Python's default."""
 PROMOTIONS_MAX = 50
-"""After so many, Python decides again. Each can leave 1 MB of garbage, mostly connections."""
+"""After this many promotions, Python may collect even on a busy site.
+
+Each can leave 1 MB of garbage, mostly closed connections.
+"""
 _BACKGROUND_PATHS = ("/live", "/-/poll")
+"""What an open tab requests by itself, so it does not show that somebody is waiting."""
 
 
 def postpone_collections() -> None:
-    """Keep Python from starting a full collection in this process before ``PROMOTIONS_MAX``."""
+    """Keep Python from starting a full collection in this process before ``PROMOTIONS_MAX``.
+
+    The threshold is never put back, since two hosts in one process would do that out of order.
+    """
     gc.set_threshold(*gc.get_threshold()[:2], PROMOTIONS_MAX)
 
 
@@ -32,7 +42,7 @@ class QuietCollector:
 
     def __init__(self) -> None:
         self._quiet_checks = 0
-        self._collected_at = _promotions()
+        self._promotions_at_collection = _promotions()
 
     def note_request(self, path: str) -> None:
         """Note a member's request, unless a tab that was left open would also make it."""
@@ -42,10 +52,10 @@ class QuietCollector:
     def check(self) -> None:
         """Collect if that is due and the site is quiet. In any case, return free memory."""
         self._quiet_checks += 1
-        is_due = _promotions() - self._collected_at >= PROMOTIONS_MIN
+        is_due = _promotions() - self._promotions_at_collection >= PROMOTIONS_MIN
         if is_due and self._quiet_checks >= QUIET_CHECKS:
             gc.collect()
-            self._collected_at = _promotions()
+            self._promotions_at_collection = _promotions()
         return_free_memory()
 
 

@@ -1,13 +1,23 @@
-"""Why a host may not sign, for itself or for its members: the questions that wait for its owner.
+"""The *hold*: a pause in signing for a host and its members, until its owner answers a question.
 
-    elsewhere   The host was away, or its backup disk says that it was restored on another computer.
-                Nothing is signed or backed up. After "yes" that stays so, and "no" ends it.
-    removals    After a restore, a removal from a circle may be missing, so that the removed person
-                could read what is written. After "yes" stewards sign only what a removal takes,
-                and "done" or "no" ends it.
+A host signs with its own key and its members' keys. If a second computer signs with them too, the
+feeds fork for good. There are two questions, each "asked", answered with "yes", or not open:
 
-A host is away while no phone can reach it. Every publication first compares the clock with the
+    elsewhere   Was this host restored on another computer? It is asked if the backup disk says so,
+                or after an absence that leaves doubt. Nothing is signed or backed up. After "yes"
+                that stays so, and "no" ends it.
+    removals    Was anybody removed from a circle after the restored backup? They could read what
+                is written next. After "yes", the stewards, who manage a circle's members, sign
+                only what a removal takes. "done" or "no" ends it.
+
+Each restore leaves a random *mark* on the backup disk. A mark that is not in the hold's record
+therefore shows a restore elsewhere.
+
+A host is *away* while no phone can reach it. Every publication first compares the clock with the
 last time that one could, so no timer has to notice sleep or a corrected clock in time.
+
+The hold is a ``Source`` of facts for the signing gate, which decides (``node/signing/rules.py``).
+``questions.py`` has the methods with which the owner answers.
 """
 
 import asyncio
@@ -33,11 +43,11 @@ from lichen.node.signing.rules import Facts, Reason, Request
 from lichen.node.signing.source import Source
 from lichen.words import N_
 
-_ANSWER = N_("Answer on Home, or with: lichen host answer")
-_WAITS = {
+_HOW_TO_ANSWER = N_("Answer on Home, or with: lichen host answer")
+_PROBLEM_TEXTS = {
     ("elsewhere", "asked"): (
         N_("Nothing is sent until you answer: has this Lichen been set up elsewhere?"),
-        _ANSWER,
+        _HOW_TO_ANSWER,
     ),
     ("elsewhere", "yes"): (
         N_("This Lichen has been set up elsewhere, so nothing is sent from here."),
@@ -45,13 +55,14 @@ _WAITS = {
     ),
     ("removals", "asked"): (
         N_("Your circles wait until you answer: was anybody removed lately?"),
-        _ANSWER,
+        _HOW_TO_ANSWER,
     ),
     ("removals", "yes"): (
         N_("Nothing else is sent to your circles until the steward has repeated the removal."),
         N_("Then say so on Home, or with: lichen host answer removals done"),
     ),
 }
+"""The message and hint for each question and its state."""
 
 
 class _Disk(NamedTuple):
@@ -62,13 +73,16 @@ class _Disk(NamedTuple):
 
 
 class Members(Protocol):
-    """What the hold needs of the running host."""
+    """What the hold needs of the running ``Host``."""
 
     def is_reachable(self) -> bool:
         """Return whether phones can connect."""
 
     def note_absence(self) -> bool:
-        """Stop signing for those who could have gone elsewhere. Return whether that is saved."""
+        """Stop signing for members who may have used their recovery words elsewhere meanwhile.
+
+        Return whether that is saved for all of them.
+        """
 
     def wake_members(self) -> None:
         """Tell the members' pages and background work that the hold has changed."""
@@ -80,19 +94,22 @@ class Hold(Part, Source):
     def __init__(self, service: Service) -> None:
         super().__init__(service)
         self.members: Members | None = None
+        """Set while the host serves its members."""
         self._service = service
         self._directory = service.home.directory
         self._stewards: frozenset[FeedId] = frozenset()
-        """Those of the host's circles, while a removal is to be repeated."""
+        """The stewards of the host's circles. They are read while a removal is to be repeated."""
         self._lock = asyncio.Lock()
         self._announced: tuple[Question | None, bool, frozenset[FeedId]] = None, False, frozenset()
+        """The question, ``is_affirmed`` and the stewards as of the last ``_announce``."""
         self.load()
         service.gate.register(self)
 
     def load(self) -> None:
-        """Read what is saved."""
+        """Read the hold's record from disk."""
         self.record = records.read_hold(self._directory, time.time())
         self._saved: HoldRecord | None = None
+        """The record as it was last written; None before the first write."""
         self._has_read_disk = False
         if self.record.seen_s > time.time() + limits.AWAY_S_MIN:
             # The clock is wrong or was wrong, so the absence can have had any length.
@@ -101,25 +118,28 @@ class Hold(Part, Source):
 
     @property
     def question(self) -> Question | None:
-        """The question that has to be settled first."""
+        """The open question, or None. If both are open, ``elsewhere`` comes first."""
         if self.record.elsewhere:
             return "elsewhere"
         return "removals" if self.record.removals else None
 
     @property
     def is_affirmed(self) -> bool:
-        """Whether the owner has answered that question with yes."""
+        """Whether the owner has answered the open question with yes."""
         return (self.record.elsewhere or self.record.removals) == "yes"
 
     @property
     def problem(self) -> ApiError | None:
-        """What waits, and what the owner can do about it."""
+        """What the open question stops and what the owner can do, or None without a hold."""
         if self.question is None:
             return None
-        return ApiError("refused", *_WAITS[self.question, "yes" if self.is_affirmed else "asked"])
+        return ApiError(
+            "refused", *_PROBLEM_TEXTS[self.question, "yes" if self.is_affirmed else "asked"]
+        )
 
     @property
     def _is_hosting(self) -> bool:
+        # A folder is retired once the host has moved to another computer.
         return self._service.home.is_host and not self._service.home.is_retired
 
     def facts_for(self, feed: FeedId, facts: Facts) -> Facts:
@@ -137,32 +157,36 @@ class Hold(Part, Source):
         return request
 
     def explain(self, reason: Reason, /) -> ApiError | None:
-        """Name the open question."""
+        """Return the error for a refusal that the open question has caused, or else None."""
         return self.problem if reason is Reason.OPEN_QUESTION else None
 
     async def check(self, *, is_visited: bool = False) -> None:
-        """Notice an absence, and note whether phones can connect, or one has just done so."""
+        """Notice an absence, and note the time if phones can connect.
+
+        ``is_visited`` says that a member's request has just arrived, which proves that they can.
+        """
         if not self._is_hosting:
             return
+        # An old computer that starts beside a marked disk must notice before it signs.
         if not self._has_read_disk:
             await self.check_marks()
         async with self._lock:
-            await self._follow_clock(is_visited)
+            await self._follow_clock(is_visited=is_visited)
             if self.record.removals == "yes":
                 with self._context.postponed.attempt("read-stewards"):
                     joined = await asyncio.to_thread(self._service.peer_for("").circles.joined)
-                    self._stewards = frozenset(each.steward for each in joined)
+                    self._stewards = frozenset(circle.steward for circle in joined)
             self.save(is_lazy=True)
             self._announce()
 
     async def check_marks(self) -> None:
-        """Ask if the backup disk shows a restore, however briefly the host or the disk was away."""
+        """Open ``elsewhere`` if the backup disk shows a restore, even without an absence."""
         self._has_read_disk = True
         if self._is_hosting and not self.record.elsewhere:
             await self._note_marks((await self._read_disk()).marks)
 
     async def read_cause(self) -> str:
-        """Return why ``elsewhere`` is asked, as the backup disk is now.
+        """Return why ``elsewhere`` is asked, as the backup disk is now; see ``HostQuestion``.
 
         A disk that is back does not end the question, since a copy of it may have been restored.
         """
@@ -175,6 +199,7 @@ class Hold(Part, Source):
         return "back" if disk.state == "present" else disk.state
 
     async def _note_marks(self, marks: frozenset[str]) -> None:
+        """Open ``elsewhere`` if one of the disk's marks is unknown. An earlier "yes" stays."""
         async with self._lock:
             if not marks <= self.record.marks:
                 elsewhere = self.record.elsewhere or "asked"
@@ -183,7 +208,10 @@ class Hold(Part, Source):
                 self._announce()
 
     async def answer(self, question: Question, *, is_yes: bool) -> None:
-        """Take the owner's answer. Raises ApiError."""
+        """Take the owner's answer; "done" counts as no. Raises ApiError.
+
+        A no to a question that is not open is ignored. An answer has no effect unless it is saved.
+        """
         await self.check()
         async with self._lock:
             record = self.record
@@ -196,6 +224,7 @@ class Hold(Part, Source):
             elif is_yes:
                 record = replace(record, elsewhere="yes")
             else:
+                # The owner has explained the marks that are there, so they must not ask again.
                 marks = record.marks | (await self._read_disk()).marks
                 record = replace(record, elsewhere="", marks=marks, answered_s=time.time())
             records.save_hold(self._directory, record)
@@ -203,7 +232,10 @@ class Hold(Part, Source):
         await self.check()
 
     def save(self, *, is_lazy: bool = False) -> None:
-        """Save the record if the disk allows. ``is_lazy`` spares it small changes of the time."""
+        """Save the record if it has changed and the disk allows.
+
+        With ``is_lazy``, a small change of ``seen_s`` alone is not written, to spare the disk.
+        """
         saved = self._saved
         if is_lazy and saved and abs(self.record.seen_s - saved.seen_s) < limits.SEEN_SAVE_S:
             saved = replace(saved, seen_s=self.record.seen_s)
@@ -217,22 +249,25 @@ class Hold(Part, Source):
         records.delete_hold(self._directory)
         self.load()
 
-    async def _follow_clock(self, is_visited: bool) -> None:
+    async def _follow_clock(self, *, is_visited: bool) -> None:
+        """Act on an absence, and then move ``seen_s`` to the present if phones can connect."""
         now_s = time.time()
         seen_s = min(self.record.seen_s, now_s)  # the clock may have been set back
         answered_s = min(self.record.answered_s, now_s)
         self.record = replace(self.record, seen_s=seen_s, answered_s=answered_s)
+        # The owner's last answer covers the absence up to then.
         unexplained_s = now_s - max(seen_s, answered_s)
         if unexplained_s > limits.AWAY_S_MIN and not self.record.elsewhere:
             await self._ask_if_in_doubt(unexplained_s)
-        if self.members is None:
+        if self.members is None:  # no site is open, so the absence goes on
             return
         if now_s - seen_s > limits.AWAY_S_MIN and not self.members.note_absence():
-            return  # so that it is noticed again after a restart
+            return  # ``seen_s`` stays old, so that the absence is noticed again after a restart
         if is_visited or self.members.is_reachable():
             self.record = replace(self.record, seen_s=now_s)
 
     async def _ask_if_in_doubt(self, away_s: float) -> None:
+        """Open ``elsewhere`` after an absence, unless a restore elsewhere is unlikely."""
         if Backups.of(self._service).schedule is None:  # nothing can have been restored
             return
         if not await asyncio.to_thread(_hosts_somebody, self._directory):
@@ -242,6 +277,7 @@ class Hold(Part, Source):
             self.record = replace(self.record, elsewhere="asked", cause="missing")
         elif not disk.marks <= self.record.marks:
             self.record = replace(self.record, elsewhere="asked", cause="marked")
+        # The disk has no new mark, but by now a copy of it may have been restored.
         elif away_s > limits.AWAY_S_MAX:
             self.record = replace(self.record, elsewhere="asked", cause="long")
 
@@ -266,23 +302,28 @@ class Hold(Part, Source):
         state = self.question, self.is_affirmed, self._stewards
         if state != self._announced:
             self._announced = state
+            # Nothing was added to the log, but this is the signal that such work waits for.
             self._service.hub.log_grew()
             if self.members is not None:
                 self.members.wake_members()
 
     async def on_confirmation(self) -> None:
-        """Take "this key publishes only here" as an answer, unless the owner has denied that."""
+        """Take the owner's "this key publishes only here" as a no to ``elsewhere``.
+
+        It does not undo an explicit yes.
+        """
         await self.check()
         if self.record.elsewhere == "asked":
             await self.answer("elsewhere", is_yes=False)
 
 
 async def check_hold(service: Service) -> None:
-    """Decide whether a host may sign and make backups."""
+    """Update the hold. The peer calls this when it opens, and for its automatic backups."""
     await Hold.of(service).check()
 
 
 def _hosts_somebody(directory: Path) -> bool:
+    """Return whether a readable record is that of an active member. Blocks."""
     for folder in records.member_folders(directory):
         with suppress(ApiError):
             if records.read_record(folder).state == "active":

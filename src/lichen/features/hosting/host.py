@@ -1,4 +1,20 @@
-"""Hosting as a part of the host's peer: its terms, its addresses, and its start and end."""
+"""Hosting as a part of the host's own peer: how it starts, runs and ends.
+
+A host runs a peer for each of its members, who use it in a browser through the host's site.
+``Host`` owns the pieces, and the API methods (``service.py``) and the site reach them through it:
+
+    terms       the host's limits and end date; hosting is on while their file exists
+    addresses   the site's public, Wi-Fi and former addresses; links lead to the *main* one
+    roster      the members and their peers
+    admission   requests to join, which come by *posters*: printed links to the site
+    hold        the pause in signing while the owner has a question to answer
+    journal     copies new messages to the backup disk between two backups
+
+Hosting ends in two steps. On the announced day the members' peers stop, but nothing is deleted, so
+a wrong clock loses no data. Once no member's folder is left, ``check`` turns hosting off.
+
+A step inside ``postponed.attempt`` logs an ApiError instead of raising it.
+"""
 
 import asyncio
 import contextvars
@@ -46,11 +62,12 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 SWEEP_CHECKS = 60
-"""Shared blobs that nobody has are deleted at every so many checks."""
+"""At every so many checks, about hourly, the shared blobs that no peer has are deleted."""
 NO_ADDRESS = (
     N_("Phones have no address for your computer."),
     N_("For this Wi-Fi, run: lichen host start --wifi. For a public address, see its --help."),
 )
+"""The message and hint for a host without any address."""
 _HostSite = later("lichen.features.hosting.site.router:HostSite")
 
 
@@ -61,16 +78,23 @@ class Host(Part):
         super().__init__(service)
         self.service = service
         self.name = ""
+        """The owner's name on the site, which any visitor can see."""
         self._name_for_members = ""
-        """The name in the owner's private circles. Anybody who visits the site can see ``name``."""
+        """The owner's name in their private circles, which members' peers use if there is one."""
         self._directory = service.home.directory
-        self._blobs = self._directory / FOLDER / "blobs"
+        self._shared_blobs = self._directory / FOLDER / "blobs"
+        """The folder through which the peers in this process store each blob only once."""
         self.terms = self._read_terms()
         self.hold = Hold.of(service)
         self._uptime = OwnUptime(service, self.hold)
-        self.roster = Roster(
-            Shared(service, HostLinks(service), self.hold, self._terms_for, self.has_ended)
+        shared = Shared(
+            host=service,
+            links=HostLinks(service),
+            hold=self.hold,
+            terms_for=self._terms_for,
+            has_ended=self.has_ended,
         )
+        self.roster = Roster(shared)
         self.admission = Admission(service, self.roster, self.require_seat)
         self.journal = JournalKeeper(
             service, self.roster, lambda: (self.terms, self.addresses.origin)
@@ -78,6 +102,7 @@ class Host(Part):
         self.standbys = StandbySyncs(service)
         self.pairings = Pairings()
         self.unknown_callers = Places()
+        """Limits the unknown computers from which a restored host takes lost messages back."""
         self.collector = QuietCollector()
         self._is_online = True
         service.machine_listeners.append(self._on_machine_event)
@@ -85,6 +110,7 @@ class Host(Part):
     @cached_property
     def addresses(self) -> Addresses:
         """Where members find the site."""
+        # The web application is imported and built at the first request.
         site = later(lambda: _HostSite(self))
         return Addresses(self.service, lambda origin: partial(site.serve, origin))
 
@@ -109,39 +135,41 @@ class Host(Part):
     def is_reachable(self) -> bool:
         """Return whether phones can connect, as far as this computer can tell."""
         sites = (self.addresses, *self.addresses.others())
-        return self._is_online and any(each.status().is_open for each in sites)
+        return self._is_online and any(site.status().is_open for site in sites)
 
     def note_absence(self) -> bool:
-        """Stop signing for those who could have gone elsewhere. Return whether that is saved."""
-        outcomes = [each.note_absence() for each in self.roster.members.values()]
+        """Stop signing for members who may have used their recovery words elsewhere meanwhile.
+
+        Return whether that is saved for all of them.
+        """
+        # A list, since ``all`` would skip the members after one who cannot be saved.
+        outcomes = [member.note_absence() for member in self.roster.members.values()]
         return all(outcomes)
 
     def wake_members(self) -> None:
         """Tell the members' pages and background work that the hold has changed."""
         self._uptime.extend()
-        for each in self.roster.members.values():
-            each.wake()
+        for member in self.roster.members.values():
+            member.wake()
 
     async def start(self) -> None:
-        """Open the site and the members' peers, unless the peer runs for one command only."""
-        if (
-            self._loops.is_running
-            or self._context.is_brief
-            or not (HOSTS_MEMBERS and Home(self._directory).is_host)
-        ):
+        """Open the site and the members' peers, if hosting is on and they do not run yet."""
+        if self._loops.is_running or self._context.is_brief:  # brief: for one command only
             return
-        if self.service.home.is_retired:
+        if not (HOSTS_MEMBERS and Home(self._directory).is_host):
+            return
+        if self.service.home.is_retired:  # the host has moved to another computer
             return
         prepare_for_members()
         postpone_collections()
-        share_disk(self.service, self._blobs)
+        share_disk(self.service, self._shared_blobs)
         await asyncio.to_thread(records.delete_incomplete, self._directory)
         await self._read_name()
         self.hold.members = self
-        await self.hold.check()
+        await self.hold.check()  # an absence must be noticed before the members' peers start
         self._start_loops()
         await self.addresses.start()
-        await self.hold.check()
+        await self.hold.check()  # notes that phones can connect now
         self._uptime.extend()
 
     def _start_loops(self) -> None:
@@ -152,7 +180,8 @@ class Host(Part):
             ("kept-files", N_("Pictures"), self.roster.files.watch),
             ("backup-failure", N_("Automatic backups"), BackupFailure.of(self.service).watch),
         ):
-            # They must inherit nothing from the request that turns hosting on.
+            # An empty context, so that they inherit nothing, such as a time zone, from the request
+            # that turns hosting on.
             self._loops.start_once(name, title, watch, context=contextvars.Context())
 
     async def close(self) -> None:
@@ -169,31 +198,35 @@ class Host(Part):
         await self.roster.close()
 
     async def reopen(self) -> None:
-        """Start again after ``close``, with what is on disk now."""
-        del self.addresses
+        """Start again after ``close``, with what a restore of members has put on disk."""
+        del self.addresses  # the cached property reads the files again
         self.pairings = Pairings()
         self.terms = self._read_terms()
         self.hold.load()
-        if self.hold.record.removals:  # which is asked after a restore
+        if self.hold.record.removals:  # this question is asked after a restore
             self._uptime.note_restore()
         self.roster.scan()
         await self.start()
 
     async def turn_on(self, change: Callable[[], Awaitable[None]] | None) -> None:
-        """Begin to host, or go on, after a change of ``addresses``. Raises ApiError."""
+        """Begin to host, or go on. Raises ApiError.
+
+        ``change`` alters ``addresses`` once the checks have passed. With None, they stay as they
+        are.
+        """
         refuse_on_phone()
         if not HOSTS_MEMBERS:
             raise ApiError("refused", N_("Hosting needs Linux or macOS."))
         if not await own_name(self.service):
-            words = N_("Members must know whose computer this is. Give yourself a name first.")
-            raise ApiError("refused", words, N_("Run: {command}", command="lichen name me NAME"))
+            message = N_("Members must know whose computer this is. Give yourself a name first.")
+            raise ApiError("refused", message, N_("Run: {command}", command="lichen name me NAME"))
         await self._read_name()
-        before = host_of(self.addresses.origin)
+        old_host = host_of(self.addresses.origin)
         if change is not None:
             await change()
-        self.change_terms()
-        if before != host_of(self.addresses.origin):
-            self._note_new_address(before)
+        self.change_terms()  # saving the terms is what turns hosting on
+        if old_host != host_of(self.addresses.origin):
+            self._note_new_address(old_host)
         await self.start()
         with self._context.postponed.attempt("renew-links"):  # each check tries again
             await self._renew_links()
@@ -202,37 +235,46 @@ class Host(Part):
         """Note that a request has arrived. It can make its address the main one."""
         if not self.addresses.is_first_visit(origin, headers):
             return
-        before = host_of(self.addresses.origin)
+        old_host = host_of(self.addresses.origin)
         self.addresses.note_reached()
-        if before != host_of(self.addresses.origin):
+        if old_host != host_of(self.addresses.origin):
             with self._context.postponed.attempt("renew-links"), automatic():
-                self._note_new_address(before)
+                self._note_new_address(old_host)
                 await self._renew_links()
 
-    def _note_new_address(self, before: str) -> None:
-        """Begin the time in which phones come along, and note which address they know."""
+    def _note_new_address(self, old_host: str) -> None:
+        """Note that the main address has changed, and which host name each member's phones know.
+
+        ``public_since_s`` begins the time in which phones can bring their session from the Wi-Fi.
+        """
         if self.website.origin:
             self.change_terms(public_since_s=time.time())
-        for each in self.roster.all():
-            known = each.record.former_host or before
-            each.change(former_host="" if known == host_of(self.addresses.origin) else known)
+        for member in self.roster.all():
+            # Phones that have not followed an earlier change still know the name before that.
+            known_host = member.record.former_host or old_host
+            is_main = known_host == host_of(self.addresses.origin)
+            member.change(former_host="" if is_main else known_host)
 
     async def _renew_links(self) -> None:
-        """Let the posters that lead here name the main address."""
+        """Publish the host's link again in each circle where it names another origin."""
         origin = self.addresses.origin
         for circle in await self.admission.agreed():
             if origin and circle.hosts[self.service.keyring.id].origin != origin:
                 await self.admission.agree(circle.id, origin)
 
     def awaited_origins(self) -> list[str]:
-        """Return the other addresses from which members' phones can still come to the main one."""
+        """Return the other addresses from which members' phones can still come to the main one.
+
+        A local address, such as the Wi-Fi's, counts only for a limited time, since its cookies can
+        be stolen.
+        """
         is_in_time = time.time() < self.terms.public_since_s + limits.CARRY_S_MAX
-        known = {each.record.former_host for each in self.roster.members.values()}
+        known_hosts = {member.record.former_host for member in self.roster.members.values()}
         return [
-            each.origin
-            for each in self.addresses.others()
-            if each.is_open and host_of(each.origin) in known
-            if is_in_time or not self.addresses.local_host(each.origin)
+            site.origin
+            for site in self.addresses.others()
+            if site.is_open and host_of(site.origin) in known_hosts
+            if is_in_time or not self.addresses.local_host(site.origin)
         ]
 
     def require_origin(self) -> str:
@@ -242,17 +284,24 @@ class Host(Part):
         return self.addresses.origin
 
     async def end(self, ends_s: float) -> None:
-        """Announce the end of hosting. Without members, it ends now. Raises ApiError."""
+        """Announce that hosting ends at ``ends_s``, and withdraw from all posters.
+
+        Without members, hosting is turned off at once. Raises ApiError.
+        """
         agreed = await self.admission.agreed()
-        posters = {*self.terms.withdrawn, *(each.poster.id for each in agreed if each.poster)}
-        self.change_terms(ends_s=ends_s, withdrawn=tuple(posters), consents=())
+        poster_ids = {
+            *self.terms.withdrawn,
+            *(circle.poster.id for circle in agreed if circle.poster),
+        }
+        # ``cancel_end`` revives the withdrawn posters. Consents are the open links to move here.
+        self.change_terms(ends_s=ends_s, withdrawn=tuple(poster_ids), consents=())
         for circle in agreed:
             with suppress(ApiError):  # the site refuses requests in any case
                 await self.admission.withdraw(circle.id)
         await self.check()
 
-    async def go_on(self) -> None:
-        """Take the notice back, so that printed posters work again. Raises ApiError."""
+    async def cancel_end(self) -> None:
+        """Cancel the announced end, so that printed posters work again. Raises ApiError."""
         self.change_terms(ends_s=None)
         for circle in await asyncio.to_thread(self.service.peer_for("").circles.joined):
             if circle.poster and circle.poster.id in self.terms.withdrawn:
@@ -267,7 +316,7 @@ class Host(Part):
         self.roster.follow()
 
     def has_ended(self) -> bool:
-        """Return whether the notice has run out. Nothing is lost by that, if a clock is wrong."""
+        """Return whether the announced end has come, so that members' peers must stop."""
         return self.terms.ends_s is not None and time.time() >= self.terms.ends_s
 
     def require_seat(self) -> None:
@@ -276,27 +325,29 @@ class Host(Part):
         if self.terms.ends_s is not None:
             raise ApiError("refused", N_("{host} takes no new members.", host=self.name))
         if self.roster.seats_taken() >= self.terms.members_max or not self.has_disk_space():
-            words = N_("{host}'s computer has no room for more people.", host=self.name)
-            raise ApiError("limit", words, hint)
+            message = N_("{host}'s computer has no room for more people.", host=self.name)
+            raise ApiError("limit", message, hint)
 
     def has_disk_space(self) -> bool:
-        """Return whether more than the reserve for messages is free."""
+        """Return whether the disk has more free space than is reserved for messages."""
         return self.service.store.blobs.has_room(0)
 
     async def check(self) -> None:
-        """Follow the clock, delete what is finished, and turn off after the last member."""
+        """Do the periodic work. Turn hosting off once an end is announced and nobody is left."""
         await self.hold.check()
         self._uptime.extend()
         await self._read_name()
         self.roster.follow()
         self.standbys.check()
         await self.roster.delete_finished()
+        # ``automatic`` marks it as background work, which waits for the owner after a restore.
         with self._context.postponed.attempt("renew-links"), automatic():
             await self._renew_links()
-        if self.terms.ends_s is not None and not (self.roster.members or self.roster.unreadable):
+        has_folders = self.roster.members or self.roster.unreadable
+        if self.terms.ends_s is not None and not has_folders:
             with self._context.postponed.attempt("end-hosting", OSError):
                 await self.addresses.forget()
-                await asyncio.to_thread(sweep_shared_blobs, self._blobs)
+                await asyncio.to_thread(sweep_shared_blobs, self._shared_blobs)
                 remove_file(self._directory / TERMS_FILE)
                 self.terms = Terms()
                 self.hold.forget()
@@ -306,40 +357,51 @@ class Host(Part):
         for number in count(1):
             await self.check()
             if number % SWEEP_CHECKS == 0:
-                await asyncio.to_thread(sweep_shared_blobs, self._blobs)
+                await asyncio.to_thread(sweep_shared_blobs, self._shared_blobs)
             self.collector.check()
             await asyncio.sleep(limits.CHECK_S)
 
     def _read_terms(self) -> Terms:
         try:
             return records.read_terms(self._directory)
-        except ApiError:  # if the file is damaged, members stay hosted
+        except ApiError:  # hosting is off, or the file is damaged and members must stay hosted
             return Terms()
 
     async def _read_name(self) -> None:
+        """Update the owner's names. Without one, ``name`` stays or is the start of their id."""
         with self._context.postponed.attempt("read-name"):
-            own = self.service.keyring.id  # without waiting for the views, which would fold them
-            face = (await asyncio.to_thread(faces, self.service.store, own, [own]))[own]
+            own_id = self.service.keyring.id
+            # This reads the views as they are. Waiting for them would start their indexing.
+            face = (await asyncio.to_thread(faces, self.service.store, own_id, [own_id]))[own_id]
             peer = self.service.peer_for("")
-            name = face.public_name or (await asyncio.to_thread(peer.asked_names)).get(own)
-            given = (await asyncio.to_thread(peer.given_names)).get(own)
-            self._name_for_members = given[0] if given else ""
+            name = face.public_name or (await asyncio.to_thread(peer.asked_names)).get(own_id)
+            circle_names = (await asyncio.to_thread(peer.given_names)).get(own_id)
+            self._name_for_members = circle_names[0] if circle_names else ""
             self.name = clean_line(name or self.name, ASKED_NAME_CHARACTERS_MAX)
         self.name = self.name or self.service.keyring.id[:9]
 
-    def _terms_for(self, name: str) -> Hosted:
-        host_name = self._name_for_members or self.name
-        return Hosted(self.service.keyring.id, host_name, name, self.terms.quota_bytes, self._blobs)
+    def _terms_for(self, member_name: str) -> Hosted:
+        """Return the settings with which a member's peer runs here."""
+        return Hosted(
+            host=self.service.keyring.id,
+            host_name=self._name_for_members or self.name,
+            name=member_name,
+            quota_bytes=self.terms.quota_bytes,
+            shared_blobs=self._shared_blobs,
+        )
 
 
 def hosted_site(service: Service) -> HostedSite:
-    """Return the main address of a host."""
+    """Return the main address of a host, and whether a room lends it the name."""
     addresses = Host.of(service).addresses
     return HostedSite(addresses.origin, is_lent=bool(addresses.public.address.name))
 
 
 async def withdraw_from_posters(service: Service) -> None:
-    """Tell the circles that their posters lead nowhere, while the old key can still say so."""
+    """Withdraw from all posters before the owner moves to a new identity.
+
+    Afterwards, the key that has agreed to them signs nothing more.
+    """
     admission = Host.of(service).admission
     for circle in await admission.agreed():
         await admission.withdraw(circle.id)

@@ -1,7 +1,12 @@
 """A host's own automatic backup, which shares its pictures with the members' and begins a journal.
 
-It has its own copy of the log, so no damaged shared file costs the street a message. Everything
-blocks.
+The *shared files* on the backup disk store each picture, and each of the members' messages, once
+for all backups. The host's backup has its own copy of the log, so a damaged shared file loses no
+message: the members' peers can get it from the host again.
+
+A *journal* lies in a backup's folder, and records what arrives until the next backup. Journals are
+numbered in order. ``backups.py`` makes the ``HostBackup``, and ``journal/keeper.py`` goes on
+writing the journal that ``read_current`` returns. Everything blocks.
 """
 
 from collections.abc import Iterator
@@ -35,13 +40,17 @@ CURRENT_FILE = f"{FOLDER}/journal.json"
 
 
 class _Current(msgspec.Struct, frozen=True):
+    """The content of ``CURRENT_FILE``."""
+
     feed: FeedId
+    """The identity that made the backup. A new one has another key for journals."""
     backup: str
+    """The name of the backup's folder."""
     number: int
 
 
 class HostBackup(SharedBackup):
-    """One backup of a host, whose journal gets ``number``."""
+    """One backup of the data folder ``directory`` into ``folder``. Its journal gets ``number``."""
 
     def __init__(
         self,
@@ -60,6 +69,7 @@ class HostBackup(SharedBackup):
         self._current = _Current(identity.id, self.path.name, number)
 
     def _finish(self) -> Iterator[Progress]:
+        """Begin the journal with what the backup has, and make it current once that is complete."""
         ends = read_ends(self._to / LOG_FILE)
         self._journal.append(Entry(self._now_ms / 1000, ends=ends, saved=list(self._pictures)))
         yield from super()._finish()
@@ -68,7 +78,10 @@ class HostBackup(SharedBackup):
 
 
 def shared_files(folder: Path, keyring: Keyring, turn: int | None = None) -> SharedFiles:
-    """Return a host's shared files in a backup folder."""
+    """Return a host's shared files in a backup folder.
+
+    ``turn`` selects which of the stored pictures a backup verifies. With None, none is verified.
+    """
     return SharedFiles(folder, keyring.derive_keys(b"lichen key for shared files")[0], turn)
 
 
@@ -78,7 +91,10 @@ def next_number(folder: Path) -> int:
 
 
 def read_current(directory: Path, folder: Path, feed: FeedId) -> Path | None:
-    """Return the journal of the last backup that a data folder has made as an identity."""
+    """Return the journal of the last backup that a data folder has made into ``folder``.
+
+    Return None if it has made none as the identity ``feed``, or ``CURRENT_FILE`` is unreadable.
+    """
     with suppress(OSError, ValueError):
         current = msgspec.json.decode((directory / CURRENT_FILE).read_bytes(), type=_Current)
         if current.feed == feed:
@@ -91,8 +107,11 @@ def delete_unneeded(files: SharedFiles, keyring: Keyring) -> None:
     if not files.path.is_dir():
         return
     backups = files.find_backups()
-    journals = [JournalFile(path, keyring) for each in backups for path in journals_in(each)]
+    journals = [JournalFile(path, keyring) for backup in backups for path in journals_in(backup)]
+    # The journal's writer holds this lock from storing a picture until an entry names it. In
+    # between, the picture would seem unneeded.
     with naming_pictures:
+        # A damaged line is read as None.
         entries = (entry for journal in journals for entry, _end in journal.read() if entry)
         keys = [files.key_of(digest) for entry in entries for digest in entry.pictures]
         files.delete_unneeded(backups, keys)

@@ -1,7 +1,12 @@
-"""Keeps a member from writing to a circle before they know what their host knows of it.
+"""Keeps a hosted member from writing to a circle before they know what their host knows of it.
 
-Otherwise they could write under a key that a removed person has. A steward's feed has the minutes
-and the keys, so comparing feeds also covers the circles that the host cannot read.
+A circle's *minutes* are its steward's record of who is a member. Removing somebody for good changes
+the circle's key, so a member who lacks that entry would write under a key that the removed person
+has. The steward's feed has the minutes and the keys. So it is enough to compare how much of that
+feed the host and the member hold, which also covers the circles that the host cannot read.
+
+``Member`` calls these functions. ``member`` and ``host`` are two peers in one process, and the
+member's gets its messages from the host's.
 """
 
 import asyncio
@@ -16,14 +21,16 @@ from lichen.node.tasks import wait_at_most
 
 async def lacks_minutes(member: Service, host: Service) -> bool:
     """Return whether the host holds messages of a member's stewards that the member lacks."""
+    # Wait until the stored messages are indexed, so that the stewards are the present ones.
     await member.peer_for("").circles.folded()
     return bool(_missing(member, host, await _circles_of(member)))
 
 
 async def wait_for_minutes(member: Service, host: Service) -> Minutes:
-    """Wait briefly for what a member lacks, before a message is signed.
+    """Wait briefly for the minutes that a member lacks, before a message is signed.
 
-    The message has its key already, so the result also says if a removal has arrived meanwhile.
+    Return "current" if it may be signed, and "lacking" if they did not arrive in time. The message
+    has its key already, so the result is "changed" if they bring a new steward, removal or key.
     """
     before = await _circles_of(member)
     if not (missing := _missing(member, host, before)):
@@ -31,22 +38,28 @@ async def wait_for_minutes(member: Service, host: Service) -> Minutes:
     if not await wait_at_most(limits.MINUTES_S_MAX, _arrival(member, missing)):
         return "lacking"
     await member.peer_for("").circles.folded()
-    after = {each.id: _access(each) for each in await _circles_of(member)}
-    is_same = all(after.get(each.id) == _access(each) for each in before)
+    after = {circle.id: _access(circle) for circle in await _circles_of(member)}
+    is_same = all(after.get(circle.id) == _access(circle) for circle in before)
     return "current" if is_same else "changed"
 
 
 async def expect_circle(member: Service, host: Service, circle: str) -> None:
-    """Tell a newcomer's peer how much the host holds of a circle's members."""
-    found = await asyncio.to_thread(host.peer_for("").circles.get, circle)
-    people = found.remaining() if found else []
+    """Tell a newcomer's peer how much the host holds of the feeds of a circle's members.
+
+    The peer then knows how much it has to fetch before the circle is complete.
+    """
+    known_circle = await asyncio.to_thread(host.peer_for("").circles.get, circle)
+    people = known_circle.remaining() if known_circle else []
     if member.keyring.id in people:
         feeds = (feed for feed in people if _can_arrive(feed, member, host))
         member.context.catch_up.expect({feed: host.store.log.received(feed) for feed in feeds})
 
 
 def _access(circle: Circle) -> object:
-    """Return what decides a circle's key. A new steward's feed may have more of it."""
+    """Return what decides a circle's key, for comparing.
+
+    That includes the steward, since a new steward's feed may have further removals.
+    """
     return circle.steward, circle.removals.excluded, circle.removals.keys
 
 
@@ -55,17 +68,21 @@ async def _circles_of(member: Service) -> list[Circle]:
 
 
 def _missing(member: Service, host: Service, circles: list[Circle]) -> dict[FeedId, int]:
-    """Return the last sequence that the host holds of each steward who is ahead there."""
-    held = {each.steward: host.store.log.received(each.steward) for each in circles}
+    """Return the stewards' feeds that are longer at the host, each with its last sequence there."""
+    host_ends = {circle.steward: host.store.log.received(circle.steward) for circle in circles}
     return {
         feed: last
-        for feed, last in held.items()
+        for feed, last in host_ends.items()
         if last > member.store.log.received(feed) and _can_arrive(feed, member, host)
     }
 
 
 def _can_arrive(feed: FeedId, member: Service, host: Service) -> bool:
-    """Return False for a feed that is never passed on, which would silence a member for good."""
+    """Return False for a feed that is blocked, forked, or stopped by the member's feed limit.
+
+    Such a feed does not reach the member, so waiting for it would silence them for good.
+    """
+    # The host does not pass a feed on to somebody whom its author blocks in public.
     is_withheld = feed != host.keyring.id and host.shell.core.blocks_publicly(
         feed, member.keyring.id
     )
@@ -75,8 +92,9 @@ def _can_arrive(feed: FeedId, member: Service, host: Service) -> bool:
 
 
 async def _arrival(member: Service, missing: dict[FeedId, int]) -> None:
+    """Wait until the member has each feed up to the sequence in ``missing``."""
     while True:
-        grown = member.hub.growth()
+        growth = member.hub.growth()
         if all(member.store.log.received(feed) >= last for feed, last in missing.items()):
             return
-        await grown.wait()
+        await growth.wait()

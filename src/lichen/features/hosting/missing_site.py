@@ -1,6 +1,10 @@
-"""Tells a host that it was restored without its members' backups, which also hold the site.
+"""Tells a former host that it was restored without its members' backups.
 
-Hosting is off on such a peer, so it reports no other problem of a host. Every peer imports this
+Those backups lie in a folder beside the host's own, and also hold the settings of the site at which
+members' phones connect. Without them, hosting is off, so none of a host's other checks runs. The
+restore saves its report in the setting ``RESTORED``, which this module reads.
+
+The warning ends when hosting is on again, or with ``lichen host end``. Every peer imports this
 module, which therefore loads little.
 """
 
@@ -17,7 +21,7 @@ from lichen.node.runtime.service import Service
 from lichen.store.maintenance.report import RESTORED
 from lichen.words import N_
 
-_WORDS = N_("Your site and your members were not restored, so their phones cannot connect.")
+_MESSAGE = N_("Your site and your members were not restored, so their phones cannot connect.")
 _REMEDY = N_(
     "To get them from your automatic backups: lichen host restore FOLDER. If you no longer host: "
     "lichen host end"
@@ -30,16 +34,19 @@ def is_missing(service: Service) -> bool:
 
 
 def _lacked_members(service: Service) -> bool:
+    """Return whether the last restore was a host's, and did not find the members' folder."""
     match service.store.local.setting(RESTORED):
         case {"are_missing": True}:
             return True
         case {"count": 0, "lost": 0, **rest}:
-            return "reaches_s" not in rest  # a host's backup without a journal or members
+            # Without ``reaches_s``, the restore found neither journal nor members, and knew only
+            # from a setting that the backup is a host's.
+            return "reaches_s" not in rest
     return False
 
 
 def dismiss(service: Service) -> None:
-    """End the report for good, since the owner wants hosting to be off."""
+    """Delete the restore's report if it lacked members, since the owner wants hosting to be off."""
     if _lacked_members(service):
         service.store.local.set_setting(RESTORED, None)
 
@@ -47,17 +54,17 @@ def dismiss(service: Service) -> None:
 def problems(service: Service) -> Iterator[Problem]:
     """Yield the problem for ``host status``."""
     if is_missing(service):
-        yield Problem.of("members", ApiError("not-found", _WORDS, _REMEDY))
+        yield Problem.of("members", ApiError("not-found", _MESSAGE, _REMEDY))
 
 
 def findings(service: Service) -> Iterator[Finding]:
     """Yield the problem for ``health`` and ``doctor``."""
     if is_missing(service):
-        yield Finding("hosting", "fail", _WORDS, _REMEDY)
+        yield Finding("hosting", "fail", _MESSAGE, _REMEDY)
 
 
 def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
     """Yield the notice for Home."""
     if is_missing(visit.service) and is_home(visit, path):
         button = Button(N_("Hosting"), paths.HOSTING)
-        yield Notice("missing-site", Urgency.STOPS_SENDING, _WORDS, button=button)
+        yield Notice("missing-site", Urgency.STOPS_SENDING, _MESSAGE, button=button)

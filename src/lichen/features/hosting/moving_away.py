@@ -1,4 +1,14 @@
-"""A host's part when a member moves away: confirming the deleting, and the end of hosting."""
+"""A host's part when a member chooses "I am moving away".
+
+The member's own peer carries out a saved *plan*, which leaves a circle and can delete their
+messages (``appkit/moving_away.py``). Two of its stages concern the host:
+
+    awaits host    The deleting was asked for at the Wi-Fi address, where somebody else could have
+                   stolen the session. So the host's owner has to confirm it.
+    ends hosting   The member has left their last circle, so their peer is to stop for good.
+
+``member`` is the member's peer, or None while that does not run.
+"""
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
@@ -19,7 +29,7 @@ def asks_to_delete(member: Service | None) -> bool:
 
 
 def answer_deleting(member: Service | None, *, agrees: bool) -> None:
-    """Let a member's plan begin, or drop it. Raises ApiError."""
+    """Let a plan that awaits the host begin, or delete it. Raises ApiError if there is none."""
     plan = read_plan(member.peer_for(APP_NAME)) if member else None
     if member is None or plan is None or plan.stage != "awaits host":
         raise ApiError("refused", N_("This person has not asked to delete their messages."))
@@ -28,7 +38,7 @@ def answer_deleting(member: Service | None, *, agrees: bool) -> None:
 
 @asynccontextmanager
 async def when_moved_away(member: Service, move_out: Callable[[], None]) -> AsyncIterator[None]:
-    """During a block, call ``move_out`` once the member has left their last circle this way."""
+    """During a block, call ``move_out`` once the member's plan is at "ends hosting"."""
 
     async def watch() -> None:
         peer = member.peer_for(APP_NAME)

@@ -1,8 +1,10 @@
 """The local networks of this computer, and what tells one from another.
 
-Many networks have the same subnet, so the router's hardware address identifies one. A network
-without a router has only its interface and subnet. Recent macOS is reported to hide hardware
-addresses, which leaves only the route: interface, subnet and gateway.
+``wifi.py`` uses this to open a host's site only on the neighbours' Wi-Fi, and not in a café.
+
+Many networks have the same subnet, so a network's *mark* is its router's hardware address. Without
+a router, the mark is the interface and subnet. Recent macOS is reported to hide hardware addresses.
+That leaves no mark, and only the *route*, which many networks share and the owner has to trust.
 """
 
 import socket
@@ -18,8 +20,12 @@ from lichen.node.net.monitor import VIRTUAL, own_networks
 from lichen.system.routes import read_gateways, read_hardware_address
 
 PAUSES_S = (0.05, 0.2, 0.75)
-"""For a router to say its hardware address. Few, since each look starts a program on macOS."""
+"""The waits before each look for the router's hardware address.
+
+They are few, since each look starts a program on macOS.
+"""
 _DISCARD_PORT = 9
+"""The port of the discard service. No reply is needed."""
 
 
 class LocalNetwork(msgspec.Struct, frozen=True):
@@ -28,47 +34,56 @@ class LocalNetwork(msgspec.Struct, frozen=True):
     host: str
     """This computer's address there."""
     mark: str
-    """What identifies the network. Empty if it has a router, and that does not answer."""
+    """What identifies the network. Empty if its router's hardware address cannot be read."""
     route: str = ""
     """Interface, subnet and gateway. Only a network without a mark has it."""
 
 
 def find_networks() -> list[LocalNetwork]:
-    """Return the networks, that of the default route first, without virtual ones. Blocks."""
+    """Return the networks, that of the default route first, without virtual ones. Blocks.
+
+    The list is empty if the system's interfaces or routes cannot be read.
+    """
     try:
         interfaces = {
-            each.address: (name, IPv4Interface(f"{each.address}/{each.netmask}"))
+            address.address: (name, IPv4Interface(f"{address.address}/{address.netmask}"))
             for name, addresses in psutil.net_if_addrs().items()
-            for each in addresses
-            if each.family == socket.AF_INET and each.netmask and not name.startswith(VIRTUAL)
+            for address in addresses
+            if address.family == socket.AF_INET and address.netmask and not name.startswith(VIRTUAL)
         }
         gateways = read_gateways(is_ipv6=False)
     except OSError, psutil.Error, subprocess.SubprocessError:
         return []
     return [
-        _identify(*interfaces[each.host], gateways)
-        for each in own_networks()
-        if each.host in interfaces
+        _identify(*interfaces[network.host], gateways)
+        for network in own_networks()
+        if network.host in interfaces
     ]
 
 
-def _identify(name: str, own: IPv4Interface, gateways: list[str]) -> LocalNetwork:
-    host = str(own.ip)
-    router = next((each for each in gateways if ip_address(each) in own.network), None)
+def _identify(interface: str, own_address: IPv4Interface, gateways: list[str]) -> LocalNetwork:
+    """Return the network at one address of this computer, with its mark or else its route."""
+    host = str(own_address.ip)
+    router = next(
+        (gateway for gateway in gateways if ip_address(gateway) in own_address.network), None
+    )
     if router is None:
-        return LocalNetwork(host, f"{name} {own.network}")
-    if mark := read_hardware_address(router, name) or _ask_router(router, name, host):
+        return LocalNetwork(host, f"{interface} {own_address.network}")
+    if mark := read_hardware_address(router, interface) or _ask_router(router, interface, host):
         return LocalNetwork(host, mark)
-    return LocalNetwork(host, "", f"{name} {own.network} {router}")
+    return LocalNetwork(host, "", f"{interface} {own_address.network} {router}")
 
 
-def _ask_router(router: str, interface: str, own: str) -> str:
-    """Send an empty datagram, so that the system looks the hardware address up."""
+def _ask_router(router: str, interface: str, own_host: str) -> str:
+    """Return a router's hardware address, or "" if it does not become known.
+
+    The system has to look that address up in order to deliver an empty datagram.
+    """
     with suppress(OSError), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sock:
-        sock.bind((own, 0))
+        sock.bind((own_host, 0))
         sock.sendto(b"", (router, _DISCARD_PORT))
         for pause_s in PAUSES_S:
             time.sleep(pause_s)
-            if found := read_hardware_address(router, interface):
-                return found
+            if hardware_address := read_hardware_address(router, interface):
+                return hardware_address
     return ""

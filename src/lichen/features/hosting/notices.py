@@ -1,6 +1,12 @@
-"""The notices of a host: phones do not get through, backups fail, or a member waits.
+"""What the web app tells a host's owner: phones are cut off, backups fail, or a member waits.
 
-They name no member, since browsers cache Home.
+A host runs its members' peers, which their phones reach at its public or Wi-Fi address. Links lead
+to the *main* one of those. The *hold* is a pause in signing until the owner answers a question.
+
+The feature's ``notices`` hook calls ``page_notices`` for each page of the owner. A notice has a
+name, an urgency, a title and perhaps a text. Home shows the most urgent one as a banner, and the
+others in a checklist. They name no member, since browsers cache Home. ``problems.py`` reports much
+the same to ``health`` and ``doctor``.
 """
 
 from collections.abc import Iterator
@@ -32,12 +38,15 @@ _UNREACHABLE = N_("Your neighbours' phones cannot reach this computer")
 
 
 def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
-    """Yield a hold on every page, what keeps newcomers out beside a poster, and all on Home."""
+    """Yield the notices for the page at ``path``.
+
+    Every page tells of a hold. A poster's page adds what keeps newcomers out, and Home has all.
+    """
     host = Host.of(visit.service)
-    waiting = host.hold.problem
-    if waiting and not _has_earlier_step(visit, path):
+    hold_problem = host.hold.problem
+    if hold_problem and not _has_earlier_step(visit, path):
         button = Button(N_("See the question"), paths.QUESTION)
-        yield Notice("hold", Urgency.STOPS_SENDING, waiting.message, button=button)
+        yield Notice("hold", Urgency.STOPS_SENDING, hold_problem.message, button=button)
     if is_superseded(visit.service):
         return
     is_on_home = is_home(visit, path)
@@ -47,8 +56,8 @@ def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
             title = N_("No room for more people")
             yield Notice("seats", Urgency.WARNING, title, warning.message, _TO_HOSTING)
     if is_on_home:
-        # No backups are made until the owner has settled either of these.
-        if not (waiting or visit.service.shell.is_guarded):
+        # No backups are made during a hold, or while a restored host may lack own messages.
+        if not (hold_problem or visit.service.shell.is_guarded):
             yield from _about_backups(host)
         yield from _about_disk(host)
         yield from _about_members(host)
@@ -56,12 +65,18 @@ def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
 
 
 def is_superseded(service: Service) -> bool:
-    """Return whether the host may run on another computer, so that no other advice is sound."""
+    """Return whether the host has moved to another computer, or may have been restored on one.
+
+    No other advice is sound then, since it would be to go on here.
+    """
     return service.home.is_retired or Host.of(service).hold.question == "elsewhere"
 
 
 def _has_earlier_step(visit: OwnVisit, path: str) -> bool:
-    """Return whether a page after a restore asks for something that comes before the question."""
+    """Return whether a page after a restore first asks the owner to confirm their newest message.
+
+    That step comes before the hold's question, so the page leaves the question out.
+    """
     if path not in ("/publishing", "/recovery/progress") or is_superseded(visit.service):
         return False
     return visit.service.shell.is_guarded or awaits_confirmation(visit.service.context)
@@ -70,19 +85,20 @@ def _has_earlier_step(visit: OwnVisit, path: str) -> bool:
 def _about_addresses(host: Host) -> Iterator[Notice]:
     site = host.addresses.status()
     wifi = host.addresses.wifi
-    of_main_address = Urgency.STOPS_SENDING if host.roster.members else Urgency.WARNING
+    # Without members, a main address that does not work cuts nobody off.
+    main_urgency = Urgency.STOPS_SENDING if host.roster.members else Urgency.WARNING
     if not site.origin:
-        yield Notice("site", of_main_address, _UNREACHABLE, NO_ADDRESS[0], _TO_HOSTING)
+        yield Notice("site", main_urgency, _UNREACHABLE, NO_ADDRESS[0], _TO_HOSTING)
     elif site.error and not host.addresses.is_usable and site.origin != wifi.origin:
-        yield Notice("site", of_main_address, _UNREACHABLE, site.error.message, _TO_HOSTING)
+        yield Notice("site", main_urgency, _UNREACHABLE, site.error.message, _TO_HOSTING)
     if error := wifi.status().error:
-        has_moved = wifi.state == "moved"
-        button = Button(N_("Get a new poster and sign-in links"), paths.WIFI)
-        if not has_moved:
+        if wifi.state == "moved":  # the computer has another IP address on that Wi-Fi
+            button = Button(N_("Get a new poster and sign-in links"), paths.WIFI)
+        else:
             button = _CHECK_WIFI
         if site.origin == wifi.origin:
-            yield Notice("site", of_main_address, _UNREACHABLE, error.message, button, icon="wifi")
-        elif wifi.state != "away":
+            yield Notice("site", main_urgency, _UNREACHABLE, error.message, button, icon="wifi")
+        elif wifi.state != "away":  # on another network, phones still have the public address
             title = N_("The Wi-Fi address does not work")
             yield Notice("wifi", Urgency.WARNING, title, error.message, button, icon="wifi")
     if warning := wifi.warning():
@@ -97,11 +113,12 @@ def _about_addresses(host: Host) -> Iterator[Notice]:
 
 
 def _about_phones_left_behind(host: Host) -> Iterator[Notice]:
-    lost_hosts, local_hosts = hosts_left_behind(host)
+    """Yield a notice if phones know only an earlier address, and need a sign-in link."""
+    closed_hosts, open_hosts = hosts_left_behind(host)
     button = Button(N_("Sign phones in again"), paths.PHONES)
-    if lost_hosts:
+    if closed_hosts:
         yield Notice("phones", Urgency.STOPS_SENDING, PHONES_CUT_OFF, button=button, icon="phone")
-    elif local_hosts:
+    elif open_hosts:
         title = N_("Some neighbours' phones work only on this Wi-Fi")
         text = N_("Sign them in at your new address, and they work from anywhere.")
         yield Notice("phones", Urgency.WARNING, title, text, button, icon="phone")
@@ -111,11 +128,13 @@ def _about_backups(host: Host) -> Iterator[Notice]:
     """Yield a failure at once, and a missing backup once there is a member to lose."""
     if failure := BackupFailure.of(host.service).current():
         button = Button(N_("What to do"), BACKUPS_PATH)
-        yield Notice("backups", Urgency.LOSES_DATA, NOT_BACKED_UP, failure.message, button, "save")
+        yield Notice(
+            "backups", Urgency.LOSES_DATA, NOT_BACKED_UP, failure.message, button, icon="save"
+        )
     elif host.roster.members and (problem := backup_problem(host.service)):
         title = N_("Back up this computer")
         button = Button(N_("Back up"), BACKUPS_PATH)
-        yield Notice("backups", Urgency.WARNING, title, problem.error.message, button, "save")
+        yield Notice("backups", Urgency.WARNING, title, problem.error.message, button, icon="save")
 
 
 def _about_disk(host: Host) -> Iterator[Notice]:
@@ -128,6 +147,7 @@ def _about_disk(host: Host) -> Iterator[Notice]:
 
 
 def _about_members(host: Host) -> Iterator[Notice]:
+    """Yield what members have asked for on the Wi-Fi, and only the owner can complete."""
     members = host.roster.all()
     if any(open_request(member.folder, member.record) for member in members):
         title = N_("A neighbour asks to see their recovery words on this screen.")

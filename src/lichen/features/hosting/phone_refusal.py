@@ -1,4 +1,4 @@
-"""Why a peer that runs on a phone hosts nobody."""
+"""Why a peer that runs on a phone, under Android, does not host other people's peers."""
 
 from lichen.node.errors import ApiError
 from lichen.system import features
@@ -6,7 +6,11 @@ from lichen.words import N_
 
 
 def phone_refusal() -> ApiError | None:
-    """Return the reason if this peer runs on a phone, and None on a computer."""
+    """Return the reason if this peer runs on a phone, and None on a computer.
+
+    The error is returned so that ``problems.py`` can report it, after a host's backup was restored
+    on a phone.
+    """
     if features.KEEPS_RUNNING:
         return None
     return ApiError(

@@ -1,4 +1,14 @@
-"""What a host has to attend to: addresses, posters, seats, disk, backups, clock and members."""
+"""What a host has to attend to: addresses, posters, seats, disk, backups, clock and members.
+
+A host runs its members' peers, which their phones reach at its site. These problems are listed by
+``lichen host status`` (``hosting_problems``), ``health`` (``health_problems``) and ``doctor``
+(``findings``). Each has the name of a check, and is a failure unless ``is_failure=False`` makes it
+a warning. They name no member, since reports are shared to get help.
+
+The site has a *main* address, to which links lead, and may have others: the Wi-Fi's and former
+ones. The check "certificate" stands for anything about the main address, and "address" for the
+others. The *hold* is a pause in signing until the host's owner has answered a question.
+"""
 
 from collections.abc import Iterator
 
@@ -28,40 +38,47 @@ _RESTORE = N_("To take it from a backup: lichen host restore FOLDER")
 
 
 def hosting_problems(service: Service) -> list[Problem]:
-    """Return the problems of a host. They name no member, since reports are shared to get help."""
+    """Return the problems of a host whose peer is running."""
     return list(_problems(Host.of(service)))
 
 
 def health_problems(service: Service) -> list[Problem]:
-    """Return the problems of a running host. Without a running peer, its site is not tried."""
+    """Return a host's problems and backlogs. Without a running peer, nothing is checked."""
     if not service.context.is_listening:
         return []
     return [*hosting_problems(service), *_backlogs(Host.of(service))]
 
 
 def _backlogs(host: Host) -> Iterator[Problem]:
-    members = host.roster.all()
-    if behind := [e for e in members if e.is_entering or (e.service and backlog_of(e.service))]:
-        words = N_(
+    behind = [
+        member
+        for member in host.roster.all()
+        if member.is_entering or (member.service and backlog_of(member.service))
+    ]
+    if behind:
+        message = N_(
             "Members whose messages are still being fetched or indexed: {number}.",
             number=len(behind),
         )
-        yield Problem.of("indexing", ApiError("refused", words), is_failure=False)
+        yield Problem.of("indexing", ApiError("refused", message), is_failure=False)
 
 
 def findings(service: Service) -> Iterator[Finding]:
     """Yield the problems for ``lichen doctor``. Without a running peer, only backups are known."""
     is_running = service.context.is_listening
-    for each in hosting_problems(service) if is_running else _backup_problems(service):
-        if each.check == "backups" and each.is_failure:  # the check of backups reports it
+    problems = hosting_problems(service) if is_running else _backup_problems(service)
+    for problem in problems:
+        # ``doctor`` has a check of its own for backups, which reports a failure.
+        if problem.check == "backups" and problem.is_failure:
             continue
-        verdict = "fail" if each.is_failure else "warn"
-        yield Finding("hosting", verdict, each.error.message, each.error.hint)
+        verdict = "fail" if problem.is_failure else "warn"
+        yield Finding("hosting", verdict, problem.error.message, problem.error.hint)
 
 
 def _problems(host: Host) -> Iterator[Problem]:
-    if moved := retirement_of(host.service.home):  # any other advice would be to go on here
-        yield Problem.of("publishing", moved)
+    # The host has moved to another computer, and any other advice would be to go on here.
+    if retirement := retirement_of(host.service.home):
+        yield Problem.of("publishing", retirement)
         return
     if refusal := phone_refusal():  # a host's backup has been restored there
         yield Problem.of("members", refusal)
@@ -71,38 +88,45 @@ def _problems(host: Host) -> Iterator[Problem]:
         yield Problem.of("disk", ApiError("limit", DISK_FULL, N_("Free up disk space.")))
     if warning := host.roster.files.warning():
         yield Problem.of("disk", warning, is_failure=False)
-    if host.hold.question != "elsewhere":  # otherwise the question below says it
+    # While the host may run elsewhere, it makes no backups, and the hold is reported below.
+    if host.hold.question != "elsewhere":
         yield from _backup_problems(host.service)
     if host.service.shell.phone_clocks.disagree():
-        words = N_(
+        message = N_(
             "Phones show another time than this computer, which dates all members' messages."
         )
-        error = ApiError("invalid", words, N_("Check the date and time on this computer."))
+        error = ApiError("invalid", message, N_("Check the date and time on this computer."))
         yield Problem.of("clock", error, is_failure=False)
     yield from _newcomer_problems(host)
-    # A host who has left a circle still lets its computers in, but only updated ones dial it.
-    is_reached = any(map(host.service.shell.core.is_reached, host.service.circle_feeds.computers()))
+    # A host who has left a circle still lets that circle's computers in, but only updated ones
+    # dial it. So the warning stays until one of them is connected.
+    circle_computers = host.service.circle_feeds.computers()
+    is_reached = any(map(host.service.shell.core.is_reached, circle_computers))
     if host.admission.is_outside and not is_reached and host.terms.ends_s is None:
-        words = N_("You are in no circle with your members, so their messages may not get out.")
-        error = ApiError("refused", words, N_("Ask a member for an invitation."))
+        message = N_("You are in no circle with your members, so their messages may not get out.")
+        error = ApiError("refused", message, N_("Ask a member for an invitation."))
         yield Problem.of("members", error, is_failure=False)
     if host.terms.ends_s is None:
         yield from host.standbys.problems()
-    if waiting := host.hold.problem:
-        yield Problem.of("publishing", waiting)
+    if hold_problem := host.hold.problem:
+        yield Problem.of("publishing", hold_problem)
     elif (publishing := publishing_of(host.service.context)).state != "allowed":
-        words = N_("Requests to join wait until you allow publishing.")
-        error = ApiError("refused", words, publishing.remedy)
+        message = N_("Requests to join wait until you allow publishing.")
+        error = ApiError("refused", message, publishing.remedy)
         yield Problem.of("publishing", error, is_failure=False)
     yield from _fork_problems(host)
     for error in host.roster.unreadable.values():
         yield Problem.of("members", ApiError(error.slug, error.message, _RESTORE))
     for member in host.roster.all():
-        if fault := fault_of(member):
-            words = N_(
-                "Member {id} has stopped: {reason}", id=member.folder.name, reason=fault.message
+        if member_error := peer_error(member):
+            message = N_(
+                "Member {id} has stopped: {reason}",
+                id=member.folder.name,
+                reason=member_error.message,
             )
-            yield Problem.of("members", ApiError(fault.slug, words, _remedy(member, fault)))
+            yield Problem.of(
+                "members", ApiError(member_error.slug, message, _remedy(member, member_error))
+            )
 
 
 def _newcomer_problems(host: Host) -> Iterator[Problem]:
@@ -116,23 +140,26 @@ def _newcomer_problems(host: Host) -> Iterator[Problem]:
 
 
 def _fork_problems(host: Host) -> Iterator[Problem]:
-    """Warn of members who have seen both branches of the host's feed, and so accept no more."""
-    own = host.service.keyring.id
-    logs = (each.service.store.log for each in host.roster.all() if each.service)
-    if number := sum(log.is_forked(own) for log in logs):
-        words = N_(
+    """Warn of members who have seen two versions of the host's feed, and so accept no more."""
+    own_id = host.service.keyring.id
+    logs = (member.service.store.log for member in host.roster.all() if member.service)
+    if count := sum(log.is_forked(own_id) for log in logs):
+        message = N_(
             "Your messages have split in two. Members who no longer get them: {number}.",
-            number=number,
+            number=count,
         )
         hint = N_("To reach them again, move to a new identity: lichen identity move --help")
-        yield Problem.of("members", ApiError("invalid", words, hint), is_failure=False)
+        yield Problem.of("members", ApiError("invalid", message, hint), is_failure=False)
 
 
 def backup_problem(service: Service) -> Problem | None:
-    """Return why members could be lost with this computer. A disk that does not work fails."""
+    """Return why members could be lost with this computer, or None.
+
+    Backups that do not work are a failure. Missing or overdue ones are a warning.
+    """
     if failure := BackupFailure.of(service).current():
-        words = Phrase("{first} {second}", {"first": NOT_BACKED_UP, "second": failure.message})
-        return Problem.of("backups", ApiError(failure.slug, words, failure.hint))
+        message = Phrase("{first} {second}", {"first": NOT_BACKED_UP, "second": failure.message})
+        return Problem.of("backups", ApiError(failure.slug, message, failure.hint))
     warning = backup_warning(service)
     return Problem.of("backups", warning, is_failure=False) if warning else None
 
@@ -150,9 +177,9 @@ def _address_problems(host: Host) -> Iterator[Problem]:
     elif not site.origin:
         yield Problem.of("certificate", ApiError("failed", *NO_ADDRESS))
     elif not site.is_open:
-        words = N_("The members' site is not open.")
+        message = N_("The members' site is not open.")
         hint = N_("See: lichen host start --help")
-        yield Problem.of("certificate", ApiError("failed", words, hint))
+        yield Problem.of("certificate", ApiError("failed", message, hint))
     if warning := untried_warning(host):
         yield Problem.of("untried", warning, is_failure=False)
     if warning := host.addresses.wifi.warning():
@@ -161,61 +188,77 @@ def _address_problems(host: Host) -> Iterator[Problem]:
     if site.is_open and closed_hosts:
         hint = N_("Run: {command}", command="lichen host sign-in NAME")
         yield Problem.of("address", ApiError("unreachable", PHONES_CUT_OFF, hint), is_failure=False)
-    for each in host.addresses.others():
-        if error := each.status().error:
-            words = Phrase("{origin}: {why}", {"origin": each.origin, "why": error.message})
-            hint = N_("If nobody needs it any more: lichen host close {origin}", origin=each.origin)
-            can_trust = each is host.addresses.wifi and host.addresses.wifi.route_to_trust
+    for other_site in host.addresses.others():
+        if error := other_site.status().error:
+            message = Phrase("{origin}: {why}", {"origin": other_site.origin, "why": error.message})
+            hint = N_(
+                "If nobody needs it any more: lichen host close {origin}", origin=other_site.origin
+            )
+            # If the owner could trust this Wi-Fi, the error's own hint is better than closing it.
+            can_trust = other_site is host.addresses.wifi and host.addresses.wifi.route_to_trust
             remedy = error.hint if can_trust else hint
-            yield Problem.of("address", ApiError(error.slug, words, remedy), is_failure=False)
+            yield Problem.of("address", ApiError(error.slug, message, remedy), is_failure=False)
 
 
 def hosts_left_behind(host: Host) -> tuple[set[str], set[str]]:
-    """Return the host names at which phones can no longer be brought to the main address.
+    """Return the host names that members' phones know, but cannot bring a session from.
 
-    The first set has those that are closed. The second has those that still serve the phones, as
-    the Wi-Fi address does after the time for moving on has passed.
+    Those members need a sign-in link for the main address. The first set has the names that are
+    closed. The second has those that still serve the phones, as the Wi-Fi address does after the
+    time for moving on has passed.
     """
-    known = {member.record.former_host for member in host.roster.all() if member.needs_address}
-    left_behind = known - {""} - set(map(host_of, host.awaited_origins()))
+    known_hosts = {
+        member.record.former_host for member in host.roster.all() if member.needs_address
+    }
+    left_behind = known_hosts - {""} - set(map(host_of, host.awaited_origins()))
     still_open = {host_of(site.origin) for site in host.addresses.others() if site.is_open}
     return left_behind - still_open, left_behind & still_open
 
 
 def untried_warning(host: Host) -> ApiError | None:
-    """Return a warning if nobody has reached a public address that may well not work."""
+    """Return a warning if nobody has reached the public address, which may well not work."""
     addresses = host.addresses
     if not addresses.is_untried:
         return None
+    # Devices in the host's Tailscale account reach such a name even if nobody else can.
     if funnel.is_funnel_name(addresses.public.host):
-        words = N_("Nobody has reached {origin} from outside yet.", origin=addresses.public.origin)
+        message = N_(
+            "Nobody has reached {origin} from outside yet.", origin=addresses.public.origin
+        )
         hint = N_("Open it on a phone whose Wi-Fi and Tailscale are off.")
-        return ApiError("unreachable", words, hint)
+        return ApiError("unreachable", message, hint)
     if not addresses.others():
-        return _only_site_untried(host) if addresses.is_usable else None
-    words = N_(
+        # An address that is not usable is reported with its own error.
+        return _sole_address_warning(host) if addresses.is_usable else None
+    message = N_(
         "Nobody has reached {origin} yet. Until then, only new posters and links lead there.",
         origin=addresses.public.origin,
     )
     hint = N_("Open the new address once, to check that it leads here.")
-    has_port = any(each.address.domain and not each.address.is_proxied for each in addresses.former)
-    if has_port and addresses.public.address.is_proxied:
+    former_holds_port = any(
+        site.address.domain and not site.address.is_proxied for site in addresses.former
+    )
+    if former_holds_port and addresses.public.address.is_proxied:
         hint = N_(
             "If your proxy needs port 443, first put the former name behind it, or close that."
         )
-    return ApiError("unreachable", words, hint)
+    return ApiError("unreachable", message, hint)
 
 
-def _only_site_untried(host: Host) -> ApiError | None:
+def _sole_address_warning(host: Host) -> ApiError | None:
+    """Return the warning for an untried address that is the host's only one.
+
+    Return None unless there is a cause for doubt: a proxy that has to be set up, or a restore.
+    """
     site = host.website
     address = f"{LOOPBACK}:{site.address.port}"
     if host.service.store.local.setting(RESTORED) is None:
-        words = N_("Nobody has reached {origin} yet.", origin=site.origin)
+        message = N_("Nobody has reached {origin} yet.", origin=site.origin)
         hint = N_(
             "Set up your proxy to forward to {address}, and open the site once.", address=address
         )
-        return ApiError("unreachable", words, hint) if site.address.is_proxied else None
-    words = N_("Nobody has reached {origin} since the restore.", origin=site.origin)
+        return ApiError("unreachable", message, hint) if site.address.is_proxied else None
+    message = N_("Nobody has reached {origin} since the restore.", origin=site.origin)
     hint = N_("Check that the name leads to this computer, and open the address once.")
     if site.address.is_proxied:
         hint = N_(
@@ -223,11 +266,11 @@ def _only_site_untried(host: Host) -> ApiError | None:
             "site once.",
             address=address,
         )
-    return ApiError("unreachable", words, hint)
+    return ApiError("unreachable", message, hint)
 
 
-def fault_of(member: Member) -> ApiError | None:
-    """Return why a member's peer does not work, although it should."""
+def peer_error(member: Member) -> ApiError | None:
+    """Return why a member's peer does not work although it should, or None."""
     if member.service is None:
         return member.fault if member.should_run else None
     store = member.service.store
@@ -241,9 +284,9 @@ def fault_of(member: Member) -> ApiError | None:
     return None
 
 
-def _remedy(member: Member, fault: ApiError) -> str:
-    if fault.slug != "damaged":
-        return fault.hint
+def _remedy(member: Member, error: ApiError) -> str:
+    if error.slug != "damaged":
+        return error.hint
     command = shell.join(["lichen", "fsck", "--heal", "--home", str(member.folder)])
     return N_(
         "Stop Lichen and run {command}, or use a backup: lichen host restore FOLDER",

@@ -1,13 +1,19 @@
-"""What a host saves: its terms, and a record in each member's data folder.
+"""What a host saves: its terms, its hold, and a record in each member's data folder.
 
-    hosting/terms.json
+A host runs a peer for each member, who uses it in a browser. A *session* is one signed-in browser,
+and a member's *words* are their secret key as recovery words. ``directory`` is the host's data
+folder, which has:
+
+    hosting/terms.json     the host's limits; hosting is on while this file exists
     hosting/hold.json      when phones could last connect, and the questions for the owner
     hosting/members/ID/    an ordinary data folder, with member.json
     hosting/deleted/ID     an empty file, which permits deleting that member's backups
     hosting/site/          the public address, the former ones, and their certificates
     hosting/wifi/          the address on the Wi-Fi, and its certificate
 
-A member's folder has its name only while it is complete. All functions block.
+A member's folder is prepared and deleted under a name with ``INCOMPLETE_PREFIX``, so a killed
+process leaves no half member. The structs' fields are the keys of the JSON files, and ``Hidden``
+keeps their values out of logs. Fields that end in ``_s`` are Unix times. All functions block.
 """
 
 import hashlib
@@ -49,14 +55,17 @@ _is_id = re.compile(MEMBER_ID_PATTERN).fullmatch
 
 
 class Link(msgspec.Struct, frozen=True):
-    """A link that works once. Its token is not saved."""
+    """A link that works once, to sign in or to move here. Only the hash of its token is saved."""
 
     digest: str
     until_s: float
     name: str = ""
-    """Who may move here with it."""
+    """The name of the person who may move here with it; empty for a sign-in link."""
     local_host: str = ""
-    """The only address at which it works, if that is a local one."""
+    """The private IP address at which alone it works, or "" for the public addresses.
+
+    Others on the Wi-Fi can pose as a private address, so a link made for one works nowhere else.
+    """
 
     def accepts(self, token: str, now_s: float, local_host: str = "") -> bool:
         """Return whether a token is this link's, has not expired, and works at an address."""
@@ -81,27 +90,37 @@ class Terms(Hidden, frozen=True):
     members_max: int = limits.MEMBERS_DEFAULT
     quota_bytes: int = limits.QUOTA_BYTES_DEFAULT
     ends_s: float | None = None
+    """The announced end of hosting, or None."""
     withdrawn: tuple[FeedId, ...] = ()
-    """The posters that the notice has ended. Taking it back revives them."""
+    """The ids of the posters (links for joining) that the announced end has closed.
+
+    Cancelling the end revives them.
+    """
     consents: tuple[Link, ...] = ()
     """The open links to move here."""
     public_since_s: float = 0
-    """When the present public address was set."""
+    """When the present public address was set. Phones can follow from the Wi-Fi for a while."""
 
 
 class HoldRecord(msgspec.Struct, frozen=True):
-    """What ``hold.py`` saves. No backup has it, since it describes this computer."""
+    """The state of the hold: a pause in all signing until the owner answers (``hold.py``).
+
+    No backup has it, since it describes this computer. Each question is "asked", answered with
+    "yes", or "" if it is not open.
+    """
 
     seen_s: float
     """When phones could last connect."""
     answered_s: float = 0
     """When the owner last said that this Lichen runs only here."""
     marks: frozenset[str] = frozenset()
-    """The marks on the backup disk that are not those of another computer."""
+    """The marks of restores on the backup disk that are known not to be another computer's."""
     elsewhere: Literal["", "asked", "yes"] = ""
+    """The question whether the host has been set up on another computer."""
     cause: Literal["", "marked", "missing", "long"] = ""
-    """Why ``elsewhere`` was asked."""
+    """Why ``elsewhere`` was asked: a new mark, a missing backup disk, or a long absence."""
     removals: Literal["", "asked", "yes"] = ""
+    """The question whether anybody was removed from a circle after the restored backup."""
     is_unmarked: bool = False
     """The restore that made this host could not mark the backup disk."""
 
@@ -112,13 +131,13 @@ class Ask(Hidden, frozen=True):
     circle: MsgId
     request: SignedRequest
     state: str = "new"
-    """``new`` until it is forwarded, and then the helper's answer."""
+    """"new" until it is forwarded to the steward; then "waiting", "admitted" or a refusal."""
     place: str = ""
     """The house number for their profile."""
 
     @property
     def is_refused(self) -> bool:
-        """Whether the last answer was a refusal."""
+        """Whether the request was refused, or withdrawn by its sender."""
         return self.state not in ("new", "waiting", "admitted")
 
 
@@ -141,13 +160,13 @@ class RequestLink(Hidden, frozen=True):
     session: str
     """The id of the session that has made it, with which it ends."""
     way: str
-    """How that session began."""
+    """How that session began, such as "poster"."""
     claim: str = ""
-    """The digest of the cookie that the other browser was given."""
+    """The hash of the cookie that the other browser was given; empty until one has the link."""
 
 
 class AddedBrowser(Hidden, frozen=True):
-    """A browser that was added with a code, of which the member's other browsers are told."""
+    """A browser that has newly signed in, of which the member's other browsers are told."""
 
     session: str
     name: str
@@ -170,35 +189,40 @@ class MemberRecord(Hidden, frozen=True):
     since_s: float
     """When that state began."""
     ask: Ask | None = None
+    """Their request to join a first or a further circle."""
     is_unconfirmed: bool = False
     """The key may have been used elsewhere, so it signs nothing until the member confirms."""
     is_used_elsewhere: bool = False
-    """The reason for that is a message which this peer has not signed."""
+    """``is_unconfirmed`` was set because a message arrived which this peer has not signed."""
     is_removed: bool = False
+    """The host has ended their hosting."""
     has_moved_away: bool = False
     """Hosting has ended because they moved away from their last circle."""
     has_words: bool = False
+    """They have proved that they have their words."""
     has_seen_words: bool = True
-    """The words may have been shown, checked or not. Records of 0.3.0 do not say."""
+    """The words may have been shown. It defaults to True because records of 0.3.0 do not say."""
     was_left_alone: bool = False
     """The host was away, so the key signs nothing until the member says where they use it."""
     used_bytes: int = 0
-    """As of the last stop of the peer."""
+    """The size of their messages and uploads, as of the last stop of the peer."""
     last_sequence: int = 0
     """The end of the feed when the member left."""
     sign_in: Link | None = None
+    """The newest sign-in link from the host, until it is used."""
     former_host: str = ""
-    """The address that their phones know, until one of them has come to the main one."""
+    """The earlier host name that their phones know, until one has come to the main address."""
     carried: Mapping[str, str] = {}
-    """For each local session that was carried to a public address, the id of the one there."""
+    """For a browser with a session at both a local and a public address: local id to public id."""
     words_request: WordsRequest | None = None
     request_link: RequestLink | None = None
     moved_from: tuple[str, ...] = ()
-    """The ids of the sessions that such a link has ended."""
+    """The ids of the sessions that a ``request_link`` has ended."""
     added_browsers: tuple[AddedBrowser, ...] = ()
     delivery: Delivery | None = None
+    """Lets a browser fetch its new session again if the response with the cookie was lost."""
     is_stolen: bool = False
-    """A circle has replaced the key and removed it for good, so only the host's link signs in."""
+    """A circle has declared the key stolen, so only the host's link signs in."""
 
     @property
     def needs_site(self) -> bool:
@@ -207,6 +231,7 @@ class MemberRecord(Hidden, frozen=True):
             return False
         if self.state == "asking":
             return not (self.ask and self.ask.is_refused)
+        # For somebody whom the host has removed, having seen the words is not enough.
         took_words = self.has_words or (self.has_seen_words and not self.is_removed)
         return self.state == "active" or not took_words
 
@@ -217,7 +242,7 @@ def sessions_in(folder: Path) -> Devices:
 
 
 def needs_address(record: MemberRecord, sessions: Devices) -> bool:
-    """Return whether somebody needs the site, but is not signed in at the main address."""
+    """Return whether somebody needs the site, but is not signed in at the address in its links."""
     return record.needs_site and bool(record.former_host or not sessions.all())
 
 
@@ -228,7 +253,7 @@ def members_folder(directory: Path) -> Path:
 
 def member_folders(directory: Path) -> list[Path]:
     """Return the complete folders of a host's members."""
-    return sorted(each for each in members_folder(directory).glob("*") if _is_id(each.name))
+    return sorted(folder for folder in members_folder(directory).glob("*") if _is_id(folder.name))
 
 
 def incomplete_folder(directory: Path) -> Path:
@@ -237,7 +262,7 @@ def incomplete_folder(directory: Path) -> Path:
 
 
 def complete_folder(folder: Path, record: MemberRecord) -> Path:
-    """Give a prepared folder its record and its name, and return that. Raises ApiError."""
+    """Give a prepared folder its record and final name, and return its path. Raises ApiError."""
     save_record(folder, record)
     return _rename(folder, folder.name.removeprefix(INCOMPLETE_PREFIX))
 
@@ -249,18 +274,20 @@ def was_deleted(directory: Path, name: str) -> bool:
 
 def delete_folder(folder: Path) -> None:
     """Delete a member's folder. Raises ApiError."""
-    mark = folder.parent.with_name("deleted") / folder.name  # the next backup deletes theirs
+    # This file lets the next backup delete the member's backups. A missing folder alone does not,
+    # since it may have been lost with a disk.
+    deletion_mark = folder.parent.with_name("deleted") / folder.name
     with suppress(OSError):  # deleting must work on a full disk
-        make_folder(mark.parent)
-        write_file(mark, b"")
+        make_folder(deletion_mark.parent)
+        write_file(deletion_mark, b"")
     remove_folder(_rename(folder, INCOMPLETE_PREFIX + folder.name))
 
 
 def delete_incomplete(directory: Path) -> None:
     """Delete the folders that a killed process was preparing or deleting."""
-    for each in members_folder(directory).glob(f"{INCOMPLETE_PREFIX}*"):
-        if _is_id(each.name.removeprefix(INCOMPLETE_PREFIX)):
-            remove_folder(each)
+    for folder in members_folder(directory).glob(f"{INCOMPLETE_PREFIX}*"):
+        if _is_id(folder.name.removeprefix(INCOMPLETE_PREFIX)):
+            remove_folder(folder)
 
 
 def read_record(folder: Path) -> MemberRecord:
@@ -284,9 +311,10 @@ def save_terms(directory: Path, terms: Terms) -> None:
 
 
 def read_hold(directory: Path, now_s: float) -> HoldRecord:
-    """Return the hold of a host. If it is damaged, the host counts as long away."""
+    """Return the hold of a host. If it is damaged, the host counts as long away, to be safe."""
     if not (directory / HOLD_FILE).exists():
         # A host of 0.3.0 has none, but each run of a member's peer has written to their folder.
+        # Unpacking or copying a folder can put those times in the future.
         changed_s = []
         for file in members_folder(directory).glob(f"*/{LOCAL_FILE}*"):
             with suppress(OSError):

@@ -1,4 +1,12 @@
-"""All members of a host: makes, finds and deletes their folders."""
+"""All members of a host: makes, finds and deletes their folders.
+
+A member is somebody whose key the host keeps, in a data folder of their own. The state in their
+record goes from "asking" (to join a circle) through "active" and "leaving" to "left". ``Host`` owns
+the roster, ``Admission`` adds to it, and each ``Member`` runs its own peer.
+
+The folder may have the only copy of a key, so the roster deletes one by itself in just two cases:
+the request was refused or withdrawn, or the person has left and has since written elsewhere.
+"""
 
 import asyncio
 import time
@@ -32,7 +40,7 @@ class Roster:
         self.unreadable: dict[Path, ApiError] = {}
         """The folders without a usable record. They are neither opened nor deleted."""
         self.lock = asyncio.Lock()
-        """Held while a member is added or deleted."""
+        """Callers of ``add`` and ``delete`` hold it, together with their checks, as for a seat."""
         self._shared = shared
         self._host = shared.host
         self.files = KeptFiles(shared.host, self)
@@ -49,99 +57,102 @@ class Roster:
                     self.members[folder.name] = Member(self._shared, folder, record)
             except ApiError as error:
                 self.unreadable[folder] = error
-        self._tell_peer()
+        self._tell_host_peer()
 
     def all(self) -> list[Member]:
-        """Return the members by name, without those who have withdrawn their request."""
-        listed = (each for each in self.members.values() if not each.is_withdrawn)
-        return sorted(listed, key=lambda each: each.record.name.casefold())
+        """Return the members sorted by name, without those who have withdrawn their request."""
+        listed = (member for member in self.members.values() if not member.is_withdrawn)
+        return sorted(listed, key=lambda member: member.record.name.casefold())
 
     def with_feed(self, feed: FeedId) -> Member | None:
-        """Return the member who has an id."""
-        return next((each for each in self.members.values() if each.record.feed == feed), None)
+        """Return the member with a feed id, even after a withdrawn request, or None."""
+        return next(
+            (member for member in self.members.values() if member.record.feed == feed), None
+        )
 
     async def read_circles(self) -> None:
-        """Take over the names that members have corrected, and note who is a steward."""
+        """Copy the names that members have corrected in their circles, and note the stewards."""
         with suppress(ApiError), store_errors():
             circles = self._host.peer_for("").circles
             names = await asyncio.to_thread(circles.names)
-            stewards = {each.steward for each in await asyncio.to_thread(circles.joined)}
-            for each in self.all():
-                each.is_steward = each.record.feed in stewards
-                name = clean_line(names.get(each.record.feed, ""), ASKED_NAME_CHARACTERS_MAX)
-                if name and each.service is not None:
-                    each.change(name=name)
+            stewards = {circle.steward for circle in await asyncio.to_thread(circles.joined)}
+            for member in self.all():
+                member.is_steward = member.record.feed in stewards
+                name = clean_line(names.get(member.record.feed, ""), ASKED_NAME_CHARACTERS_MAX)
+                if name and member.service is not None:
+                    member.change(name=name)
 
     async def named(self, text: str) -> Member:
-        """Return the member with an id, a feed id, a name or a first name. Raises ApiError."""
+        """Return the one member whom a typed text means. Raises ApiError for none or several.
+
+        The text is a name or one word of it, or a folder's name or feed id, or the start of either.
+        """
         await self.read_circles()
-        text = text.strip()
-        everybody = self.all()
-        names = [(each.record.name, each) for each in everybody]
-        words = [(word, each) for name, each in names for word in name.split()]
-        bare = text.removeprefix("@")
-        start = "@" + bare.removesuffix("…")
-        by_id = [e for e in everybody if len(start) > 4 and e.record.feed.startswith(start)]
-        by_name = named_as(text, names) or named_as(bare, names) or named_as(bare, words)
-        found = (
-            [each for each in everybody if text in (each.folder.name, each.record.feed)]
-            or (by_id if text.startswith("@") else [])
-            or [*dict.fromkeys(by_id + by_name)]  # a name like another's id is ambiguous
-            or [each for each in everybody if len(text) >= 4 and each.folder.name.startswith(text)]
-        )
+        matches = _matching(text.strip(), self.all())
         hint = N_("See: lichen host members")
-        if not found:
+        if not matches:
             raise ApiError("not-found", N_("You host nobody with this name."), hint)
-        if len(found) > 1:
+        if len(matches) > 1:
             ask_for_id = N_("Several members or requests have this name. Give the id.")
             raise ApiError("usage", ask_for_id, hint)
-        return found[0]
+        return matches[0]
 
     def usual_zone(self) -> Zone | None:
-        """Return the zone of most members if this machine has been left in UTC, as servers are."""
+        """Return the time zone of most members, for a browser that hides its own.
+
+        Return None if no member has one, or if this machine has been given a zone. Servers are
+        often left in UTC.
+        """
         if machine_zone().name not in ("UTC", "Etc/UTC"):
             return None
-        peers = (each.service for each in self.all() if each.record.state == "active")
-        zones = Counter(filter(None, (each.context.zone.chosen() for each in peers if each)))
+        peers = (member.service for member in self.all() if member.record.state == "active")
+        zones = Counter(filter(None, (peer.context.zone.chosen() for peer in peers if peer)))
         return max(zones, key=zones.__getitem__, default=None)
 
     def seats_taken(self) -> int:
         """Return how many are hosted, or wait for admission."""
         return sum(
-            each.record.state in ("asking", "active") and not _is_refused(each.record)
-            for each in self.members.values()
+            member.record.state in ("asking", "active") and not _is_refused(member.record)
+            for member in self.members.values()
         )
 
     def follow(self) -> None:
         """Start and stop the peers, as records and terms say."""
-        self._tell_peer()
-        for each in self.members.values():
-            each.follow()
+        self._tell_host_peer()
+        for member in self.members.values():
+            member.follow()
 
     async def close(self) -> None:
         """Stop all peers, and forget them."""
-        await asyncio.gather(*(each.close() for each in self.members.values()))
+        await asyncio.gather(*(member.close() for member in self.members.values()))
         self.members = {}
 
     async def add(
-        self, key: Identity | None, zone: str, describe: Callable[[Identity], MemberRecord]
+        self, key: Identity | None, zone: str, make_record: Callable[[Identity], MemberRecord]
     ) -> Member:
-        """Make a folder with a new key, or a guarded one with a given key. Raises ApiError."""
+        """Make a member's folder, with a new key if ``key`` is None. Raises ApiError.
+
+        A given key has signed elsewhere, so its store starts guarded against signing. ``zone`` is
+        the member's time zone. The peer is not started.
+        """
         folder = records.incomplete_folder(self._host.home.directory)
         try:
-            record = describe(await self._prepare(folder, key, zone))
+            record = make_record(await self._prepare(folder, key, zone))
             member = Member(self._shared, records.complete_folder(folder, record), record)
         except OSError as error:
             raise cannot_write(folder.parent, error) from error
         finally:
-            remove_folder(folder)
+            remove_folder(folder)  # after a success it has been renamed
         self.members[member.folder.name] = member
         return member
 
     async def _prepare(self, folder: Path, key: Identity | None, zone: str) -> Identity:
-        """Create the databases without going online. From now on, a copy is noticed."""
+        """Create the databases without going online, and return the folder's key.
+
+        From this opening on, a copy of the folder is noticed as one.
+        """
         service = member_service(self._host, folder, self._shared.terms_for(""))
-        service.gate.register(Unchecked())
+        service.gate.register(Unchecked())  # so that it signs nothing meanwhile
         if key is not None:
             make_private_directory(folder)
             write_secret(service.home, key)
@@ -154,25 +165,25 @@ class Roster:
         return service.keyring.identity
 
     async def delete(self, member: Member) -> None:
-        """Delete the folder of somebody whose peer does not run. Raises ApiError."""
+        """Delete the folder of somebody who has left or was never admitted. Raises ApiError."""
         if member.record.state not in ("asking", "left"):
-            words = N_("{name} has not left this host.", name=member.record.name)
-            raise ApiError("refused", words, N_("Remove them first."))
-        await self.files.take_over(member.folder)
+            message = N_("{name} has not left this host.", name=member.record.name)
+            raise ApiError("refused", message, N_("Remove them first."))
+        await self.files.take_over(member.folder)  # their circles still need their uploads
         if self.members.pop(member.folder.name, None) is not None:
             try:
                 await member.close()
                 await asyncio.to_thread(records.delete_folder, member.folder)
             finally:
-                self.scan()
+                self.scan()  # lists the member again if the folder could not be deleted
 
     async def delete_finished(self) -> None:
         """Delete those who have written elsewhere, and old refused or withdrawn requests."""
         async with self.lock:
-            for each in [*self.members.values()]:
-                with self._host.context.postponed.attempt(f"delete-member {each.folder.name}"):
-                    if self._is_finished(each):
-                        await self.delete(each)
+            for member in [*self.members.values()]:
+                with self._host.context.postponed.attempt(f"delete-member {member.folder.name}"):
+                    if self._is_finished(member):
+                        await self.delete(member)
 
     def _is_finished(self, member: Member) -> bool:
         record = member.record
@@ -183,6 +194,11 @@ class Roster:
         return not record.is_stolen and self._has_moved(record)
 
     def _has_moved(self, record: MemberRecord) -> bool:
+        """Return whether somebody who has left has since published from another computer.
+
+        That proves that they have their key. Only audited messages count, whose signatures have
+        been verified.
+        """
         log = self._host.store.log
         if record.state != "left" or log.audited(record.feed) <= record.last_sequence:
             return False
@@ -192,7 +208,7 @@ class Roster:
         return self.written_s(record.feed, log.audited(record.feed)) > record.since_s
 
     def written_s(self, feed: FeedId, sequence: int) -> float:
-        """Return the time that a message claims, or 0 if the host lacks it."""
+        """Return the Unix time that a message claims, or 0 if the host lacks it or it has none."""
         stored = self._host.store.log.at(feed, sequence)
         match stored and parse_json(stored.signed.data):
             case {"timestamp": int(claimed_ms) | float(claimed_ms)}:
@@ -200,14 +216,41 @@ class Roster:
         return 0
 
     def _on_overtaken(self, feed: FeedId) -> None:
+        """React to a message of a member's key that their own peer lacks: it signs elsewhere."""
         if member := self.with_feed(feed):
             member.require_confirmation()
 
-    def _tell_peer(self) -> None:
-        admitted = [each.record for each in self.members.values() if each.record.state != "asking"]
-        moved_out = [each.feed for each in admitted if each.state == "left"]
-        self._shared.links.set_members([each.feed for each in admitted], moved_out)
+    def _tell_host_peer(self) -> None:
+        """Tell the host's peer whose feeds to replicate, and which of those members have left."""
+        admitted = [
+            member.record for member in self.members.values() if member.record.state != "asking"
+        ]
+        moved_out = [record.feed for record in admitted if record.state == "left"]
+        self._shared.links.set_members([record.feed for record in admitted], moved_out)
+
+
+def _matching(text: str, members: list[Member]) -> list[Member]:
+    """Return the members whom a text can mean, by the first rule that matches anybody."""
+    names = [(member.record.name, member) for member in members]
+    name_words = [(word, member) for name, member in names for word in name.split()]
+    bare = text.removeprefix("@")
+    id_prefix = "@" + bare.removesuffix("…")  # as shortened ids are shown
+    # The start of an id or of a folder's name needs at least four characters.
+    by_id = [
+        member
+        for member in members
+        if len(id_prefix) > 4 and member.record.feed.startswith(id_prefix)
+    ]
+    by_name = named_as(text, names) or named_as(bare, names) or named_as(bare, name_words)
+    if exact := [member for member in members if text in (member.folder.name, member.record.feed)]:
+        return exact
+    if by_id and text.startswith("@"):
+        return by_id
+    if by_id or by_name:  # a name that is like another member's id is ambiguous
+        return [*dict.fromkeys(by_id + by_name)]
+    return [member for member in members if len(text) >= 4 and member.folder.name.startswith(text)]
 
 
 def _is_refused(record: MemberRecord) -> bool:
+    """Return whether somebody's request for their first circle was refused or withdrawn."""
     return record.state == "asking" and record.ask is not None and record.ask.is_refused

@@ -1,10 +1,14 @@
 """What a host keeps of its members in the folder of its automatic backups.
 
-    lichen-members-TAG/        the tag is derived from the host's key
-        host.lichen            the terms and the public addresses, under the host's key
-        move.*                 what only the last backup before a move has (``relocation/``)
-        ID/member.lichen       a member's key and record, under the host's key
-        ID/lichen-DATE-SALT/   a backup under the member's key, which needs the shared files
+    lichen-members-TAG/        the *root*; the tag is derived from the host's key
+        host.lichen            the host's terms (its limits) and public addresses, under its key
+        move.*                 what only the last backup before a move to another computer has
+        ID/                    a member's *saved folder*, named like their data folder
+            member.lichen      their key and record, under the host's key
+            lichen-DATE-SALT/  a backup under their own key, which needs the shared files
+
+``backups.py`` writes these, and ``restore.py`` reads them. Each identity of the host has its own
+root and key. Those of earlier identities are still read, and ``take_over`` empties their roots.
 
 There is one record of each member, the newest, so even an old backup of the host restores who has
 left. All functions block.
@@ -41,17 +45,19 @@ from lichen.system.files import (
 HOST_FILE = "host.lichen"
 KEY_FILE = "member.lichen"
 SITE_FILE = f"{FOLDER}/site/site.json"
+"""The settings of the public address, as a path in the host's data folder."""
 FILE_BYTES_MAX = 1 << 24
-"""Enough for the sessions of all members."""
+"""The most that is read of a file: enough for a move with the sessions of all members."""
 _PURPOSE = b"lichen key for hosted members"
 _ID_PATTERN = "[0-9a-f]" * 12
 
 
 class SavedHost(Hidden, frozen=True):
-    """The terms without links, and the content of ``SITE_FILE``."""
+    """The host's terms, without the open links to move here, and its public addresses."""
 
     terms: Terms
     site: bytes
+    """The content of ``SITE_FILE``; empty without a public address."""
     former: Mapping[str, bytes] = {}
     """The settings of the former addresses, by the names of their files beside it."""
 
@@ -76,11 +82,14 @@ class SavedFile(Hidden, frozen=True):
 
 
 class SavedMove(Hidden, frozen=True):
-    """What a host adds to its last backup, once it has stopped for good."""
+    """What a host adds to its last backup, once it has stopped for good to move computer."""
 
     made_s: float
     ends: dict[FeedId, int]
-    """The last sequence of each feed that could publish."""
+    """The last sequence of each feed that could publish.
+
+    A restored feed that ends there may sign.
+    """
     files: dict[str, SavedFile]
     """The sessions and the files of the sites, by their path in the data folder."""
     certificates: dict[str, bytes]
@@ -94,90 +103,112 @@ class SavedMembers:
         keys = keyring.derive_keys(_PURPOSE)
         tags = [hmac.digest(key, b"folder", "sha256")[:4].hex() for key in keys]
         self.roots = [folder / f"lichen-members-{tag}" for tag in tags]
+        """One for each identity, the present one first. They need not exist."""
         self.root = self.roots[0]
         self._boxes = [SecretBox(hmac.digest(key, b"files", "sha256")) for key in keys]
 
     def host(self) -> SavedHost | None:
         """Return the saved terms and address, if they can be read."""
-        found = (_read(root / HOST_FILE, SavedHost, self._boxes) for root in self.roots)
-        return next(filter(None, found), None)
+        hosts = (_read(root / HOST_FILE, SavedHost, self._boxes) for root in self.roots)
+        return next(filter(None, hosts), None)
 
     def members(self) -> dict[Path, SavedMember | None]:
-        """Return each member's folder and key; None if that is damaged. Raises ``OSError``."""
-        places = [each for root in self.roots for each in sorted(root.glob(_ID_PATTERN))]
-        used = filter(_is_used, places)
-        return {each: _read(each / KEY_FILE, SavedMember, self._boxes) for each in used}
+        """Return the member in each saved folder, or None where the key's file is unreadable.
+
+        Raises ``OSError``.
+        """
+        folders = [folder for root in self.roots for folder in sorted(root.glob(_ID_PATTERN))]
+        used = filter(_is_used, folders)
+        return {folder: _read(folder / KEY_FILE, SavedMember, self._boxes) for folder in used}
 
     def move(self, file: Path) -> SavedMove | None:
-        """Return the content of a file of the last backup, if it can be read."""
+        """Return the content of a move's file, if the present key can read it."""
         return _read(file, SavedMove, self._boxes[:1])
 
     def write[Value: (SavedHost, SavedMember, SavedMove)](self, file: Path, value: Value) -> None:
-        """Replace a file if it differs, and read it back. Raises ``OSError``."""
-        present = self._boxes[:1]
-        if _read(file, type(value), present) == value:
+        """Encrypt a value into a file, unless the file has it. Raises ``OSError``.
+
+        The file is read back from the disk, so that a disk which loses a key is reported.
+        """
+        present_boxes = self._boxes[:1]
+        if _read(file, type(value), present_boxes) == value:
             return
         for folder in (self.root, file.parent):
             folder.mkdir(0o700, exist_ok=True)  # no parents: the disk may have been removed
             flush_folder(folder.parent)
-        write_file(file, present[0].encrypt(msgspec.json.encode(value)))
-        drop_from_cache(file)
-        if _read(file, type(value), present) != value:
+        write_file(file, present_boxes[0].encrypt(msgspec.json.encode(value)))
+        drop_from_cache(file)  # or the system would answer from memory
+        if _read(file, type(value), present_boxes) != value:
             raise OSError(errno.EIO, os.strerror(errno.EIO))
 
     def take_over(self) -> None:
-        """Put the files of earlier identities under the present key. Raises ``OSError``."""
+        """Move earlier identities' files to the present root and key. Raises ``OSError``."""
         if host := self.host():
             self.write(self.root / HOST_FILE, host)
-        for place, member in self.members().items():
+        for folder, member in self.members().items():
             if member is not None:
-                self.write(place / KEY_FILE, member)
-            if not (to := self.root / place.name).exists():
+                self.write(folder / KEY_FILE, member)
+            if not (new_folder := self.root / folder.name).exists():
                 self.root.mkdir(0o700, exist_ok=True)
-                replace_file(place, to)
+                replace_file(folder, new_folder)
                 flush_folder(self.root)
         for root in self.roots[1:]:
             remove_file(root / HOST_FILE)
             remove_if_empty(root)
 
 
-def deleted_places(directory: Path, members: Mapping[Path, SavedMember | None]) -> list[Path]:
-    """Return the saved folders of those whom a host has deleted, their earlier stays first.
+def deleted_saved_folders(
+    directory: Path, members: Mapping[Path, SavedMember | None]
+) -> list[Path]:
+    """Return the saved folders of the members whom the host in ``directory`` has deleted.
 
     Only the mark of ``records.delete_folder`` counts. A member who is merely absent may have been
-    lost with a disk.
+    lost with a disk. Folders from an earlier stay of a deleted key are included. They come first,
+    since they are recognised only while the marked folder exists.
     """
-    present = {each.name for each in member_folders(directory)}
-    absent = {place: each for place, each in members.items() if place.name not in present}
-    marked = [place for place in absent if was_deleted(directory, place.name)]
-    ends_s = {each.record.feed: each.record.since_s for each in map(absent.get, marked) if each}
+    present_names = {folder.name for folder in member_folders(directory)}
+    absent = {
+        folder: member for folder, member in members.items() if folder.name not in present_names
+    }
+    marked = [folder for folder in absent if was_deleted(directory, folder.name)]
+    deleted_since_s = {
+        member.record.feed: member.record.since_s for member in map(absent.get, marked) if member
+    }
     earlier = [
-        place
-        for place, each in absent.items()
-        if each and place not in marked and each.record.since_s < ends_s.get(each.record.feed, 0)
+        folder
+        for folder, member in absent.items()
+        if member and folder not in marked
+        if member.record.since_s < deleted_since_s.get(member.record.feed, 0)
     ]
     return earlier + marked
 
 
-def remove_place(place: Path) -> None:
-    """Delete a member's key and backups, and their folder if that is empty. Raises ``OSError``."""
-    remove_file(place / KEY_FILE)
-    remove_file((place / KEY_FILE).with_suffix(SCRATCH_SUFFIX))
-    remove_all_backups(place)
-    remove_if_empty(place)
-    flush_folder(place.parent)
+def remove_saved_folder(folder: Path) -> None:
+    """Delete a member's key and backups, and their folder if that is empty. Raises ``OSError``.
+
+    Files that the owner has put there, and renamed copies of backups, stay.
+    """
+    remove_file(folder / KEY_FILE)
+    remove_file((folder / KEY_FILE).with_suffix(SCRATCH_SUFFIX))
+    remove_all_backups(folder)
+    remove_if_empty(folder)
+    flush_folder(folder.parent)
 
 
-def _is_used(place: Path) -> bool:
-    """Return False for the folder of a deleted member, which only the owner's files have kept."""
+def _is_used(folder: Path) -> bool:
+    """Return False for a deleted member's folder, which remains only for the owner's own files.
+
+    It must not be reported as a member with a damaged key. An unreadable folder counts as used.
+    """
     with suppress(OSError):
-        return os.path.lexists(place / KEY_FILE) or has_written_backups(place)
+        return os.path.lexists(folder / KEY_FILE) or has_written_backups(folder)
     return True
 
 
 def _read[Value: (SavedHost, SavedMember, SavedMove)](
     file: Path, kind: type[Value], boxes: Collection[SecretBox]
 ) -> Value | None:
+    """Return a file's value, decrypted with the first box that fits; None if it is unreadable."""
     for box in boxes:
         with suppress(OSError, ValueError, CryptoError), file.open("rb") as opened:
             return msgspec.json.decode(box.decrypt(opened.read(FILE_BYTES_MAX)), type=kind)

@@ -1,7 +1,13 @@
-"""When a host's members could write, so that its absence decides no question.
+"""Records when a host's members could write, so that its absence does not decide a poll.
 
-They cannot while no phone reaches the site, or while the host waits for its owner's answer. A
-restore counts as an absence however quick it is, because it can lose answers and signs phones out.
+Hosted members cannot answer while no phone reaches the host's site, or during a *hold*, when
+nothing is signed until the host's owner answers a question. Whoever closes a poll needs to know
+that, so the host tells other computers its ``Uptime``: until when it has served its members, and
+its absences. A gap of more than a day is an absence, and an outdated uptime reads as one too.
+
+A restore counts as an absence however quick it is, because it can lose answers and signs phones
+out. ``Host`` calls ``extend`` at each check, and ``relocation/arrival.py`` calls
+``restore_uptime``.
 """
 
 import time
@@ -22,6 +28,7 @@ from lichen.store.schema import durable, open_for_writing
 from lichen.store.setting_text import parse_setting
 
 _ABSENT = Uptime(0)
+"""An uptime that ended in 1970. When it is extended, all the time before becomes an absence."""
 
 
 class OwnUptime:
@@ -31,17 +38,24 @@ class OwnUptime:
         self._service = service
         self._hold = hold
         self._uptime: Uptime | None = None
-        """Up to date, unlike the saved one. None unless this peer is a host."""
+        """The newest uptime, which the saved one may lag behind. None unless this is a host."""
         self._load()
 
     def _load(self) -> None:
-        """Read what is saved. A host of 0.4.0 has saved only when phones could last connect."""
+        """Read a host's saved uptime, once.
+
+        A host of 0.4.0 has none, so it begins at the time when phones could last connect.
+        """
         if self._uptime is None and self._service.home.is_host:
             saved = read_uptime(self._service.store.local)
             self._save(saved or Uptime(self._hold.record.seen_s))
 
     def extend(self, *, is_lazy: bool = True) -> None:
-        """Follow the hold's last check. ``is_lazy`` saves and tells no small change of the time."""
+        """Extend the uptime to when phones could last connect, unless there is a hold.
+
+        With ``is_lazy``, a small change of the time alone is neither saved nor told, to spare the
+        disk.
+        """
         self._load()  # hosting may just have been turned on
         if self._uptime is None:
             return
@@ -67,15 +81,16 @@ class OwnUptime:
 
 
 def restore_uptime(directory: Path, moved_s: float | None) -> None:
-    """Count a restored host as absent, unless it has stopped for a planned move at ``moved_s``.
+    """Write the uptime of a restored host, whose peer is not open yet. Blocks.
 
-    Blocks. Raises ``StoreError``.
+    ``moved_s`` is when the old computer stopped for a planned move. Then the earlier absences are
+    kept, and the move adds none. With None, the host counts as absent. Raises ``StoreError``.
     """
     with closing(open_for_writing(directory / LOCAL_FILE, LOCAL_SCHEMA)) as db, durable(db):
         uptime = _ABSENT
         if moved_s is not None:
             row = db.execute("SELECT value FROM settings WHERE name = ?", (SETTING,)).fetchone()
-            before = parse_uptime(parse_setting(row[0])) if row else None
-            uptime = Uptime(time.time(), before.extended_to(moved_s).absences if before else ())
+            saved = parse_uptime(parse_setting(row[0])) if row else None
+            uptime = Uptime(time.time(), saved.extended_to(moved_s).absences if saved else ())
         text = msgspec.json.encode(uptime).decode()
         db.execute("REPLACE INTO settings VALUES(?,?)", (SETTING, text))

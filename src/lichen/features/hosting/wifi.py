@@ -1,12 +1,17 @@
-"""The members' site at this computer's private address, with Lichen's own certificate.
+"""A host's site for its members at this computer's private address, with Lichen's own certificate.
 
-It listens only on the network for which it was turned on:
+It lets neighbours' phones connect without the internet. A laptop travels, and strangers elsewhere
+should not see the site, so it listens only on the network for which the owner has turned it on:
 
     open      this is that network
     moved     it is, but the computer has got another address there
     unknown   the computer has the same address on a network that may be another
     away      the computer is on other networks, or on none
     failed    it is that network, but the port or the certificate cannot be used
+
+A network is recognised by its *mark*, usually the router's hardware address (``networks.py``). If
+that cannot be read, there is only its *route*: interface, subnet and gateway. Many networks share a
+route, so it counts only if the owner *trusts* it. ``Addresses`` owns the ``WifiSite``.
 """
 
 import asyncio
@@ -53,6 +58,7 @@ PROBLEMS: dict[str, tuple[str, str]] = {
         N_("Connect to that Wi-Fi again. To host on this one instead: lichen host start --wifi"),
     ),
 }
+"""The message and hint for each state in which the site is closed because of the network."""
 _HOW_TO_TRUST = N_("If it is your neighbours' Wi-Fi: lichen host trust-wifi")
 
 
@@ -62,6 +68,7 @@ class _Settings(msgspec.Struct, frozen=True):
     host: str
     port: int
     marks: tuple[str, ...]
+    """The newest first. A Wi-Fi can have several routers, as a mesh or after a replacement."""
     trusted_route: str = ""
 
     def knows(self, network: LocalNetwork) -> bool:
@@ -71,14 +78,22 @@ class _Settings(msgspec.Struct, frozen=True):
         return bool(network.route) and network.route == self.trusted_route
 
 
-def judge(saved: _Settings, found: Sequence[LocalNetwork], *, has_stayed: bool) -> State:
-    """Return the state on some networks. ``has_stayed``: no change since the site was open."""
-    here = next((each for each in found if each.host == saved.host), None)
-    if here is not None and (saved.knows(here) or (has_stayed and not here.mark)):
+def judge(saved: _Settings, present: Sequence[LocalNetwork], *, has_stayed: bool) -> State:
+    """Return the site's state, given the networks that the computer is on. It is never "failed".
+
+    ``has_stayed`` says that no change of network was noticed since the site was last open. Then a
+    router that does not answer is taken to be the same.
+    """
+    network_with_address = next(
+        (network for network in present if network.host == saved.host), None
+    )
+    if network_with_address is not None and (
+        saved.knows(network_with_address) or (has_stayed and not network_with_address.mark)
+    ):
         return "open"
-    if any(map(saved.knows, found)):
+    if any(map(saved.knows, present)):
         return "moved"
-    return "away" if here is None else "unknown"
+    return "away" if network_with_address is None else "unknown"
 
 
 class WifiSite:
@@ -91,13 +106,16 @@ class WifiSite:
         self._make_app = make_app
         self._file = folder / "address.json"
         self._saved = read_json(self._file, _Settings)
+        """None while the site is turned off."""
         self._site: Site | None = None
         self._error: ApiError | None = None
+        """Why the state is "failed"."""
         self._has_stayed = False
+        """See ``judge``."""
         self._is_checked = False
-        """Until then, ``state`` says nothing about the network."""
+        """False before the first check, while ``state`` says nothing about the network."""
         self._route = ""
-        """That of the network on which the computer had the site's address at the last check."""
+        """The route of the network that has the site's address, if that network has no mark."""
         self._changed = asyncio.Event()
         self._loops = Loops(service.context.loops)
         self._lock = asyncio.Lock()
@@ -119,7 +137,7 @@ class WifiSite:
 
     @property
     def route_to_trust(self) -> str:
-        """Return the present route if nothing else identifies the network, unless it is trusted."""
+        """Return the route that the owner could trust; "" if that is needless or already done."""
         return self._route if self._saved and self._route != self.trusted_route else ""
 
     def warning(self) -> ApiError | None:
@@ -127,16 +145,16 @@ class WifiSite:
         # A router that was identified before may just be silent for a moment.
         if self._saved is None or self._saved.marks or not (self.is_open and self.route_to_trust):
             return None
-        words = N_("Lichen cannot recognise this Wi-Fi, so it lets no phone in after a restart.")
-        return ApiError("unreachable", words, _HOW_TO_TRUST)
+        message = N_("Lichen cannot recognise this Wi-Fi, so it lets no phone in after a restart.")
+        return ApiError("unreachable", message, _HOW_TO_TRUST)
 
     def status(self) -> SiteStatus:
         """Return the state of the site."""
         problem = self._error
         if self._saved and self._is_checked and self.state in PROBLEMS:
-            words, hint = PROBLEMS[self.state]
+            message, hint = PROBLEMS[self.state]
             can_trust = self.state == "unknown" and self.route_to_trust
-            problem = ApiError("unreachable", words, _HOW_TO_TRUST if can_trust else hint)
+            problem = ApiError("unreachable", message, _HOW_TO_TRUST if can_trust else hint)
         return site_status(self.origin, self.is_open, problem)
 
     async def start(self) -> None:
@@ -146,12 +164,16 @@ class WifiSite:
             self._loops.start_once("wifi", N_("Hosting"), self._watch)
 
     async def turn_on(self, interface: str, port: int) -> None:
-        """Open the site on the present network. Raises ApiError, and then changes nothing."""
+        """Open the site on the present network. Raises ApiError, and then changes nothing.
+
+        ``interface`` is one of the computer's IP addresses. With "" or port 0, Lichen chooses.
+        """
         async with self._lock:
             network = self._choose(await asyncio.to_thread(networks.find_networks), interface)
             try:
-                self._saved = await self._move(network, port)
+                self._saved = await self._open_and_save(network, port)
             except ApiError:
+                # Go back to the earlier address, if there is one.
                 await self._close()
                 await self._check()
                 raise
@@ -162,7 +184,7 @@ class WifiSite:
         await self.start()
 
     async def trust(self, route: str) -> None:
-        """Recognise the present network by its route; "" ends that. Raises ApiError."""
+        """Trust the present network's route, or with "" stop trusting any. Raises ApiError."""
         async with self._lock:
             await self._check()  # the network may have changed since the owner was asked
             if route not in ("", self.route_to_trust, self.trusted_route):
@@ -176,7 +198,10 @@ class WifiSite:
             await self._check()
 
     async def forget(self) -> None:
-        """Close the site and delete its address, but not its certificate. Raises ApiError."""
+        """Close the site and delete its address. Raises ApiError.
+
+        The certificate stays, since browsers would warn again about a new one.
+        """
         try:
             if self._file.exists():
                 remove_file(self._file)
@@ -206,7 +231,7 @@ class WifiSite:
     async def wait_for_first_check(self) -> None:
         """Return once the check has ended with which the site starts, if that is under way."""
         if not self._is_checked:
-            async with self._lock:
+            async with self._lock:  # a check holds it
                 pass
 
     async def _watch(self) -> None:
@@ -216,16 +241,18 @@ class WifiSite:
             try:
                 await self.check()
             except Exception:
-                self._changed.set()  # the site must not stay open on another network
+                # The site must not stay open on another network, so the restarted loop checks
+                # at once.
+                self._changed.set()
                 raise
 
     async def _check(self) -> None:
         if (saved := self._saved) is None:
             return
-        found = await asyncio.to_thread(networks.find_networks)
-        state = judge(saved, found, has_stayed=self._has_stayed)
+        present = await asyncio.to_thread(networks.find_networks)
+        state = judge(saved, present, has_stayed=self._has_stayed)
         self._has_stayed = state == "open"
-        self._route = next((each.route for each in found if each.host == saved.host), "")
+        self._route = next((network.route for network in present if network.host == saved.host), "")
         self._error = None
         if state != "open":
             await self._close()
@@ -238,28 +265,38 @@ class WifiSite:
         self.state = state
         self._is_checked = True
 
-    def _choose(self, found: Sequence[LocalNetwork], interface: str) -> LocalNetwork:
-        """Return the network with an address, or else the one that is known, or the first."""
+    def _choose(self, present: Sequence[LocalNetwork], interface: str) -> LocalNetwork:
+        """Return the network on which the computer has the address ``interface``. Raises ApiError.
+
+        With "", prefer the one with the site's present address, then a known one, then the first.
+        """
         saved = self._saved or _Settings("", 0, ())
-        usable = [each for each in found if interface in ("", each.host)]
+        usable = [network for network in present if interface in ("", network.host)]
         if usable:
-            return max(usable, key=lambda each: (each.host == saved.host, saved.knows(each)))
+            return max(
+                usable, key=lambda network: (network.host == saved.host, saved.knows(network))
+            )
         if interface:
-            words = N_("{host} is not this computer's address on a Wi-Fi.", host=interface)
-            raise ApiError("usage", words)
+            message = N_("{host} is not this computer's address on a Wi-Fi.", host=interface)
+            raise ApiError("usage", message)
         hint = N_("Connect to the Wi-Fi that your neighbours will use. It needs no internet.")
         raise ApiError("unreachable", N_("This computer is on no Wi-Fi or home network."), hint)
 
-    async def _move(self, network: LocalNetwork, port: int) -> _Settings:
-        """Listen on a network, and save that. The same address keeps its port, for the posters."""
+    async def _open_and_save(self, network: LocalNetwork, port: int) -> _Settings:
+        """Listen on a network, and save and return the new settings. Raises ApiError."""
         before = self._saved or _Settings("", 0, ())
-        is_same = before.host == network.host
-        ports = [port or before.port] if port or is_same else PORTS
+        is_same_address = before.host == network.host
+        ports: Sequence[int] = PORTS
+        if port:
+            ports = [port]
+        elif is_same_address:
+            ports = [before.port]  # printed posters name it
         port = await self._open_first(network.host, ports)
-        kept = before if is_same or before.knows(network) else _Settings("", 0, ())
-        marks = [*dict.fromkeys(filter(None, (network.mark, *kept.marks)))]
+        # The earlier marks and trust are kept only for what seems to be the same Wi-Fi.
+        inherited = before if is_same_address or before.knows(network) else _Settings("", 0, ())
+        marks = [*dict.fromkeys(filter(None, (network.mark, *inherited.marks)))]
         saved = _Settings(
-            network.host, port, tuple(marks[: limits.ROUTERS_MAX]), kept.trusted_route
+            network.host, port, tuple(marks[: limits.ROUTERS_MAX]), inherited.trusted_route
         )
         save_json(self._file, saved)
         return saved
@@ -270,7 +307,7 @@ class WifiSite:
             with suppress(ApiError):
                 await self._open(host, port)
                 return port
-        await self._open(host, ports[-1])
+        await self._open(host, ports[-1])  # this one's error is the one to report
         return ports[-1]
 
     async def _open(self, host: str, port: int) -> None:
@@ -288,7 +325,10 @@ class WifiSite:
             await site.close()
 
     def _own_certificate(self) -> Path:
-        """Return the certificate's file. It is kept, since browsers warn again about a new one."""
+        """Return the certificate's file. Raises ApiError.
+
+        A new one is made only if it is unreadable or has expired, since browsers then warn again.
+        """
         file = self._folder / "own.pem"
         validity = read_validity(file)
         if validity is None or validity.expires_s <= time.time():

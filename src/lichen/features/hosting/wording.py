@@ -1,4 +1,14 @@
-"""The texts that the host's pages, commands and members share."""
+"""The texts that a host's pages and commands share, and what its members are told of a refusal.
+
+A host keeps its members' keys and runs their peers. In the texts, *words* are a key's recovery
+words, and a *poster* is a printed link for joining a circle, whose *steward* admits and removes
+people. The *question* pauses all signing until the host's owner answers it (``hold.py``). It is
+``elsewhere`` (was this host also set up on another computer?) or ``removals`` (was anybody removed
+after the restored backup?), and ``is_affirmed`` means that the answer was yes.
+
+``N_`` marks a text that is translated later, where it is shown. Functions that need a reader's
+language or time format at once take a ``Words``, and return finished text.
+"""
 
 from lichen.features.hosting import funnel
 from lichen.features.hosting.api import HostQuestion, MemberLink, MemberRow, Question
@@ -65,8 +75,10 @@ WAYS = {
         N_("You trust that program, and the company that gives you the name."),
     ),
 }
-"""The ways to a public address: title, what it needs, whom it trusts. The first two need no
-settings in the router."""
+"""The ways to get a public address, each with its title, what it needs and whom it trusts.
+
+The first two need no settings in the router.
+"""
 FUNNEL_UNTRIED = N_(
     "This uses Tailscale Funnel. The steps follow its manual. We have not tried the real service."
 )
@@ -94,8 +106,9 @@ FUNNEL_STEPS = (
         "",
     ),
 )
-"""Each with its command, if it has one."""
+"""The steps for setting up Tailscale Funnel, each with its command or ""."""
 FUNNEL_NAME = N_("The address that the command has printed")
+"""The label of the field for the resulting address."""
 STATES = {
     "asking": N_("Waits for the steward"),
     "refused": N_("Not admitted"),
@@ -106,6 +119,7 @@ STATES = {
     "left": N_("Left this host"),
     "removed": N_("Removed"),
 }
+"""The label for each ``MemberRow.state``."""
 _CAUSES = {
     "marked": N_("Somebody has restored a backup from this computer's backup disk."),
     "missing": N_("This computer was away for more than a day, and its backup disk is not there."),
@@ -119,6 +133,7 @@ _CAUSES = {
     ),
     "long": N_("This computer was away for more than a week, or its clock is wrong."),
 }
+"""Why ``elsewhere`` is asked, for each ``HostQuestion.cause``."""
 LACKS_MINUTES = N_("The newest changes in your circles have not arrived yet.")
 _TRY_AGAIN = N_("Try again in a moment.")
 MEMBER_REFUSALS = {
@@ -128,23 +143,23 @@ MEMBER_REFUSALS = {
     Reason.LACKS_MINUTES: (LACKS_MINUTES, _TRY_AGAIN),
     Reason.CIRCLE_CHANGED: (N_("One of your circles has just changed."), _TRY_AGAIN),
 }
-"""The message and hint for each reason that does not name the host."""
+"""The message and hint for each reason against a member's signing that does not name the host."""
 
 
-def question_title(asked: HostQuestion) -> str:
-    """Return the open question, or what follows from a yes."""
-    if asked.question == "elsewhere":
-        if asked.is_affirmed:
+def question_title(question: HostQuestion) -> str:
+    """Return the open question as a heading, or after a yes what follows from that."""
+    if question.question == "elsewhere":
+        if question.is_affirmed:
             return N_("Nothing is sent from this computer")
         return N_("Has this Lichen been set up elsewhere?")
-    if asked.is_affirmed:
+    if question.is_affirmed:
         return N_("Repeat the removal")
     return N_("Was anybody removed from a circle lately?")
 
 
-def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
+def question_sentences(question: HostQuestion, words: Words) -> list[str]:
     """Return the paragraphs below ``question_title``."""
-    if asked.question == "elsewhere":
+    if question.question == "elsewhere":
         risk = N_(
             "If two computers write for you and your members, everybody's messages split into two "
             "versions for good."
@@ -153,9 +168,9 @@ def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
             "Go on with the other computer, and give your members sign-in links from there. Here "
             "they can still read and fetch their words. No backups are made."
         )
-        first = advice if asked.is_affirmed else _CAUSES.get(asked.cause, "")
-        return [words.translate(each) for each in (first, risk) if each]
-    if asked.is_affirmed:
+        opening = advice if question.is_affirmed else _CAUSES.get(question.cause, "")
+        return [words.translate(paragraph) for paragraph in (opening, risk) if paragraph]
+    if question.is_affirmed:
         return [
             words.gettext(
                 "First let every neighbour's computer connect, even the removed person's. If one "
@@ -167,9 +182,9 @@ def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
             ),
         ]
     reach = words.gettext("It is not known up to which moment the restore reaches.")
-    if asked.reaches_at is not None:
+    if question.reaches_at is not None:
         text = words.gettext("The restore reaches up to this moment: {time}.")
-        reach = text.format(time=words.moment(asked.reaches_at))
+        reach = text.format(time=words.moment(question.reaches_at))
     risk = N_(
         "Whoever was removed later is a member again here, and could read what is written next. "
         "These are the members now."
@@ -178,54 +193,56 @@ def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
 
 
 def members_wait(question: Question | None, host: str, *, is_affirmed: bool) -> ApiError:
-    """Return what members are told while their host's question is open."""
+    """Return what members are told while the question of their host, named ``host``, is open."""
     hint = N_("Please tell {host}.", host=host)
     if question == "elsewhere" and is_affirmed:
-        words = N_("{host} has moved to another computer, so nothing is sent from here.", host=host)
+        message = N_(
+            "{host} has moved to another computer, so nothing is sent from here.", host=host
+        )
         hint = N_("Ask {host} for a sign-in link.", host=host)
     elif question == "elsewhere":
-        words = N_(
+        message = N_(
             "Nothing is sent until {host} has answered a question on their computer.",
             host=host,
         )
     elif is_affirmed:
-        words = N_(
+        message = N_(
             "{host}'s computer was restored from a backup. Nothing is sent until the list of "
             "members is corrected.",
             host=host,
         )
     else:
-        words = N_(
+        message = N_(
             "{host}'s computer was restored from a backup. {host} has to confirm first, and until "
             "then nothing is sent.",
             host=host,
         )
-    return ApiError("refused", words, hint)
+    return ApiError("refused", message, hint)
 
 
 def steward_repeats(host: str) -> ApiError:
     """Return what a hosted steward is told while a removal is to be repeated."""
-    words = N_("{host}'s computer was restored from a backup that lacks a removal.", host=host)
+    message = N_("{host}'s computer was restored from a backup that lacks a removal.", host=host)
     hint = N_(
         "As the steward, remove that person again, and tell {host}. Until then nothing else is "
         "sent.",
         host=host,
     )
-    return ApiError("refused", words, hint)
+    return ApiError("refused", message, hint)
 
 
 def words_state(member: MemberRow) -> str:
-    """Return whether a member has saved their words."""
+    """Return the label that says whether a member has saved their recovery words."""
     return N_("Words saved") if member.has_words else N_("Words not saved")
 
 
 def called(member: MemberRow | MemberLink, words: Words | None = None) -> str:
-    """Return a member's name, with the house number and the id that their circle shows."""
+    """Return a member's name with their house number and short id, which tell namesakes apart."""
     return marked_name(member.name, member.place, member.feed, words)
 
 
 def removal_warning(member: MemberRow) -> str:
-    """Return what removing a member does."""
+    """Return what stopping a member's peer for good does, for the host to confirm."""
     if member.is_steward:
         return N_(
             "{name} is the steward, and could admit nobody until they have moved elsewhere. "
@@ -262,6 +279,7 @@ def deletion_warning(member: MemberRow) -> str:
 
 
 def _what_is_lost(member: MemberRow) -> str:
+    """Return what a person loses if the host deletes their key."""
     if member.state in ("asking", "refused"):
         return N_(
             "{name} would have to ask again. The steward should decline the old request.",

@@ -1,7 +1,11 @@
-"""Requests of members at a local address to see their recovery words.
+"""Requests of hosted members to see their recovery words on the host's screen.
 
-Others on the Wi-Fi can pose as the host there, so the words never travel that way. The phone shows
-a number, with which the host's own screen or terminal shows the words. No method returns them.
+The words are the member's secret key. Others on the Wi-Fi can pose as the host at its local
+address, so the words never travel that way. Instead the member's phone shows a number, which they
+take to the host. Typing it there shows the words on the host's own screen or terminal.
+
+No API method returns words. So the host's page and command call ``find_asker``, which reads the
+members' folders in the host's data folder, ``directory``. The request is part of a member's record.
 """
 
 import secrets
@@ -20,20 +24,24 @@ from lichen.words import N_
 
 
 def new_request(directory: Path, session: str) -> WordsRequest:
-    """Return a request whose number no other member of a host has. Blocks."""
+    """Return a request with a number that no open request has, for the caller to save. Blocks.
+
+    ``session`` is the id of the asking phone's session, with which the request ends.
+    """
     taken = _open_requests(directory)
+    # ``parse_code`` writes the digits as 123-456, the form in which typed ones are looked up.
     while (number := parse_code(f"{secrets.randbelow(10**6):06}")) in taken:
         pass
     return WordsRequest(number, session, time.time() + limits.WORDS_REQUEST_S_MAX)
 
 
 def open_request(folder: Path, record: MemberRecord) -> WordsRequest | None:
-    """Return a member's request, unless it has expired or its phone is signed out."""
+    """Return a member's request; None without one, after it expires or if its phone signs out."""
     request = record.words_request
     if request is None or time.time() >= request.until_s:
         return None
-    sessions = {each.id for each in Devices(folder / "devices").all()}
-    return request if request.session in sessions else None
+    session_ids = {session.id for session in Devices(folder / "devices").all()}
+    return request if request.session in session_ids else None
 
 
 def find_asker(directory: Path, typed: str) -> tuple[MemberRecord, Identity]:
@@ -50,9 +58,9 @@ def find_asker(directory: Path, typed: str) -> tuple[MemberRecord, Identity]:
 
 def _open_requests(directory: Path) -> dict[str, Path]:
     """Return the folders of the members who ask, by number."""
-    found = {}
+    folders = {}
     for folder in records.member_folders(directory):
-        with suppress(ApiError):
+        with suppress(ApiError):  # a damaged record
             if request := open_request(folder, records.read_record(folder)):
-                found[request.number] = folder
-    return found
+                folders[request.number] = folder
+    return folders
