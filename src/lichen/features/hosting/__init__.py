@@ -67,7 +67,8 @@ FEATURE = Feature(
             "hosting", N_("Hosting"), "network", later("lichen.features.hosting.problems:findings")
         ),
     ),
-    # Unlike ``checks``, these also run while ``is_used`` is False, as after such a restore.
+    # Unlike ``checks``, these also run while ``is_used`` is False, as after a restore that
+    # lacked the members' backups.
     health_checks=(
         Check(
             "hosting",

@@ -9,10 +9,11 @@ An *origin* is an address as browsers write it, ``https://HOST[:PORT]``. Links a
 printed links for joining a circle) lead to the *main* address: the public one, or without it the
 Wi-Fi's.
 
-A public address is *untried* until something shows that it leads here: a visit, or a certificate
-that Lichen has obtained from an authority such as Let's Encrypt. Until then, nobody is sent on to
-it from another address. A name from Tailscale Funnel can stay unknown for hours, so it does not
-even replace the main address before its first visit from the internet.
+A public address is *untried* until a visit shows that it leads here. Until then, nobody is sent on
+to it from another address. One whose certificate Lichen obtains from an authority, such as Let's
+Encrypt, never counts as untried, since it is not open without that certificate. A name
+from Tailscale Funnel can stay unknown for hours, so it does not even replace the main address
+before its first visit from the internet.
 
 ``Host`` owns the ``Addresses``, and updates posters and members' records when the main one changes.
 """
@@ -108,15 +109,13 @@ class Addresses:
         """Return the public origin if visitors at ``origin`` should be sent there, or else ""."""
         public_origin = self.public.origin
         is_ready = self.public.is_open and not (self.is_untried or self.public.has_wrong_name)
-        return (
-            public_origin
-            if public_origin != origin and is_ready and not self.local_host(public_origin)
-            else ""
-        )
+        if public_origin != origin and is_ready and not self.local_host(public_origin):
+            return public_origin
+        return ""
 
     @property
     def is_untried(self) -> bool:
-        """Return whether neither an authority nor a visitor has reached the public address."""
+        """Return whether the public address uses no authority, and no visitor has reached it."""
         return not self.public.address.uses_authority and self._reached_origin != self.public.origin
 
     def is_first_visit(self, origin: str, headers: Mapping[str, str]) -> bool:

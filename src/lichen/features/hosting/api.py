@@ -50,7 +50,7 @@ class Standby(Record, Hidden, frozen=True):
     name: str
     """The name of the circle."""
     feed: str | None
-    """The steward or else the deputy, if they have their own computer; null if neither has."""
+    """The steward or else the deputy, if they have a computer other than this host; or null."""
     synced_at: Number | None
     """When that computer was last connected here and had the host's newest message, if known."""
 
@@ -98,7 +98,7 @@ class MemberRow(Record, Hidden, frozen=True):
     """``asking``, ``refused``, ``active``, ``unconfirmed``, ``stopped``, ``leaving``, ``left`` or
     ``removed``."""
     since: Number
-    """When they asked, were admitted, began to leave or left, whichever was last."""
+    """When they first asked, became hosted, began to leave or left, whichever was last."""
     used_bytes: int
     """Their own messages, uploads and drafts. Their folder also holds what others wrote."""
     has_words: bool

@@ -1,8 +1,8 @@
 """The members' part of a host's automatic backups.
 
 A host keeps its members' keys and data. The scheduler in ``features/recovery/backups.py`` makes a
-``MembersBackup`` for each job. It calls ``own_backup`` and ``run`` for a full backup, and between
-those ``save_keys`` and ``run_additions``. ``saved.py`` describes the resulting folder.
+``MembersBackup`` for each job. A full backup calls ``own_backup`` and then ``run``. Between two
+full backups, the jobs are ``save_keys`` and ``run_additions``. ``saved.py`` describes the folder.
 
 All keys are saved before any data, since only they cannot come back from other peers. Each member's
 backup has their settings, and the keys of the *shared files*, which store every message and picture
@@ -167,7 +167,10 @@ class MembersBackup:
         now_ms: float,
         room_bytes: int,
     ) -> Iterator[Progress]:
-        """Back up each member's data, and prune their old backups to leave ``room_bytes`` free."""
+        """Back up each member's data, and prune their old backups.
+
+        Pruning tries to leave room for a backup of ``room_bytes``. ``ends`` is from ``_feed_ends``.
+        """
         kind = partial(SharedBackup, files=self._files, ends=ends)
         for number, (folder, member) in enumerate(members.items()):
             has_data = all(map(os.path.exists, (folder / LOG_FILE, folder / LOCAL_FILE)))

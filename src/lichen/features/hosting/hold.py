@@ -10,8 +10,8 @@ feeds fork for good. There are two questions, each "asked", answered with "yes",
                 is written next. After "yes", the stewards, who manage a circle's members, sign
                 only what a removal takes. "done" or "no" ends it.
 
-Each restore leaves a random *mark* on the backup disk. A mark that is not in the hold's record
-therefore shows a restore elsewhere.
+A restore leaves a random *mark* on the backup disk, if it can write there. A mark that is not in
+the hold's record therefore shows a restore elsewhere.
 
 A host is *away* while no phone can reach it. Every publication first compares the clock with the
 last time that one could, so no timer has to notice sleep or a corrected clock in time.

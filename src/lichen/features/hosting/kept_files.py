@@ -49,7 +49,10 @@ WARNING_SHARE = 0.9
 
 
 _Name = tuple[BlobId, int, int]
-"""A file, and the ``feed_mark`` (a short id) of the author and sequence of a message naming it."""
+"""A file and a message that names it: blob id, author and sequence.
+
+The author is given by ``feed_mark``, a short id that is unrelated to the marks of files.
+"""
 
 
 class _Report(msgspec.Struct):

@@ -50,7 +50,10 @@ CARRY_S_MAX = 14 * DAY_S
 TICKET_S_MAX = 600.0
 """The time allowed between showing the button to a new address, and pressing it."""
 POSTPONED_S = 3 * DAY_S
-"""How long "Not now" hides that button. It is short, so that the offer returns while it works."""
+"""How long "Not now" stops the page that offers the new address to a phone on the Wi-Fi.
+
+It is shorter than ``CARRY_S_MAX``, so that the offer can return while it still works.
+"""
 NETWORK_CHECK_S = 5.0
 """The time between checks that the computer is still on the neighbours' Wi-Fi."""
 ROUTERS_MAX = 4

@@ -318,9 +318,8 @@ class Member(Source):
         assert self.service is not None, "only its pages ask"
         feed = self.record.feed
         own_sequence = self.service.store.log.received(self.record.feed)
-        if (
-            own_sequence == 0 and self.record.ask is None
-        ):  # whoever has joined a circle has published
+        # Whoever has joined a circle has published, so an empty feed is incomplete.
+        if own_sequence == 0 and self.record.ask is None:
             return True
         is_more_claimed = bool(self.service.shell.core.own_feed.unmet)  # by another peer
         return is_more_claimed or self._shared.host.store.log.received(feed) > own_sequence

@@ -1,7 +1,7 @@
 """A host's part when a member chooses "I am moving away".
 
-The member's own peer carries out a saved *plan*, which leaves a circle and can delete their
-messages (``appkit/moving_away.py``). Two of its stages concern the host:
+The circles app in the member's peer carries out a saved *plan* (``appkit/moving_away.py``), which
+leaves a circle and can delete their messages. Two of its stages concern the host:
 
     awaits host    The deleting was asked for at the Wi-Fi address, where somebody else could have
                    stolen the session. So the host's owner has to confirm it.

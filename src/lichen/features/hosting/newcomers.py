@@ -83,9 +83,8 @@ def _expiry(left_s: float, *, is_steward: bool) -> ApiError:
 def seats_warning(host: Host) -> ApiError | None:
     """Return a warning if no seat is free, and requests hold or need some."""
     seats_taken = host.roster.seats_taken()
-    waiting = seats_taken - sum(
-        member.record.state == "active" for member in host.roster.members.values()
-    )
+    hosted = sum(member.record.state == "active" for member in host.roster.members.values())
+    waiting = seats_taken - hosted
     if seats_taken < host.terms.members_max or host.terms.ends_s is not None:
         return None
     allow_more = N_("To allow more people: lichen host start --members NUMBER")

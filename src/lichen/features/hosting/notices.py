@@ -4,8 +4,8 @@ A host runs its members' peers, which their phones reach at its public or Wi-Fi 
 to the *main* one of those. The *hold* is a pause in signing until the owner answers a question.
 
 The feature's ``notices`` hook calls ``page_notices`` for each page of the owner. A notice has a
-name, an urgency, a title and perhaps a text. Home shows the most urgent one as a banner, and the
-others in a checklist. They name no member, since browsers cache Home. ``problems.py`` reports much
+name, an urgency, a title and perhaps a text. ``web/notices/rules.py`` decides by the urgency which
+one becomes a banner. They name no member, since browsers cache Home. ``problems.py`` reports much
 the same to ``health`` and ``doctor``.
 """
 
@@ -56,7 +56,8 @@ def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
             title = N_("No room for more people")
             yield Notice("seats", Urgency.WARNING, title, warning.message, _TO_HOSTING)
     if is_on_home:
-        # No backups are made during a hold, or while a restored host may lack own messages.
+        # A restored host has other steps first: the hold's question, and getting its own
+        # messages back. While it is guarded for lack of those, it makes no backups.
         if not (hold_problem or visit.service.shell.is_guarded):
             yield from _about_backups(host)
         yield from _about_disk(host)
@@ -98,7 +99,8 @@ def _about_addresses(host: Host) -> Iterator[Notice]:
             button = _CHECK_WIFI
         if site.origin == wifi.origin:
             yield Notice("site", main_urgency, _UNREACHABLE, error.message, button, icon="wifi")
-        elif wifi.state != "away":  # on another network, phones still have the public address
+        # Being away from that Wi-Fi gets no notice if there is also a public address.
+        elif wifi.state != "away":
             title = N_("The Wi-Fi address does not work")
             yield Notice("wifi", Urgency.WARNING, title, error.message, button, icon="wifi")
     if warning := wifi.warning():

@@ -36,7 +36,7 @@ class Offer(msgspec.Struct):
     """What the new browser gets for the code. It is worthless until the digits are confirmed."""
     pairing: Pairing
     outcome: State | None = None
-    """"added" or "mismatch", which the page sets once digits are typed; None before."""
+    """The page sets it to "added" or "mismatch" once digits are typed. None before that."""
     mark: str = ""
     """The random cookie of the browser that has used the code.
 

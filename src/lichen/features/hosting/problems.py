@@ -6,8 +6,9 @@ A host runs its members' peers, which their phones reach at its site. These prob
 a warning. They name no member, since reports are shared to get help.
 
 The site has a *main* address, to which links lead, and may have others: the Wi-Fi's and former
-ones. The check "certificate" stands for anything about the main address, and "address" for the
-others. The *hold* is a pause in signing until the host's owner has answered a question.
+ones. The check "certificate" reports that the main address is missing, closed or has any error, and
+"address" reports trouble at the others. The *hold* is a pause in signing until the host's owner has
+answered a question.
 """
 
 from collections.abc import Iterator

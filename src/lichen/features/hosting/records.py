@@ -131,7 +131,7 @@ class Ask(Hidden, frozen=True):
     circle: MsgId
     request: SignedRequest
     state: str = "new"
-    """"new" until it is forwarded to the steward; then "waiting", "admitted" or a refusal."""
+    """It is "new" until it is forwarded; then "waiting", "admitted", "withdrawn" or a refusal."""
     place: str = ""
     """The house number for their profile."""
 
@@ -162,7 +162,7 @@ class RequestLink(Hidden, frozen=True):
     way: str
     """How that session began, such as "poster"."""
     claim: str = ""
-    """The hash of the cookie that the other browser was given; empty until one has the link."""
+    """The hash of the cookie that the other browser was given; empty until it sends the form."""
 
 
 class AddedBrowser(Hidden, frozen=True):
@@ -242,7 +242,7 @@ def sessions_in(folder: Path) -> Devices:
 
 
 def needs_address(record: MemberRecord, sessions: Devices) -> bool:
-    """Return whether somebody needs the site, but is not signed in at the address in its links."""
+    """Return whether somebody needs the site, but has no session or only an earlier address."""
     return record.needs_site and bool(record.former_host or not sessions.all())
 
 

@@ -147,9 +147,7 @@ def _find_site_lack(saved: SavedMembers) -> SiteLack | None:
 
 def _as_found(backup: Path) -> FoundBackup:
     """Describe the backup at a path. An unencrypted one may lie among the automatic ones, too."""
-    encrypted = [
-        found_backup for found_backup in find_backups(backup) if found_backup.path == backup
-    ]
+    encrypted = [candidate for candidate in find_backups(backup) if candidate.path == backup]
     if encrypted:
         return encrypted[0]
     return FoundBackup(backup, read_manifest(backup).created_ms, None)

@@ -85,7 +85,8 @@ class Roster:
     async def named(self, text: str) -> Member:
         """Return the one member whom a typed text means. Raises ApiError for none or several.
 
-        The text is a name or one word of it, or a folder's name or feed id, or the start of either.
+        The text is a person's name or one word of it, or the whole or the start of a feed id or
+        of a folder's name.
         """
         await self.read_circles()
         matches = _matching(text.strip(), self.all())

@@ -84,16 +84,13 @@ def judge(saved: _Settings, present: Sequence[LocalNetwork], *, has_stayed: bool
     ``has_stayed`` says that no change of network was noticed since the site was last open. Then a
     router that does not answer is taken to be the same.
     """
-    network_with_address = next(
-        (network for network in present if network.host == saved.host), None
-    )
-    if network_with_address is not None and (
-        saved.knows(network_with_address) or (has_stayed and not network_with_address.mark)
-    ):
+    # The network on which the computer has the site's address.
+    matching = next((network for network in present if network.host == saved.host), None)
+    if matching is not None and (saved.knows(matching) or (has_stayed and not matching.mark)):
         return "open"
     if any(map(saved.knows, present)):
         return "moved"
-    return "away" if network_with_address is None else "unknown"
+    return "away" if matching is None else "unknown"
 
 
 class WifiSite:
