@@ -1,4 +1,13 @@
-"""``host answer``: the questions for which a host and its members wait."""
+"""``lichen host answer``: the questions that stop a host and its members from publishing.
+
+A host runs the peers of members who have only a phone. It signs nothing while one of these waits
+for its owner (see ``hosting/hold.py``):
+
+    elsewhere   Was this host restored on another computer? Two copies would fork the feeds.
+                After "yes" nothing is signed here, and "no" ends the wait.
+    removals    Was anybody removed from a circle after the restored backup? They could read on.
+                After "yes" the steward repeats the removal; "done" or "no" ends the wait.
+"""
 
 import click
 
@@ -30,31 +39,37 @@ async def answer_command(
     whether anybody was removed from a circle after the moment that it reaches.
     """
     if question is None:
-        asked = await session.ask(api.GetHostQuestion())
+        pending = await session.ask(api.GetHostQuestion())
     elif answer is None:
         raise usage_error(_("Add your answer: yes or no."))
     else:
-        asked = await session.ask(api.AnswerHostQuestion(question, answer))
-    if session.out.is_json or asked.question is None:
+        pending = await session.ask(api.AnswerHostQuestion(question, answer))
+    # The result is the question that is open now: after an answer, that can be the other one.
+    if session.out.is_json or pending.question is None:
         line = _("Done. No question is left.") if answer else _("No question waits for you.")
-        session.out.value(asked, line)
+        session.out.value(pending, line)
     else:
-        _print_question(session, asked)
+        _print_question(session, pending)
 
 
-def _print_question(session: Session, asked: api.HostQuestion) -> None:
+def _print_question(session: Session, pending: api.HostQuestion) -> None:
+    """Print an open question, and the commands with which to go on.
+
+    Only ``removals`` comes with circles: their present members, so that the owner can see who
+    should not be there. ``is_affirmed`` means that the owner has answered yes already.
+    """
     out = session.out
-    out.text(WORDS.translate(wording.question_title(asked)))
-    for sentence in wording.question_sentences(asked, WORDS):
+    out.text(WORDS.translate(wording.question_title(pending)))
+    for sentence in wording.question_sentences(pending, WORDS):
         out.text(sentence)
-    for circle in asked.circles:
+    for circle in pending.circles:
         line = _("{circle}, whose steward is {steward}: {members}")
-        names = ", ".join(each.name for each in circle.members)
+        names = ", ".join(member.name for member in circle.members)
         out.text(line.format(circle=circle.name, steward=circle.steward.name, members=names))
-    if not asked.is_affirmed:
+    if not pending.is_affirmed:
         line = _("To answer: lichen host answer {question} yes|no")
-        out.info(line.format(question=asked.question))
-    elif asked.question == "removals":
+        out.info(line.format(question=pending.question))
+    elif pending.question == "removals":
         out.info(_("As the steward: lichen circle remove CIRCLE NAME --for-good"))
         out.info(_("When they are off the list: lichen host answer removals done"))
     else:

@@ -1,4 +1,4 @@
-"""The group ``host``."""
+"""The command group ``lichen host``, for an owner who runs the peers of neighbours."""
 
 from lichen.cli.command import command_group
 from lichen.cli.words import _

@@ -1,4 +1,9 @@
-"""The commands of ``host`` that concern single members."""
+"""The commands of ``lichen host`` that concern single members.
+
+A member is somebody whose peer and secret key are on the host's computer, and who uses that peer in
+a browser. Their "words" are that key as 24 recovery words. The argument MEMBER is a name, a feed
+id, or the member's id, which is the name of their data folder. The host's peer resolves it.
+"""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -35,6 +40,7 @@ async def members_command(session: Session, since: Since) -> None:
 
 
 def _cells(member: api.MemberRow, _names: Names) -> tuple[str, ...]:
+    """Return a member's row of the table that ``host members`` prints."""
     state = WORDS.translate(wording.STATES[member.state])
     if member.is_replaced:
         state += " · " + _("Replaced by a new identity")
@@ -42,8 +48,14 @@ def _cells(member: api.MemberRow, _names: Names) -> tuple[str, ...]:
         state += " · " + _("Signed out: the key may be stolen")
     if member.asks_to_delete:
         state += " · " + _("Waits for: {command}").format(command="lichen host confirm-deleting")
-    saved = WORDS.translate(wording.words_state(member))
-    return member.id, wording.called(member, WORDS), state, WORDS.size(member.used_bytes), saved
+    words_state = WORDS.translate(wording.words_state(member))
+    return (
+        member.id,
+        wording.called(member, WORDS),
+        state,
+        WORDS.size(member.used_bytes),
+        words_state,
+    )
 
 
 @command("sign-in", examples=("lichen host sign-in bea --qr",), exits=EXITS)
@@ -64,6 +76,7 @@ async def invite_command(session: Session, name: str, *, qr: bool) -> None:
 
 
 async def _print_link(session: Session, link: api.MemberLink, *, qr: bool) -> None:
+    """Print a link that works once, with advice, and a warning if the site is not reachable."""
     print_link(session, link, link.link, qr=qr, svg=None)
     session.out.info(wording.link_advice(link, WORDS))
     await warn_if_dead(session, link.link)
@@ -74,8 +87,8 @@ async def _print_link(session: Session, link: api.MemberLink, *, qr: bool) -> No
 @yes_option
 async def remove_command(session: Session, member: str, *, yes: bool) -> None:
     """Stop hosting somebody, for good. They can still fetch their words and backup."""
-    chosen = member if yes else await _confirmed(session, member, wording.removal_warning)
-    row = await session.ask(api.RemoveMember(chosen))
+    target = member if yes else await _confirm_member(session, member, wording.removal_warning)
+    row = await session.ask(api.RemoveMember(target))
     session.out.value(row, f"{row.name}: {WORDS.translate(wording.STATES[row.state])}")
 
 
@@ -84,8 +97,8 @@ async def remove_command(session: Session, member: str, *, yes: bool) -> None:
 @yes_option
 async def delete_command(session: Session, member: str, *, yes: bool) -> None:
     """Delete the key and data of somebody who has left, or was never admitted."""
-    chosen = member if yes else await _confirmed(session, member, wording.deletion_warning)
-    row = await session.ask(api.DeleteMember(chosen))
+    target = member if yes else await _confirm_member(session, member, wording.deletion_warning)
+    row = await session.ask(api.DeleteMember(target))
     session.out.value(row, _("The key and data of {name} are deleted.").format(name=row.name))
 
 
@@ -101,15 +114,25 @@ async def confirm_deleting_command(
     session: Session, member: str, *, decline: bool, yes: bool
 ) -> None:
     """Let somebody who moves away delete their messages, as asked on the Wi-Fi."""
-    is_sure = yes or decline
-    chosen = member if is_sure else await _confirmed(session, member, wording.deleting_question)
-    row = await session.ask(api.ConfirmDeleting(chosen, agrees=not decline))
+    skips_question = yes or decline  # declining deletes nothing
+    target = (
+        member
+        if skips_question
+        else await _confirm_member(session, member, wording.deleting_question)
+    )
+    row = await session.ask(api.ConfirmDeleting(target, agrees=not decline))
     session.out.value(row, f"{row.name}: {_('Declined') if decline else _('Confirmed')}")
 
 
-async def _confirmed(session: Session, text: str, warning: Callable[[api.MemberRow], str]) -> str:
-    """Return a member's id once the host has agreed to a warning. Raises ApiError."""
-    (member,) = await session.ask(api.ListMembers(text))
+async def _confirm_member(
+    session: Session, typed: str, warning: Callable[[api.MemberRow], str]
+) -> str:
+    """Look up a typed member, ask the owner to agree to a warning, and return the member's id.
+
+    With the id, the request that follows concerns the very person whom the warning has named.
+    Raises ApiError if the name is unknown or ambiguous, or the owner does not agree.
+    """
+    (member,) = await session.ask(api.ListMembers(typed))
     require_consent(session, warning(member))
     return member.id
 
@@ -121,8 +144,11 @@ async def restore_command(session: Session, folder: Path) -> None:
     count = await session.ask(api.RestoreMembers(absolute_path(folder)))
     session.out.value({"restored": count}, _("Members restored: {count}").format(count=count))
     with suppress(ApiError):  # a running peer of 0.3.0 lacks the method
-        asked = await session.ask(api.GetHostQuestion())
-        if asked.is_unmarked:
+        pending = await session.ask(api.GetHostQuestion())
+        # A restore leaves a mark on the backup disk, by which the old computer notices it and stops
+        # signing. Without the mark, both computers could go on.
+        if pending.is_unmarked:
             session.out.warning(WORDS.translate(UNMARKED))
-        if asked.question:
+        # Nobody publishes until the owner has answered with ``host answer``.
+        if pending.question:
             session.out.warning(MEMBERS_WAIT)

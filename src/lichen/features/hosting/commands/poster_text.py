@@ -1,4 +1,13 @@
-"""Prints a poster, with the state of its helpers and of the host that it leads to."""
+"""Prints a poster for ``lichen poster``, ``host setup`` and ``host take-over``.
+
+A poster is a reusable link for asking to join a circle. It can have these links:
+
+    host_link      the site of a host, who runs the peers of people with only a phone
+    link           for people who run Lichen themselves; the poster needs a room (a relay) for it
+    standby_link   the site of a member who could take over if the host's computer were lost
+
+Helpers (``doors``) are the members whose computers take the requests to join.
+"""
 
 from pathlib import Path
 
@@ -15,15 +24,19 @@ from lichen.feed.hosts import local_host
 async def print_poster(
     session: Session, poster: PosterRow, *, qr: bool = False, svg: Path | None = None
 ) -> None:
-    """Print the link of a poster, and what its maker should know."""
+    """Print a poster's link, its state, and what its maker should know.
+
+    The QR code has the host's link if there is one. ``svg`` is a file to save that code in.
+    """
     out = session.out
     if link := poster.host_link or poster.link:
         print_link(session, poster, link, qr=qr, svg=svg)
+    # With a link, ``print_link`` has printed the JSON.
     elif out.is_json:
         out.line_of_json(poster)
     out.info(wording.poster_status(poster, WORDS))
     if poster.state == "open":
-        await _print_people_of(session, poster)
+        await _print_hosts_and_helpers(session, poster)
     if poster.host_link:
         await warn_if_dead(session, poster.host_link)
     if poster.obstacle:
@@ -32,8 +45,8 @@ async def print_poster(
         out.warning(WORDS.translate(wording.WARNINGS[poster.warning]))
 
 
-async def _print_people_of(session: Session, poster: PosterRow) -> None:
-    """Say who hosts, who has to agree to that, and who takes requests."""
+async def _print_hosts_and_helpers(session: Session, poster: PosterRow) -> None:
+    """Say who hosts, who has yet to agree to the poster as a host, and who takes requests."""
     out = session.out
     async with session.client() as client:
         names = Names(client)
@@ -46,8 +59,9 @@ async def _print_people_of(session: Session, poster: PosterRow) -> None:
     if poster.host and not poster.link:
         out.info(_("The same link works in Lichen on your own computer."))
     if poster.host:
-        words = _("The code leads to the computer of {name}, who hosts people with a phone.")
-        out.info(words.format(name=names.name(poster.host)))
+        template = _("The code leads to the computer of {name}, who hosts people with a phone.")
+        out.info(template.format(name=names.name(poster.host)))
+    # The link has a private IP address, for which browsers cannot check the certificate.
     if local_host(poster.host_link):
         out.info(_("Phones must be on the same Wi-Fi as that computer."))
         out.info(WORDS.translate(wording.BROWSER_WARNING))
@@ -55,5 +69,6 @@ async def _print_people_of(session: Session, poster: PosterRow) -> None:
         out.info(_("Only if that computer is gone for good:") + " " + poster.standby_link)
     if poster.host and poster.link:
         out.info(_("With Lichen on your own computer:") + " " + poster.link)
+    # If only a host's site leads to the poster, requests arrive there and not at the helpers.
     if poster.link or not (poster.host or poster.needs_host):
         out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))

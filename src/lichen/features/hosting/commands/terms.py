@@ -1,4 +1,12 @@
-"""The commands of ``host`` that turn hosting on and off, and choose its addresses and posters."""
+"""The commands of ``lichen host`` that turn hosting on and off, and choose addresses and posters.
+
+A host runs the peers of members who have only a phone. Its terms are its limits and its end date.
+Members reach its site at a public address, at its private address on the Wi-Fi, or at a former
+public address that is still open. The main address is the one to which posters (the links for
+asking to join a circle) lead: the public one, or without it that on the Wi-Fi.
+
+The other commands of ``host``, and ``lichen poster``, share this module's options and warnings.
+"""
 
 from contextlib import suppress
 
@@ -31,6 +39,7 @@ def require_consent(session: Session, warning: str) -> None:
 
 
 def _require_yes(session: Session, question: str) -> None:
+    """Raise ApiError unless somebody at a terminal answers a question with yes."""
     if not session.out.confirm(question):
         hint = _("To do it without being asked, add: --yes")
         raise ApiError(Exit.REFUSED.slug, _("Nothing was changed."), hint)
@@ -39,9 +48,14 @@ def _require_yes(session: Session, question: str) -> None:
 async def host_on_wifi(
     session: Session, request: api.HostOnWifi, *, yes: bool
 ) -> api.HostingStatus:
-    """Open the site on this Wi-Fi, after a warning for a new host or network. Raises ApiError."""
+    """Open the site on this Wi-Fi, after a warning for a new host or network. Raises ApiError.
+
+    ``yes`` skips the questions. Without a terminal, a new host only gets the warning, but a move to
+    another network is refused.
+    """
     refuse_on_phone()
     status = await session.ask(api.GetHosting())
+    # "away": the owner hosts on a Wi-Fi already, but the computer is on another network now.
     if status.wifi_state == "away" and not yes:
         require_consent(session, wording.OTHER_WIFI)
     elif not status.is_on and session.out.can_ask() and not yes:
@@ -49,7 +63,10 @@ async def host_on_wifi(
     elif not status.is_on:
         session.out.warning(WORDS.translate(wording.WIFI_TERMS))
     status = await session.ask(request)
-    if status.route_to_trust and session.out.can_ask() and not yes:  # --yes accepts no new risk
+    # ``route_to_trust`` is set if the router's hardware address cannot be read, so that Lichen
+    # could recognise the Wi-Fi only by interface, subnet and gateway. Other networks can have the
+    # same ones. That risk needs an answer of its own, which --yes does not give.
+    if status.route_to_trust and session.out.can_ask() and not yes:
         _explain_trust(session, status.route_to_trust)
         if session.out.confirm(_("Trust this network?")):
             return await session.ask(api.TrustWifi(status.route_to_trust))
@@ -62,17 +79,18 @@ def _explain_trust(session: Session, route: str) -> None:
 
 
 def wifi_request(address: SiteAddress) -> api.HostOnWifi:
-    """Return the request for ``--wifi`` with the options of a site. Raises ApiError."""
+    """Return the request for ``--wifi``. Raises ApiError if ``address`` has public settings."""
     if address != SiteAddress(interface=address.interface, port=address.port):
         raise usage_error(_("With --wifi, give at most --interface and --listen-port."))
     return api.HostOnWifi(address.interface, address.port)
 
 
 def _parse_space(text: str) -> int:
+    """Return the bytes of ``--space``, the quota of each member."""
     size = parse_size(text)
     if size is None or size < limits.QUOTA_BYTES_MIN:
-        words = _("Give a size of at least 1 MB, such as 500MB.")
-        raise click.BadParameter(words)
+        message = _("Give a size of at least 1 MB, such as 500MB.")
+        raise click.BadParameter(message)
     return size
 
 
@@ -117,8 +135,10 @@ async def start_command(
         await host_on_wifi(session, wifi_request(address), yes=yes)
     elif address.uses_authority and address.agrees_to_terms:
         session.out.info(_("Getting the certificate can take a minute."))
-    chosen = None if wifi or address == SiteAddress() else address
-    status = await session.ask(api.StartHosting(chosen, members, space))
+    # None leaves the public address as it is. The default ``SiteAddress`` means that no flag gave
+    # one.
+    new_address = None if wifi or address == SiteAddress() else address
+    status = await session.ask(api.StartHosting(new_address, members, space))
     _print_status(session, status)
     if before.is_on:
         await tell_of_change(session, before, status)
@@ -129,30 +149,40 @@ async def start_command(
 async def tell_of_change(
     session: Session, before: api.HostingStatus, after: api.HostingStatus
 ) -> None:
-    """Say what becomes of posters and phones, if the main address has changed."""
-    old = before.site.origin
-    if old in {each.origin for each in _other_sites(after)}:
+    """Say what becomes of posters and phones, if the main address has changed.
+
+    If the old address stays open, it sends phones on to the new one. Otherwise members need a
+    sign-in link.
+    """
+    old_origin = before.site.origin
+    if old_origin in {site.origin for site in _other_sites(after)}:
         session.out.info(WORDS.translate(wording.NEW_ADDRESS))
-    elif old and old != after.site.origin:
+    elif old_origin and old_origin != after.site.origin:
         session.out.warning(WORDS.translate(wording.LOST_ADDRESS))
-        if _print_absent(session, await session.ask(api.ListMembers())):
+        if _print_members_left_behind(session, await session.ask(api.ListMembers())):
             session.out.info(_("To sign a member in again: lichen host sign-in NAME --qr"))
 
 
 async def warn_if_dead(session: Session, link: str) -> None:
-    """Say why a link to this host's site does not work, now or after a restart."""
+    """Say why a link to this host's site does not work, now or after a restart.
+
+    Say nothing about a link to another site. The problems that concern a link are a main site that
+    is closed or unusable (``certificate``), a public address that nobody has reached (``untried``),
+    no room for more members (``seats``), and trouble with the Wi-Fi.
+    """
     with suppress(ApiError):  # no peer runs
         status = await session.ask(api.GetHosting())
         if status.site.origin and link.startswith(f"{status.site.origin}/"):
-            for each in status.problems:
-                is_closed = each.check == "certificate" and each.is_failure
-                if is_closed or each.check in ("untried", "seats", "wifi"):
-                    session.out.alert(" ".join(each.error.translate(WORDS)))
+            for problem in status.problems:
+                is_closed = problem.check == "certificate" and problem.is_failure
+                if is_closed or problem.check in ("untried", "seats", "wifi"):
+                    session.out.alert(" ".join(problem.error.translate(WORDS)))
 
 
 def _other_sites(status: api.HostingStatus) -> list[SiteStatus]:
+    """Return the sites beside the main one: that on the Wi-Fi, and the former ones."""
     sites = [status.wifi, *status.former] if status.wifi else status.former
-    return [each for each in sites if each.origin != status.site.origin]
+    return [site for site in sites if site.origin != status.site.origin]
 
 
 @command(
@@ -164,7 +194,7 @@ def _other_sites(status: api.HostingStatus) -> list[SiteStatus]:
 @yes_option
 async def close_command(session: Session, address: str, *, yes: bool) -> None:
     """Close a former address, or the one on the Wi-Fi."""
-    _print_absent(session, await session.ask(api.ListMembers()))
+    _print_members_left_behind(session, await session.ask(api.ListMembers()))
     if not yes:
         require_consent(session, wording.CLOSING)
     _print_status(session, await session.ask(api.CloseAddress(address)))
@@ -202,21 +232,24 @@ async def status_command(session: Session) -> None:
     _print_status(session, status)
     if status.is_on and not session.out.is_json:
         members = await session.ask(api.ListMembers())
-        _print_absent(session, members)
-        _print_askers(session, members)
+        _print_members_left_behind(session, members)
+        _print_words_requests(session, members)
 
 
-def _print_absent(session: Session, members: list[api.MemberRow]) -> bool:
-    """Name the members who have not come to the main address, and return whether there are any."""
-    if names := ", ".join(each.name for each in members if each.needs_address):
+def _print_members_left_behind(session: Session, members: list[api.MemberRow]) -> bool:
+    """Name the members who are not signed in at the main address. Return whether there are any."""
+    if names := ", ".join(member.name for member in members if member.needs_address):
         session.out.info(_("Not signed in at the present address") + f": {names}")
     return bool(names)
 
 
-def _print_askers(session: Session, members: list[api.MemberRow]) -> None:
-    if names := ", ".join(each.name for each in members if each.asks_for_words):
-        words = _("Waiting to see their words: {names}. Show them with: lichen host words NUMBER")
-        session.out.info(words.format(names=names))
+def _print_words_requests(session: Session, members: list[api.MemberRow]) -> None:
+    """Name the members who have asked to see their recovery words on the host's screen."""
+    if names := ", ".join(member.name for member in members if member.asks_for_words):
+        template = _(
+            "Waiting to see their words: {names}. Show them with: lichen host words NUMBER"
+        )
+        session.out.info(template.format(names=names))
 
 
 def _print_status(session: Session, status: api.HostingStatus) -> None:
@@ -226,22 +259,28 @@ def _print_status(session: Session, status: api.HostingStatus) -> None:
     else:
         _print_terms(session, status)
     for problem in status.problems:
+        # ``print_site`` has printed the main site's own problem.
         if problem.words != status.site.problem and not out.is_json:
             out.warning(" ".join(problem.error.translate(WORDS)).strip())
 
 
 def _print_terms(session: Session, status: api.HostingStatus) -> None:
+    """Print the addresses, limits, posters, standbys and end date of a host.
+
+    A standby is a member whose own computer could take over if this one were lost.
+    """
     out = session.out
     print_site(out, status.site)
-    for each in _other_sites(status):
-        label = _("Also on the Wi-Fi: {origin}") if each is status.wifi else _("Formerly: {origin}")
-        out.text(label.format(origin=each.origin))
+    for site in _other_sites(status):
+        label = _("Also on the Wi-Fi: {origin}") if site is status.wifi else _("Formerly: {origin}")
+        out.text(label.format(origin=site.origin))
     if status.trusted_route:
         out.text(_("Trusted network") + f": {status.trusted_route}")
-    words = _("Members and requests to join: {count} of {most}, with {size} each")
+    template = _("Members and requests to join: {count} of {most}, with {size} each")
     size = WORDS.size(status.quota_bytes)
-    out.text(words.format(count=status.members, most=status.members_max, size=size))
+    out.text(template.format(count=status.members, most=status.members_max, size=size))
     for poster in status.posters:
+        # A deputy has continued the circle as a new one, so the old link takes no requests.
         moved = _("This circle has moved since the poster was made.")
         out.text(f"{poster.name}: {moved if poster.has_moved else poster.link}")
     for standby in status.standbys:
@@ -249,7 +288,7 @@ def _print_terms(session: Session, status: api.HostingStatus) -> None:
             out.text(sentence)
     if status.ends_at is not None:
         out.text(wording.end_notice(status.ends_at, WORDS))
-    elif not status.posters and all(each.check != "poster" for each in status.problems):
+    elif not status.posters and all(problem.check != "poster" for problem in status.problems):
         out.info(_("To let a poster lead here: lichen host agree CIRCLE"))
 
 
@@ -262,6 +301,7 @@ async def agree_command(session: Session, circle: str, *, withdraw: bool, qr: bo
     poster = await session.ask(api.HostPoster(circle, not withdraw))
     if withdraw:
         session.out.value(poster, _("The poster no longer leads here."))
+    # The circle has no poster yet, so the request has only offered to host.
     elif not poster.link:
         session.out.value(poster, _("The steward can now make a poster. Agree to it afterwards."))
     else:

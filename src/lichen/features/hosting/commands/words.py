@@ -1,6 +1,10 @@
-"""``host words``: show a member's recovery words in the host's terminal.
+"""``lichen host words``: show a hosted member their recovery words in the host's terminal.
 
-It reads the member's key from the data folder, since words never pass through the local API.
+The words are the member's secret key. They are never sent to a phone at the host's Wi-Fi address,
+since anybody on that Wi-Fi can pose as it. Instead the phone shows a number, which the member takes
+to the host (see ``words_requests``).
+
+The command reads the member's key from the data folder, since no API method returns words.
 """
 
 import sys
@@ -25,12 +29,17 @@ async def words_command(session: Session, number: tuple[str, ...], *, reveal: bo
     """
     from lichen.features.hosting.words_requests import find_asker  # noqa: PLC0415 (not for --help)
 
+    # The number may have been typed with a space, as several arguments.
     record, identity = find_asker(session.home.directory, "".join(number))
     title = _("Only {name} should see these words.").format(name=record.name)
+    # Without a check, the words are only printed. That fails unless the output is a terminal, or
+    # ``--reveal`` allows a file or pipe.
     if reveal or not (session.out.can_ask() and sys.stdout.isatty()):
         session.out.info(title)
         print_words(session, identity, reveal=reveal)
         return
+    # This returns once three of the words have been typed from paper. The note then records that
+    # the member has their words, and ends their request.
     write_down(session, identity, title)
     await session.ask(api.NoteMemberWords(record.feed))
     session.out.info(_("Your words are correct."))

@@ -1,8 +1,13 @@
 """Writes the journal while a host runs, and reports when the backup disk fails.
 
-Each round saves the members' keys if they have changed, then messages, and then some pictures. So
-the journal has no message of a member whose key is not on the same disk. Nobody waits for a round:
-without the disk, the street goes on.
+A host runs the peers of its members, and backs them up to another disk. The journal is a file
+beside the newest backup that gets the messages and pictures which arrive after it. ``Host`` runs
+``JournalKeeper.watch`` as a background loop, and ``JournalWriter`` finds what the file lacks.
+
+Each *round* saves the members' keys if they have changed, then messages, and then some pictures. So
+a member's key reaches the disk before their messages, unless saving it fails. Publishing does not
+wait for a round: without the disk, host and members go on, and the owner is warned through
+``Backups``.
 """
 
 import asyncio
@@ -40,7 +45,11 @@ STALLED = ApiError(
 
 
 class JournalKeeper:
-    """The journal of a running host. ``settings`` returns what is saved with the members' keys."""
+    """The journal of a running host.
+
+    ``settings`` returns the host's terms and address, which are saved with the members' keys. Its
+    result is only compared, to notice a change.
+    """
 
     def __init__(self, service: Service, roster: Roster, settings: Callable[[], object]) -> None:
         self._service = service
@@ -48,35 +57,48 @@ class JournalKeeper:
         self._settings = settings
         self._backups = Backups.of(service)
         self._hold = Hold.of(service)
+        """Stops signing and backups while this host may have been restored on another computer."""
         self._writer: JournalWriter | None = None
-        self._saved: object = None
-        """The records and settings as of the last saving of the keys."""
+        """None at first, after a failed write, and while the disk has no backup to continue."""
+        self._saved_state: object = None
+        """The members' records, the settings and the schedule when the keys were last saved."""
         self._saved_s = 0.0
-        self._backed_up: set[str] = set()
+        self._backed_up_ids: set[str] = set()
+        """The members who had entered their circle when first backups were last begun."""
         self._round_at: float | None = None
-        """When the loop began or last finished a round, on a clock that stops during sleep."""
-        self._backups.journal_problem = self._age_problem
+        """When the loop began or last finished a round; None before it begins and after ``finish``.
 
-    def _age_problem(self) -> ApiError | None:
-        """Report a loop that hangs or keeps failing, which notes no problem by itself."""
+        The clock stops during sleep, so that waking up does not look like a stall.
+        """
+        self._backups.journal_problem = self._stall_problem
+
+    def _stall_problem(self) -> ApiError | None:
+        """Return ``STALLED`` if no round has finished for long.
+
+        A loop that hangs or keeps raising notes no problem by itself.
+        """
         if self._round_at is None:
             return None
         return STALLED if time.monotonic() - self._round_at > limits.JOURNAL_AGE_S_MAX else None
 
     async def watch(self) -> None:
         """Write soon after each new message, and look at the disk every few seconds."""
-        if self._round_at is None:  # a restart is no progress
+        # The loop is restarted after an exception. That is no progress, so the old time stays.
+        if self._round_at is None:
             self._round_at = time.monotonic()
         while True:
-            grown = self._service.context.hub.growth()
-            has_more = await self._round_in_time()
+            # Taken before the round, so that a message which arrives during the round is noticed.
+            log_grew = self._service.context.hub.growth()
+            has_more_pictures = await self._round_in_time()
             self._round_at = time.monotonic()
             await self._renew_backup()
             if self._backups.disk_problem is not None:
                 await asyncio.sleep(limits.JOURNAL_CHECK_S)
-            elif not has_more:
+            elif not has_more_pictures:
+                # The pause lets a burst of messages share one write. Pictures do not set the event,
+                # so the wait has a limit.
                 await asyncio.sleep(limits.JOURNAL_PAUSE_S)
-                await wait_at_most(limits.JOURNAL_CHECK_S, grown.wait())
+                await wait_at_most(limits.JOURNAL_CHECK_S, log_grew.wait())
 
     async def finish(self) -> None:
         """Write what is left when the host stops, unless that takes long."""
@@ -87,23 +109,31 @@ class JournalKeeper:
             log.exception("task-failed", task="journal")
 
     async def round(self) -> bool:
-        """Write once, and note the disk's state. Return whether pictures are left."""
-        await self._hold.check()  # after sleep, the disk may belong to another computer
-        await self._hold.check_marks()  # a restore can also use the disk while it stays connected
+        """Write once, and note the disk's state. Return whether pictures are left to save.
+
+        Nothing is written without a backup folder, or while ``Backups.obstacle`` forbids backups.
+        Neither counts as a problem of the disk.
+        """
+        # A host that was restored elsewhere writes to the same backup folder, so this one has to
+        # stop. The hold looks for signs of that: a long absence, such as sleep, and the mark that
+        # a restore leaves on the disk, even if the disk stays connected here.
+        await self._hold.check()
+        await self._hold.check_marks()
         schedule = self._backups.schedule
         if schedule is None or not self._service.home.is_host or self._backups.obstacle():
             self._backups.note_disk(None)
             return False
         try:
             with store_errors():
-                has_more = await self._write(schedule)
+                has_more_pictures = await self._write(schedule)
         except ApiError as error:
             self._backups.note_disk(error)
             return False
         self._backups.note_disk(None)
-        return has_more
+        return has_more_pictures
 
     async def _round_in_time(self) -> bool:
+        """Run a round, and report ``SLOW`` while it takes too long. The round is not cancelled."""
         loop = asyncio.get_running_loop()
         alarm = loop.call_later(limits.JOURNAL_SLOW_S, self._backups.note_disk, SLOW)
         try:
@@ -112,7 +142,7 @@ class JournalKeeper:
             alarm.cancel()
 
     async def _renew_backup(self) -> None:
-        """Begin a backup if no journal can be continued, one has failed, or somebody has none."""
+        """Begin a backup if there is no journal, the last has failed, or a member has none."""
         schedule = self._backups.schedule
         if schedule is not None and self._service.home.is_host and not self._backups.disk_problem:
             if self._writer is None:
@@ -123,76 +153,102 @@ class JournalKeeper:
                 self._back_up_newcomers()
 
     def _back_up_newcomers(self) -> None:
-        """Give a new member a first backup, since only that opens with their own words."""
-        members = self._roster.members.items()
-        entered = {name for name, each in members if each.service and not each.is_entering}
-        if not entered <= self._backed_up and self._backups.begin_additions():
-            self._backed_up = entered
+        """Give new members a first backup, since their own recovery words open no journal.
+
+        A member who is still entering, that is, fetching their circle's messages, gets it later.
+        """
+        entered_ids = {
+            member_id
+            for member_id, member in self._roster.members.items()
+            if member.service and not member.is_entering
+        }
+        if not entered_ids <= self._backed_up_ids and self._backups.begin_additions():
+            self._backed_up_ids = entered_ids
 
     async def _write(self, schedule: Schedule) -> bool:
-        last = self._writer
-        self._writer = None  # after a failure, the file is read again
+        """Save keys, messages and some pictures. Return whether pictures are left.
+
+        Raises ApiError if the disk fails, or, after writing the rest, if the keys could not be
+        saved.
+        """
+        previous = self._writer
+        self._writer = None  # after a failure, the next round makes a writer that reads the file
         folder = await self._backups.locate(schedule)
-        unsaved = await self._save_keys()
+        key_error = await self._save_keys()
         try:
-            writer = await asyncio.to_thread(self._current_writer, folder, last)
-            if last is not None and writer is not last:
-                await self._complete(last)
+            writer = await asyncio.to_thread(self._current_writer, folder, previous)
+            if previous is not None and writer is not previous:
+                await self._finish_old_journal(previous)
             if writer is None:
                 return False
             await self._write_messages(writer)
-            has_more = await asyncio.to_thread(writer.write_pictures, self._holders())
+            has_more_pictures = await asyncio.to_thread(writer.write_pictures, self._blob_stores())
         except OSError as error:
             explain = backup_folder.write_error
             raise await asyncio.to_thread(explain, error, folder, schedule.marker) from error
         self._writer = writer
-        if unsaved is not None:
-            raise unsaved
-        return has_more
+        if key_error is not None:
+            raise key_error
+        return has_more_pictures
 
     async def _save_keys(self) -> ApiError | None:
-        """Return why keys are not saved. One member's damaged folder must not stop the journal."""
-        records = [each.record for each in self._roster.members.values()]
+        """Save the members' keys and records after a change, and otherwise every ``CHECK_S``.
+
+        An error is returned and not raised, since one member's damaged folder must not stop the
+        journal.
+        """
+        records = [member.record for member in self._roster.members.values()]
         state = (records, self._settings(), self._backups.schedule)
-        if state != self._saved or time.monotonic() > self._saved_s + limits.CHECK_S:
+        if state != self._saved_state or time.monotonic() > self._saved_s + limits.CHECK_S:
             try:
                 await self._backups.save_keys()
             except ApiError as error:
                 return error
-            self._saved = state
+            self._saved_state = state
             self._saved_s = time.monotonic()
         return None
 
-    def _current_writer(self, folder: Path, last: JournalWriter | None) -> JournalWriter | None:
-        """Return the writer for this computer's newest backup, if that is on the disk. Blocks."""
+    def _current_writer(self, folder: Path, previous: JournalWriter | None) -> JournalWriter | None:
+        """Return the writer for this computer's newest backup; None if that is not on the disk.
+
+        ``previous`` is reused if it writes that journal, and nothing else has changed the file.
+        Blocks.
+        """
         keyring = self._service.keyring
         path = read_current(self._service.home.directory, folder, keyring.id)
         if path is None or not os.path.isdir(path.parent):  # noqa: PTH112 (never raises)
             return None
-        if last is not None and last.path == path and last.is_unchanged():
-            return last
+        if previous is not None and previous.path == path and previous.is_unchanged():
+            return previous
         file = JournalFile(path, keyring)
         writer = JournalWriter(file, shared_files(folder, keyring), self._service.store.log)
         writer.resume()
         return writer
 
-    def _running(self) -> Mapping[str, Service]:
-        """Return the peers of the members by their id, and the host's under ""."""
+    def _running_peers(self) -> Mapping[str, Service]:
+        """Return the running peers of the members by member id, and the host's under ""."""
         members = self._roster.members.items()
-        return {"": self._service} | {name: each.service for name, each in members if each.service}
+        return {"": self._service} | {
+            member_id: member.service for member_id, member in members if member.service
+        }
 
-    def _holders(self) -> Mapping[str, Blobs]:
-        return {name: each.store.blobs for name, each in self._running().items()}
+    def _blob_stores(self) -> Mapping[str, Blobs]:
+        return {member_id: peer.store.blobs for member_id, peer in self._running_peers().items()}
 
     async def _write_messages(self, writer: JournalWriter) -> None:
-        authors = {each.keyring.id: each.store.log for each in self._running().values()}
+        authors = {peer.keyring.id: peer.store.log for peer in self._running_peers().values()}
         async with aclosing(in_threads(writer.write_messages(authors))) as entries:
+            # Each step writes one entry, in a thread.
             async for _entry in entries:
                 pass
 
-    async def _complete(self, writer: JournalWriter) -> None:
-        """Continue a journal until the next has begun, so that together they leave no gap."""
-        # Its backup may be deleted. The next journal reports a failing disk.
+    async def _finish_old_journal(self, writer: JournalWriter) -> None:
+        """Write the last messages to a journal that is given up, usually for a new backup's.
+
+        The old journal then reaches the beginning of the new one, so that together they leave no
+        gap.
+        """
+        # The old backup may have been deleted. If the disk fails, the new journal reports that.
         with suppress(OSError):
             if await asyncio.to_thread(writer.is_unchanged):
                 await self._write_messages(writer)

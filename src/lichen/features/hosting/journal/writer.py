@@ -1,7 +1,12 @@
 """Brings a journal up to date with the host's log and everybody's pictures. Everything blocks.
 
-What the journal lacks follows from comparing it with the log. So it catches up by itself after a
-kill, an absent disk or a failed write.
+A host runs the peers of its members, and its own log has their messages too. The journal
+(``file.py``) records on the backup disk what has arrived since the newest backup. Pictures, which
+here means all blobs, are stored beside it as shared files, and the journal names them.
+``keeper.py`` calls the writer from threads.
+
+There is no queue of things to write. What the journal lacks follows from comparing it with the log.
+So it catches up by itself after a kill, an absent disk or a failed write.
 """
 
 import heapq
@@ -23,11 +28,18 @@ from lichen.store.log.item_receipts import ItemReceipt
 from lichen.store.maintenance.shared_files import SharedFiles
 
 _RUN_BYTES = 1 << 14
-"""Read from a feed at once. Thousands of feeds may be open in a first sync."""
+"""How much is read from a feed at once.
+
+It is small because all feeds with new messages are read side by side, and a first sync can have
+thousands.
+"""
 
 
 class JournalWriter:
-    """One journal, from ``resume`` until a write fails. The methods raise ``OSError``."""
+    """Writes one journal. Call ``resume`` first. The methods raise ``OSError``.
+
+    After a failed write its state is unreliable, so the caller has to make a new writer.
+    """
 
     def __init__(self, file: JournalFile, files: SharedFiles, log: Log) -> None:
         self.path = file.path
@@ -35,17 +47,25 @@ class JournalWriter:
         self._files = files
         self._log = log
         self._cuts = 0
+        """How often the log had truncated a feed at the last look."""
         self._size = 0
+        """The bytes of the file, up to the end of the last good entry."""
         self._ends: dict[FeedId, int] = {}
+        """By feed, the last sequence that the backup and the journal have together."""
         self._log_state: object = None
-        self._known: set[BlobId] = set()
-        """The pictures that are saved."""
-        self._waiting: dict[BlobId, set[str]] = {}
-        """The other pictures, each with those who hold it."""
+        """A summary of the log when it was last written in full, to skip an unchanged one."""
+        self._saved_pictures: set[BlobId] = set()
+        """The pictures that the backup or the journal has."""
+        self._unsaved_pictures: dict[BlobId, set[str]] = {}
+        """The other pictures, each with the ids of its holders (see ``write_pictures``)."""
         self._blob_states: dict[str, object] = {}
+        """By holder, the number and size of their blobs, to skip listing unchanged ones."""
 
     def resume(self) -> None:
-        """Read the journal. From the first unreadable entry on, it will be written again."""
+        """Read what the journal has, and cut it off at the first unreadable entry.
+
+        What came after that entry counts as not written, and so is written again.
+        """
         with suppress(FileNotFoundError):
             for entry, end in self._file.read():
                 if entry is None:
@@ -65,13 +85,18 @@ class JournalWriter:
         ``authors`` has the logs of the host and the running members, for their item receipts.
         """
         log = self._log
+        # The audit verifies signatures in the background. Its progress makes more messages fit to
+        # be written, even if none has arrived.
         state = (log.last_no, log.cuts, log.unaudited_count())
         if state == self._log_state:
             return
         if deleted := self._deleted_feeds():
             self._append(Entry(time.time(), deleted=deleted))
         for batch in _batches(self._new_messages()):
-            messages = [Written(e.feed, e.sequence, e.received_ms, e.data) for e in batch]
+            messages = [
+                Written(stored.feed, stored.sequence, stored.received_ms, stored.data)
+                for stored in batch
+            ]
             self._append(Entry(time.time(), messages=messages, receipts=_receipts(batch, authors)))
             yield self.path
         self._log_state = state
@@ -79,23 +104,30 @@ class JournalWriter:
     def write_pictures(self, holders: Mapping[str, Blobs]) -> bool:
         """Save some of the pictures that the journal lacks, and return whether more are left.
 
-        ``holders`` has the blobs of the running members by their id, and the host's under "".
+        ``holders`` has the blob stores of the running members by their id, and the host's under "".
+        One call saves a limited amount, so that messages do not wait long behind pictures.
         """
         self._find_pictures(holders)
-        saved = {}
+        new_pictures = {}
         saved_bytes = 0
+        # Until an entry names a stored picture, a backup's clean-up would delete it as unneeded.
         with naming_pictures:
-            while self._waiting and saved_bytes < limits.JOURNAL_PICTURE_BYTES_MAX:
-                blob, names = self._waiting.popitem()
-                if size := self._store(blob, [holders[each] for each in names if each in holders]):
-                    saved[blob_key_bytes(blob)] = sorted(names - {""})
+            while self._unsaved_pictures and saved_bytes < limits.JOURNAL_PICTURE_BYTES_MAX:
+                blob, holder_ids = self._unsaved_pictures.popitem()
+                stores = [holders[holder_id] for holder_id in holder_ids if holder_id in holders]
+                if size := self._store_picture(blob, stores):
+                    new_pictures[blob_key_bytes(blob)] = sorted(holder_ids - {""})
                     saved_bytes += size
-            if saved:
-                self._append(Entry(time.time(), pictures=saved))
-        return bool(self._waiting)
+            if new_pictures:
+                self._append(Entry(time.time(), pictures=new_pictures))
+        return bool(self._unsaved_pictures)
 
     def _deleted_feeds(self) -> list[FeedId]:
-        """Return the feeds that were deleted or truncated. A power cut only shortens some."""
+        """Return the feeds that the host has deleted or truncated since they were written.
+
+        A power cut can also leave a feed shorter in the log than in the journal. Its entries must
+        stay valid, so a shorter feed counts only if it is empty, or the log has made a cut.
+        """
         log = self._log
         was_cut = log.cuts != self._cuts
         self._cuts = log.cuts
@@ -103,26 +135,34 @@ class JournalWriter:
         return [feed for feed in shorter if was_cut or not log.received(feed)]
 
     def _new_messages(self) -> Iterator[Stored]:
-        """Return them in order of receipt, which chats go by."""
+        """Return the verified messages that the journal lacks, in order of receipt.
+
+        Chats are shown in that order, so a restore has to keep it.
+        """
         log = self._log
-        grown = [feed for feed, last in log.clock().items() if last > self._ends.get(feed, 0)]
-        runs = [self._run(feed, self._ends.get(feed, 0) + 1, log.audited(feed)) for feed in grown]
+        grown_feeds = [feed for feed, last in log.clock().items() if last > self._ends.get(feed, 0)]
+        runs = [
+            self._read_feed(feed, self._ends.get(feed, 0) + 1, log.audited(feed))
+            for feed in grown_feeds
+        ]
         return heapq.merge(*runs, key=attrgetter("received_no"))
 
-    def _run(self, feed: FeedId, first: int, last: int) -> Iterator[Stored]:
-        while first <= last and (found := self._log.run(feed, first, last, _RUN_BYTES)):
-            yield from found
-            first = found[-1].sequence + 1
+    def _read_feed(self, feed: FeedId, first: int, last: int) -> Iterator[Stored]:
+        """Yield a feed's messages from the sequence ``first`` to ``last``, both included."""
+        while first <= last and (messages := self._log.run(feed, first, last, _RUN_BYTES)):
+            yield from messages
+            first = messages[-1].sequence + 1
 
     def _find_pictures(self, holders: Mapping[str, Blobs]) -> None:
-        for name, blobs in holders.items():
+        """Add the holders' new blobs to the pictures that wait to be saved."""
+        for holder_id, blobs in holders.items():
             state = (blobs.count, blobs.total_bytes)
-            if state != self._blob_states.get(name):
-                self._blob_states[name] = state
-                for blob in blobs.sizes().keys() - self._known:
-                    self._waiting.setdefault(blob, set()).add(name)
+            if state != self._blob_states.get(holder_id):
+                self._blob_states[holder_id] = state
+                for blob in blobs.sizes().keys() - self._saved_pictures:
+                    self._unsaved_pictures.setdefault(blob, set()).add(holder_id)
 
-    def _store(self, blob: BlobId, holders: list[Blobs]) -> int:
+    def _store_picture(self, blob: BlobId, holders: list[Blobs]) -> int:
         """Store a picture from the first intact copy, and return its size; 0 if there is none."""
         for blobs in holders:
             size = blobs.size(blob)
@@ -134,33 +174,39 @@ class JournalWriter:
         self._note(entry, self._file.append(entry))
 
     def _note(self, entry: Entry, size: int) -> None:
+        """Update what the journal is known to have, after an entry that ends at ``size`` bytes."""
         self._size = size
         self._ends.update(entry.all_ends())
         for feed in entry.deleted:
             self._ends.pop(feed, None)
-        self._known.update(map(blob_id_from_bytes, (*entry.saved, *entry.pictures)))
+        self._saved_pictures.update(map(blob_id_from_bytes, (*entry.saved, *entry.pictures)))
 
 
 def _receipts(
     batch: list[Stored], authors: Mapping[FeedId, Log]
 ) -> dict[FeedId, dict[str, ItemReceipt]]:
-    """Return the receipts of the items that some messages publish."""
-    keys = {each.key for each in batch if each.feed in authors}
-    found: dict[FeedId, dict[str, ItemReceipt]] = {}
-    for feed in authors.keys() & {each.feed for each in batch}:
+    """Return the receipts of the outbox items that some messages publish, by author and item.
+
+    A browser repeats an item of its outbox until its peer confirms it. Without the receipt, a
+    repeat after a restore would be published twice.
+    """
+    keys = {message.key for message in batch if message.feed in authors}
+    receipts: dict[FeedId, dict[str, ItemReceipt]] = {}
+    for feed in authors.keys() & {message.feed for message in batch}:
         with suppress(StoreError):  # one member's closed or damaged log must not stop the journal
             for item, receipt in authors[feed].item_receipts().items():
                 if receipt.key in keys:
-                    found.setdefault(feed, {})[item] = receipt
-    return found
+                    receipts.setdefault(feed, {})[item] = receipt
+    return receipts
 
 
 def _batches(messages: Iterator[Stored]) -> Iterator[list[Stored]]:
+    """Group messages into entries of limited size, since a damaged line loses its whole entry."""
     batch: list[Stored] = []
     size = 0
-    for each in messages:
-        batch.append(each)
-        size += len(each.data)
+    for message in messages:
+        batch.append(message)
+        size += len(message.data)
         if size >= limits.JOURNAL_ENTRY_BYTES_MAX:
             yield batch
             batch = []

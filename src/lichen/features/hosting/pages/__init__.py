@@ -1,4 +1,7 @@
-"""The host's pages in Settings."""
+"""The pages with which a host's owner manages hosting, under Settings in their own web app.
+
+The pages that hosted members visit are in ``hosting/site``.
+"""
 
 from lichen.appkit.forms import form_page
 from lichen.features.hosting import paths
@@ -19,4 +22,5 @@ PAGES = (
     *standby.PAGES,
 )
 PRIVATE_PAGES = tuple(dict.fromkeys(page.path for page in PAGES))
+"""The paths that browsers must not cache: those of all these pages."""
 WATCHES = (Watch("web.proof", addresses.watch_proof, is_polled=True),)

@@ -1,7 +1,15 @@
-"""The two answers to where the neighbours are: on this Wi-Fi, or anywhere.
+"""The pages on which a host's owner chooses an address: on this Wi-Fi, or reachable from anywhere.
 
-With ``circle`` in its query or form, either page leads on to a poster for that circle. A public
-address is tried first, on a phone.
+A host runs the peers of neighbours who have only a phone, and they use them at the host's site.
+Each page is a pair: ``show_*`` renders it, with the ``error`` of a refused form, and the other
+function handles its forms. ``OfflineClient`` calls the API within this process.
+
+With ``circle`` in its query or form, either page also makes that circle's poster (the link for
+asking to join) lead to this host, and leads on to the poster.
+
+A public address first gets a *proof*: the owner opens ``paths.PROOF`` there on a phone with Wi-Fi
+off, since this computer can reach itself even if nobody else can. ``site/proof.py`` notes the
+visit.
 """
 
 import asyncio
@@ -52,7 +60,12 @@ async def show_wifi(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 
 async def change_wifi(visit: OwnVisit) -> Answer:
-    """Handle the buttons of the page."""
+    """Trust this Wi-Fi, stop trusting it, or else turn hosting on for it.
+
+    Trust is for a Wi-Fi whose router cannot be identified. It is then recognised by its ``route``:
+    interface, subnet and gateway. The form carries the route, so that the owner trusts what they
+    saw.
+    """
     match visit.form.get("act"):
         case "trust":
             require_tick(visit)
@@ -70,24 +83,27 @@ async def _turn_on_wifi(visit: OwnVisit) -> Answer:
     client = OfflineClient(visit.service)
     before = await api.GetHosting().call(client)
     after = await api.HostOnWifi().call(client)
-    is_lost = before.is_on and before.site.origin != after.site.origin
-    if circle := await _lead_poster_here(visit):
-        return Moved(f"{circle_path(circle)}/poster")
-    return Moved(paths.PHONES if is_lost else paths.HOSTING)
+    has_new_main_address = before.is_on and before.site.origin != after.site.origin
+    if circle_id := await _lead_poster_here(visit):
+        return Moved(f"{circle_path(circle_id)}/poster")
+    # If the address has changed, members need sign-in links for the new one.
+    return Moved(paths.PHONES if has_new_main_address else paths.HOSTING)
 
 
 async def show_anywhere(visit: OwnVisit, error: ApiError | None) -> Answer:
-    """Show the ways to a public address, and the code with which a phone tries it."""
-    proved_s = _proved_s(visit)
+    """Show the ways to a public address, and once one is set, the QR code of its proof."""
+    proved_s = _last_proof_s(visit)
     status = await api.GetHosting().call(OfflineClient(visit.service))
     has_public = bool(status.address.domain or status.address.name)
     is_funnel = funnel.is_funnel_name(status.address.domain.partition(":")[0])
-    proof = status.site.origin + paths.PROOF if has_public else ""
+    proof_url = status.site.origin + paths.PROOF if has_public else ""
     data = {
-        "proof": proof,
-        "code": await asyncio.to_thread(qr_outline, proof) if proof else None,
+        "proof": proof_url,
+        "code": await asyncio.to_thread(qr_outline, proof_url) if proof_url else None,
         "proved_s": proved_s,
-        "is_new_funnel": is_funnel and any(each.check == "untried" for each in status.problems),
+        # A name from Tailscale Funnel can take a long time to work, which the page then says.
+        "is_new_funnel": is_funnel
+        and any(problem.check == "untried" for problem in status.problems),
         "status": status,
         "circle": circle_named(visit),
         "has_joined": visit.query.get("joined") == "room",
@@ -100,12 +116,12 @@ async def show_anywhere(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 
 async def watch_proof(visit: OwnVisit) -> JsonValue:
-    """Return the version of the page's last section."""
-    return {"version": str(_proved_s(visit))}
+    """Return the version of the page's section about the proof, which reloads when it changes."""
+    return {"version": str(_last_proof_s(visit))}
 
 
-def _proved_s(visit: OwnVisit) -> int:
-    """Return when a phone last tried the public address from the internet, or 0."""
+def _last_proof_s(visit: OwnVisit) -> int:
+    """Return the Unix time of the last proof of the present public address, or 0 if none."""
     if not visit.service.home.is_host:
         return 0
     addresses = Host.of(visit.service).addresses
@@ -114,26 +130,31 @@ def _proved_s(visit: OwnVisit) -> int:
 
 
 async def set_public(visit: OwnVisit) -> Answer:
-    """Host at the address in one of the page's forms, and go on to try it."""
+    """Host at the address in one of the page's forms, and go on to its proof."""
     client = OfflineClient(visit.service)
     saved = (await api.GetHosting().call(client)).address
     await api.StartHosting(_typed_address(visit, saved)).call(client)
-    circle = await _lead_poster_here(visit)
-    query = f"?circle={segment_of(circle)}" if circle else ""
+    circle_id = await _lead_poster_here(visit)
+    query = f"?circle={segment_of(circle_id)}" if circle_id else ""
     return Moved(f"{paths.ANYWHERE}{query}#proof")
 
 
 def _typed_address(visit: OwnVisit, saved: SiteAddress) -> SiteAddress:
-    way = visit.form.get("way")
-    if way == "funnel":
+    """Return the address in the form, whose field ``way`` says how phones reach this computer.
+
+    Of the ``saved`` address, at most the certificate authority and its contact are kept.
+    """
+    route = visit.form.get("way")
+    if route == "funnel":
         return funnel.parse_address(visit.form.get("site-domain", ""))
     address = read_site_form(visit, SiteAddress(authority=saved.authority, email=saved.email))
-    if address.name:
+    if address.name:  # a name that a room lends, whose form has no port
         return address
-    return replace(address, port=_typed_port(visit), is_proxied=way == "proxy")
+    return replace(address, port=_typed_port(visit), is_proxied=route == "proxy")
 
 
 def _typed_port(visit: OwnVisit) -> int:
+    """Return the port to listen on. Without one, return 0: the port that browsers use."""
     typed = visit.form.get("site-port", "").strip() or "0"
     if not (typed.isdecimal() and len(typed) <= 5 and int(typed) < 1 << 16):
         raise ApiError("usage", N_("A port is a number from 1 to 65535."))
@@ -141,6 +162,7 @@ def _typed_port(visit: OwnVisit) -> int:
 
 
 def _may_listen_on(port: int) -> bool:
+    """Return whether this user is permitted to listen on a port, even if it is in use now."""
     with socket.socket() as probe:
         try:
             probe.bind(("", port))
@@ -150,13 +172,17 @@ def _may_listen_on(port: int) -> bool:
 
 
 async def _lead_poster_here(visit: OwnVisit) -> MsgId | None:
-    """Give the chosen circle a poster that leads here. Return the circle, if one is chosen."""
-    if (circle := circle_named(visit)) is None:
+    """Make the poster of the request's circle lead to this host. Return the circle's id, if any.
+
+    The steward makes a poster if none is open. Otherwise the owner agrees to the present one, or
+    without one offers to host.
+    """
+    if (circle_id := circle_named(visit)) is None:
         return None
     client = OfflineClient(visit.service)
-    is_steward = (await visit.peer.circles.find(circle)).steward == visit.peer.id
-    if is_steward and (await ShowPoster(circle).call(client)).state != "open":
-        await MakePoster(circle).call(client)
+    is_steward = (await visit.peer.circles.find(circle_id)).steward == visit.peer.id
+    if is_steward and (await ShowPoster(circle_id).call(client)).state != "open":
+        await MakePoster(circle_id).call(client)
     else:
-        await api.HostPoster(circle).call(client)
-    return circle
+        await api.HostPoster(circle_id).call(client)
+    return circle_id

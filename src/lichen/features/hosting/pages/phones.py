@@ -1,4 +1,9 @@
-"""After an address is lost: the new posters, and a sign-in link for each member who needs one."""
+"""The page for a host's owner after an address is lost: new posters, and sign-in links.
+
+Hosted members use their peers in a browser, whose cookie belongs to one address of the host. If
+that address has closed, each of them needs a link that signs them in at the new one. Posters, the
+printed links for asking to join a circle, have to be printed again.
+"""
 
 import asyncio
 from typing import TYPE_CHECKING
@@ -20,11 +25,17 @@ else:  # most peers host nobody
 async def show_phones(
     visit: OwnVisit, error: ApiError | None, link: api.MemberLink | None = None
 ) -> Answer:
-    """List those members. One code is shown at a time, so that nobody scans another's."""
+    """List the members who are not signed in at the main address.
+
+    ``link`` is a sign-in link that was just made. Only that one is shown, so that nobody scans
+    another member's QR code. ``error`` is why the page's form was refused.
+    """
     client = OfflineClient(visit.service)
     data = {
         "status": await api.GetHosting().call(client),
-        "members": [each for each in await api.ListMembers().call(client) if each.needs_address],
+        "members": [
+            member for member in await api.ListMembers().call(client) if member.needs_address
+        ],
         "wording": wording,
         **await shown_link(link),
     }
@@ -32,15 +43,17 @@ async def show_phones(
 
 
 async def help_member(visit: OwnVisit) -> Answer:
-    """Show a member's code, or stop reminding of those who are left."""
+    """Make and show the sign-in link of the form's ``member``, or without one end the reminders."""
     if "member" in visit.form:
         link = await api.SignInMember(visit.form["member"]).call(OfflineClient(visit.service))
         return await show_phones(visit, None, link)
-    for each in Host.of(visit.service).roster.all():
-        each.change(former_host="")
+    # ``former_host`` is the old address that a member's phones know. While it is set, the member is
+    # listed here. So is one without any session.
+    for member in Host.of(visit.service).roster.all():
+        member.change(former_host="")
     return Moved(paths.HOSTING)
 
 
 async def shown_link(link: api.MemberLink | None) -> dict[str, object]:
-    """Return the data of ``web/hosting/link.html``."""
+    """Return the data of ``web/hosting/link.html``: a link and its QR code, or None for both."""
     return {"link": link, "code": link and await asyncio.to_thread(qr_outline, link.link)}

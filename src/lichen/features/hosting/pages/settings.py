@@ -1,4 +1,9 @@
-"""The host's page in Settings."""
+"""The page Settings, Hosting, on which a host's owner manages members, addresses and limits.
+
+A host runs the peers of members who have only a phone. Each button is one request of
+``hosting/api.py``, which ``OfflineClient`` calls within this process. If that raises ApiError,
+``form_page`` calls ``show_hosting`` with the error.
+"""
 
 import asyncio
 
@@ -17,34 +22,45 @@ from lichen.node.interface.paths import segment_of
 from lichen.words import N_
 
 QUOTAS_OFFERED = tuple(mb * 10**6 for mb in (50, 100, 200, 500, 1000, 2000, 5000))
+"""The choices for the space of each member, in bytes. The page adds the present value."""
 DONE = {
     "remove": N_("This computer stops hosting them."),
     "delete": N_("Their key and data are deleted from this computer."),
     "confirm-deleting": N_("Their messages are now being deleted. Then they leave the circle."),
     "decline-deleting": N_("Nothing is deleted, and they stay in the circle."),
 }
-"""What the page says after a button that concerns one member."""
+"""What the page says after a button that concerns one member, by the form's ``act``."""
 
 
 async def show_hosting(
     visit: OwnVisit, error: ApiError | None, link: api.MemberLink | None = None
 ) -> Answer:
-    """Show the members and the settings, or the ways to turn hosting on."""
-    if not visit.service.home.is_host:  # a host's backup may have been restored on a phone
+    """Show the members and the settings, or the ways to turn hosting on.
+
+    ``link`` is a sign-in link or an invitation that was just made. Raises ApiError on a phone,
+    which cannot begin to host.
+    """
+    # A host's backup may have been restored on a phone. Its owner still gets the page.
+    if not visit.service.home.is_host:
         refuse_on_phone()
     client = OfflineClient(visit.service)
     status = await api.GetHosting().call(client)
     joined = await asyncio.to_thread(visit.peer.circles.joined)
-    to_take = await asyncio.to_thread(streets_to_take, visit)
+    circles_to_take = await asyncio.to_thread(streets_to_take, visit)
     data = {
         "status": status,
+        # The page that answers a form shows neither the confirmation nor the circle of a query.
         "done": None if visit.form else DONE.get(visit.query.get("done", "")),
         "address": status.address,
         "circle": None if visit.form else circle_named(visit),
         "members": await api.ListMembers().call(client),
-        "circles": [{"id": each.id, "name": each.name} for each in joined if each.group],
-        "to_take": [{"id": each.id, "name": each.name} for each in to_take],
-        "syncs": [last_sync(each, visit.words) for each in status.standbys if each.synced_at],
+        # Only a private circle, which has a group, can have a host.
+        "circles": [{"id": circle.id, "name": circle.name} for circle in joined if circle.group],
+        # The circles of other hosts that the owner could take over, as their standby.
+        "to_take": [{"id": circle.id, "name": circle.name} for circle in circles_to_take],
+        "syncs": [
+            last_sync(standby, visit.words) for standby in status.standbys if standby.synced_at
+        ],
         "quotas": sorted({*QUOTAS_OFFERED, status.quota_bytes}),
         **await shown_link(link),
         "limits": limits,
@@ -54,7 +70,12 @@ async def show_hosting(
 
 
 async def change_hosting(visit: OwnVisit) -> Answer:
-    """Handle the buttons of the page, and those on the page of a poster."""
+    """Handle the button that the form's ``act`` names, on this page or on that of a poster.
+
+    ``agree`` and ``withdraw`` say whether a circle's poster (its link for asking to join) leads to
+    this host. ``confirm-deleting`` lets a member who moves away delete their messages. ``go-on``
+    cancels the announced end of hosting.
+    """
     client = OfflineClient(visit.service)
     act = visit.form.get("act")
     member = visit.form.get("member", "")
@@ -70,13 +91,19 @@ async def change_hosting(visit: OwnVisit) -> Answer:
         case "agree" | "withdraw":
             poster = await api.HostPoster(visit.form.get("circle", ""), act == "agree").call(client)
             return Moved(f"/circles/{segment_of(poster.circle)}/poster")
-        case "sign-in" | "invite":
-            name = visit.form.get("name", "")
-            request = api.InviteMember(name) if act == "invite" else api.SignInMember(member)
-            return await show_hosting(visit, None, await request.call(client))
-        case "remove" | "delete":
+        # No redirect follows these two, since only this response has the link.
+        case "sign-in":
+            link = await api.SignInMember(member).call(client)
+            return await show_hosting(visit, error=None, link=link)
+        case "invite":
+            link = await api.InviteMember(visit.form.get("name", "")).call(client)
+            return await show_hosting(visit, error=None, link=link)
+        case "remove":
             require_tick(visit)
-            await (api.RemoveMember if act == "remove" else api.DeleteMember)(member).call(client)
+            await api.RemoveMember(member).call(client)
+        case "delete":
+            require_tick(visit)
+            await api.DeleteMember(member).call(client)
         case "confirm-deleting":
             require_tick(visit)
             await api.ConfirmDeleting(member).call(client)

@@ -1,6 +1,10 @@
-"""Shows a member their recovery words on the host's own screen; see ``words_requests``.
+"""Shows a hosted member their recovery words on the host's own screen.
 
-Only a form shows them, so no JSON twin has them.
+The words are the member's secret key. They are never sent to a phone at the host's Wi-Fi address,
+since anybody on that Wi-Fi can pose as it. Instead the phone shows a number, which the member takes
+to the host (see ``words_requests``). The page has three steps: ``number``, ``words`` and ``check``.
+
+Only the answer to a form shows the words, so scripts cannot get them from the page's JSON form.
 """
 
 import asyncio
@@ -23,33 +27,43 @@ TEMPLATE = "web/hosting/member_words.html"
 
 
 async def ask_for_number(visit: OwnVisit, error: ApiError | None) -> Answer:
-    """Ask for the number on the member's phone."""
+    """Ask for the number on the member's phone. ``error`` is why the last one was refused."""
     members = await api.ListMembers().call(OfflineClient(visit.service))
     data = {
         "step": "number",
-        "askers": [each.name for each in members if each.asks_for_words],
-        "asker_names": [wording.called(e, visit.words) for e in members if e.asks_for_words],
+        # Scripts read the plain names in ``askers``. The page shows ``asker_names``, which tell
+        # people of one name apart.
+        "askers": [member.name for member in members if member.asks_for_words],
+        "asker_names": [
+            wording.called(member, visit.words) for member in members if member.asks_for_words
+        ],
         "is_checked": "checked" in visit.query,
     }
     return shown_form(visit, TEMPLATE, data, error)
 
 
 async def show_or_check(visit: OwnVisit) -> Answer:
-    """Show the words of whoever has the number, and then ask for three of them."""
+    """Show the words of the member who has the form's number, or check three of them.
+
+    Every step sends the number again. Raises ApiError if no open request has it.
+    """
     directory = visit.service.home.directory
     record, identity = await asyncio.to_thread(find_asker, directory, visit.form.get("number", ""))
     if visit.form.get("act") != "check":
         sheet = {"step": "words", "member": record.name, "sheet": words.words_of(identity)}
         return shown_form(visit, TEMPLATE, sheet, None)
+    # The answers are typed words by their position. There are none when the check begins.
     answers = words.answers_in(visit.form)
-    fault = None
+    mistake = None
     if answers:
         try:
             words.check_answers(identity, answers)
         except ApiError as error:
-            fault = error
+            mistake = error
         else:
+            # This records that the member has their words, and ends their request.
             await api.NoteMemberWords(record.feed).call(OfflineClient(visit.service))
             return Moved(f"{paths.WORDS}?checked")
+    # After a mistake, the same three positions are asked again.
     check = {"step": "check", "member": record.name, "places": [*answers] or words.draw_places()}
-    return shown_form(visit, TEMPLATE, check, fault)
+    return shown_form(visit, TEMPLATE, check, mistake)

@@ -1,7 +1,14 @@
 """The new computer's part of a move: the step that follows the restore of a host's members.
 
-It runs while the data folder is still marked as unfinished, so nothing signs before the move's file
-is used up. After a kill, the repeated restore is an ordinary one. Everything blocks.
+A host runs the peers of its members. After an ordinary restore, all phones are signed out and every
+feed is *guarded*: it signs nothing until it is confirmed, since the old computer may have written
+more, and a second message at one position would fork it. In a planned move, the old computer stops
+for good and adds the *move file* to its last backup (``departure.py``). That file has the sessions,
+and says where each feed ends, so this step can lift the guards.
+
+Only one restore may do that, so the file is used up first. The step runs while the data folder is
+still marked as unfinished, so nothing signs before then. After a kill that follows the use, the
+repeated restore is an ordinary one. Everything blocks.
 """
 
 import time
@@ -23,51 +30,64 @@ from lichen.store.schema import durable, open_for_writing
 from lichen.words.words import DAY_S
 
 MOVE_S_MAX = 7 * DAY_S
-"""After that, members may have used their words elsewhere, or lost a phone."""
+"""The greatest age of a move file that still counts.
+
+After that, members may have used their recovery words elsewhere, or lost a phone whose session
+would come back.
+"""
 
 
 def complete_move(saved: SavedMembers, home: Path, to: Path) -> RestoredMove | None:
     """Bring the sessions back and lift the guards, if the backup is the last before a move.
 
-    ``to`` holds the restored files, and is or becomes the data folder ``home``. Raises ApiError,
-    ``StoreError`` or ``OSError``.
+    Return None if it is an ordinary backup. ``to`` holds the restored files, and is or becomes the
+    data folder ``home``. Raises ApiError, ``StoreError`` or ``OSError``.
     """
     move = move_file.read(saved)
     result = _use_move(saved, move, home, to)
-    restore_uptime(to, move.made_s if move and result and result.state == "moved" else None)
+    # Polls wait for answers that members could not give while their host was absent. An ordinary
+    # restore counts as such an absence, and a planned move does not.
+    moved_s = move.made_s if move and result and result.state == "moved" else None
+    restore_uptime(to, moved_s)
     return result
 
 
 def _use_move(
     saved: SavedMembers, move: SavedMove | None, home: Path, to: Path
 ) -> RestoredMove | None:
+    """Use the move file up, and apply ``move``, which is its content or None if it is unreadable.
+
+    The result's state is ``moved``, or says why the restore stays an ordinary one.
+    """
     try:
-        is_first = move_file.use_up(saved)
-    except OSError:
-        is_first = False
-    if move is None or not is_first:
+        is_first_use = move_file.use_up(saved)
+    except OSError:  # a file that cannot be used up could be restored a second time
+        is_first_use = False
+    if move is None or not is_first_use:
         if move_file.is_used(saved):
             return RestoredMove("used")
         return RestoredMove("read-only") if move else None
     if abs(time.time() - move.made_s) > MOVE_S_MAX:
         return RestoredMove("late")
-    files = FilesRestore(move, home, to)
-    files.run()
-    unconfirmed = _confirm_members(saved, move, to)
+    files_restore = FilesRestore(move, home, to)
+    files_restore.run()
+    unconfirmed_count = _confirm_members(saved, move, to)
     can_publish = _lift_guard(to, move)
-    if can_publish and to == home:  # otherwise the peer opens the folder at once
+    # Adopting records the folder's location, by which a later copy of it is noticed. If ``to`` is
+    # not the data folder yet, the running peer takes the files over and opens them at once.
+    if can_publish and to == home:
         adopt_restored(to / LOCAL_FILE)
     return RestoredMove(
-        "moved",
-        can_publish,
-        unconfirmed,
-        tuple(sorted(files.certificates)),
-        tuple(sorted(files.interfaces)),
-        _left_behind(to),
+        state="moved",
+        can_publish=can_publish,
+        unconfirmed=unconfirmed_count,
+        certificates=tuple(sorted(files_restore.certificates)),
+        interfaces=tuple(sorted(files_restore.interfaces)),
+        left_behind=_names_left_behind(to),
     )
 
 
-def _left_behind(to: Path) -> tuple[str, ...]:
+def _names_left_behind(to: Path) -> tuple[str, ...]:
     """Return the names of the members whose phones are not signed in at the main address."""
     names = []
     for folder in records.member_folders(to):
@@ -78,22 +98,29 @@ def _left_behind(to: Path) -> tuple[str, ...]:
 
 
 def _confirm_members(saved: SavedMembers, move: SavedMove, to: Path) -> int:
-    """Give each member with a complete feed their own record back. Return how many must confirm."""
-    unconfirmed = 0
-    for place, member in saved.members().items():
-        folder = records.members_folder(to) / place.name
-        if member is None or not folder.is_dir():
+    """Lift the guard of each member whose feed is complete. Return how many must still confirm.
+
+    The restore has marked every member's record as unconfirmed. Saving the record from the backup
+    takes that mark back.
+    """
+    unconfirmed_count = 0
+    for saved_folder, member in saved.members().items():
+        folder = records.members_folder(to) / saved_folder.name
+        if member is None or not folder.is_dir():  # the key is damaged, or was not restored
             continue
         if _lift_guard(folder, move):
             adopt_restored(folder / LOCAL_FILE)  # from now on, a copy is noticed
             records.save_record(folder, member.record)
         elif member.record.state == "active":
-            unconfirmed += 1
-    return unconfirmed
+            unconfirmed_count += 1
+    return unconfirmed_count
 
 
 def _lift_guard(folder: Path, move: SavedMove) -> bool:
-    """Allow publishing if a restored feed ends where it did on the old computer."""
+    """Allow publishing if a restored feed ends where it did on the old computer.
+
+    Return whether it does. ``move.ends`` lacks the feeds that could not publish there either.
+    """
     if not (folder / LOG_FILE).exists():
         return False
     facts = read_facts(folder / LOG_FILE)

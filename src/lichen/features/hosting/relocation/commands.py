@@ -1,4 +1,9 @@
-"""``host move``: stop for good, and make the backup from which another computer goes on."""
+"""``lichen host move``: stop for good, and make the backup from which another computer goes on.
+
+A host runs the peers of its members. The move *retires* its data folder, so that nothing is signed
+here again and no feed can fork. ``departure.py`` does the work, and continues where it was if the
+command is repeated.
+"""
 
 from pathlib import Path
 
@@ -34,7 +39,9 @@ async def move_command(session: Session, folder: Path | None, *, yes: bool) -> N
     # Not ``session.client``, which would add that this Lichen has moved.
     async with connect(session.home, session.settings) as client, session.checking(client):
         has_begun = await api.CheckHostMove(path).call(client)
+        # A repeat asks nothing, since the folder is retired already.
         if not has_begun:
+            # The Wi-Fi address stays behind, and with it the members who know no other.
             if warning := wording.left_behind(await api.ListMembers().call(client)):
                 out.warning(WORDS.translate(warning))
             if not yes:
@@ -42,9 +49,12 @@ async def move_command(session: Session, folder: Path | None, *, yes: bool) -> N
         try:
             moved = await watch_progress(out, api.MoveHost(path).stream(client))
         except ApiError as error:
-            if error.slug == Exit.UNREACHABLE.slug:  # starting the peer again would not help
+            # The peer has died. If the folder is retired, say so, since the usual advice to start
+            # the peer again would not help.
+            if error.slug == Exit.UNREACHABLE.slug:
                 refuse_retired(session.home)
             raise
+    # With --json, ``watch_progress`` has printed the result.
     if not out.is_json:
         out.text(_("The backup is in {path}").format(path=moved.folder))
         out.info("\n".join(map(WORDS.translate, wording.next_steps(moved))))

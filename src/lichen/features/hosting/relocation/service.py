@@ -1,4 +1,8 @@
-"""The methods of a move to another computer."""
+"""The API methods that move a host, with its members' peers, to another computer.
+
+``departure.py`` does the work: it *retires* the data folder, so that nothing is signed here again,
+makes the last backup and stops the peer.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -21,7 +25,10 @@ REPORT_S = 0.2
 
 
 async def check_host_move(service: Service, request: CheckHostMove) -> bool:
-    """Return whether the data folder is retired already. Raises ApiError if it cannot be."""
+    """Return whether a move has begun, so that the folder is retired.
+
+    Raises ApiError if a move cannot begin, or has no folder for its backup. Changes nothing.
+    """
     if error := departure.obstacle(service):
         raise error
     departure.require_folder(service, request.folder)
@@ -29,8 +36,13 @@ async def check_host_move(service: Service, request: CheckHostMove) -> bool:
 
 
 async def move_host(service: Service, request: MoveHost) -> AsyncIterator[Progress | HostMoved]:
-    """Move. A running peer goes on with it if the caller leaves. Raises ApiError."""
+    """Move, yield the backup's progress, and last the result. Raises ApiError.
+
+    A listening peer goes on with the move if the caller leaves. One that was opened only for this
+    call cancels it, and the move can be repeated.
+    """
     work = departure.depart(service, request.folder)
+    # ``finish`` shields the work from the cancellation below.
     task = asyncio.create_task(finish(work) if service.context.is_listening else work)
     try:
         while not task.done():

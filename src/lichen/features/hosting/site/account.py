@@ -1,4 +1,18 @@
-"""A member's sessions, time zone, words and moving out. All but the zone work without a peer."""
+"""A hosted member's pages for their sessions, time zone, recovery words and change of host.
+
+The host runs the member's peer and keeps their key. All of these pages but the time zone work while
+that peer is not running. A member's state goes from ``asking`` (to join a circle) through
+``active`` and ``leaving`` to ``left``, and ``/wait`` is the page that explains the states other
+than ``active``.
+
+The recovery words are the secret key, so two kinds of visit do not get them:
+
+- a visit to the *local address* on the host's Wi-Fi, since anybody there can pose as the host;
+- a session that began with a link or a code, which may have been stolen, until its delay of some
+  days ends at ``words_from_s``. It cannot move the member out either.
+
+They get a number instead, with which the host's own screen shows the words.
+"""
 
 import asyncio
 import time
@@ -23,54 +37,60 @@ async def show_account(visit: SiteVisit) -> Answer:
     if member.record.state == "asking":
         return Moved("/wait")
     if member.service is not None:
+        # Uploads that no message or draft names are released first, so that they do not count as
+        # used.
         await member.service.blob_quota.review_uploads()
     return visit.show(
         "account",
         record=member.record,
         used_bytes=member.used_bytes(),
         quota_bytes=visit.host.terms.quota_bytes,
-        sessions=_browsers(visit),
+        sessions=_listed_sessions(visit),
         current=visit.signed_in.device.id,
         words_from_s=visit.signed_in.words_from_s,
         zone=member.service.context.zone.name if member.service else "",
-        zones=[each for each in zone_names() if "/" in each],
+        zones=[name for name in zone_names() if "/" in name],
         is_saved="saved" in visit.query,
     )
 
 
-def _browsers(visit: SiteVisit) -> list[Device]:
-    """Return one session for each browser.
+def _listed_sessions(visit: SiteVisit) -> list[Device]:
+    """Return the sessions to list: one for each browser, except at a local address.
 
-    A local address shows the carried ones too, since a thief may have carried this very session.
+    A browser that was *carried* from the local address to the public one has a session at each. The
+    public address hides the local one. A local address shows both, since a thief may have carried
+    this very session, and the member has to see that.
     """
     sessions = visit.member.sessions.all()
-    present = {each.id for each in sessions}
+    session_ids = {session.id for session in sessions}
     carried = {} if visit.local_host else visit.member.record.carried
-    return [each for each in sessions if carried.get(each.id) not in present]
+    return [session for session in sessions if carried.get(session.id) not in session_ids]
 
 
 async def change_account(visit: SiteVisit) -> Answer:
-    """End another session, or choose the time zone."""
+    """Choose the time zone, or else end the session whose id is in the form's field ``end``."""
     member = visit.member
     if "zone" in visit.form and member.service is not None:
         member.service.context.zone.choose(visit.form["zone"])
         return Moved("/account?saved")
+    # Whoever has talked a member into adding their browser must not lock the member out.
     if visit.signed_in.is_newly_paired:
         raise ApiError("refused", N_("A new browser cannot sign others out."))
-    ended = visit.form.get("end", "")
-    end_browser(member, ended, but=visit.signed_in.device.id)
+    ended_id = visit.form.get("end", "")
+    end_browser(member, ended_id, but=visit.signed_in.device.id)
+    # If the ended browser was announced as newly added, that notice is dealt with.
     with suppress(ApiError):  # signing out must work on a full disk
-        pairing_notices.dismiss(member, visit.signed_in.device.id, ended)
+        pairing_notices.dismiss(member, visit.signed_in.device.id, ended_id)
     return Moved("/account#sessions")
 
 
 async def ask_to_sign_out(visit: SiteVisit) -> Answer:
-    """Say what it takes to sign in again."""
+    """Ask whether to sign out, and say what it takes to sign in again."""
     return visit.show("sign_out", record=visit.member.record)
 
 
 async def sign_out(visit: SiteVisit) -> Answer:
-    """End this session."""
+    """End this session. If it was the last of a request to join, that request ends too."""
     member = visit.member
     visit.sign_out()
     if member.is_withdrawn:
@@ -79,12 +99,16 @@ async def sign_out(visit: SiteVisit) -> Answer:
 
 
 async def explain_words(visit: SiteVisit, sheet: list[str] | None = None) -> Answer:
-    """Say what the words are. Only a form shows them, so that no link or prefetch does."""
+    """Say what the recovery words are, and show them if ``sheet`` has them.
+
+    Only a form passes a sheet, so that no link or prefetch shows the words.
+    """
     record = visit.member.record
     if record.state in ("asking", "leaving"):
         return Moved("/wait")
     if _uses_hosts_screen(visit):
         request = open_request(visit.member.folder, record)
+        # The number opens the words on the host's screen, so only the session that asked sees it.
         is_own = request is not None and request.session == visit.signed_in.device.id
         return visit.show(
             "words_at_host",
@@ -103,31 +127,37 @@ def _uses_hosts_screen(visit: SiteVisit) -> bool:
 async def show_words(visit: SiteVisit) -> Answer:
     """Show the words, or ask to see them on the host's screen."""
     if _uses_hosts_screen(visit):
-        return await _ask_host(visit)
+        return await _request_hosts_screen(visit)
+    # From now on the member could use their key elsewhere, so they are asked after a host's
+    # absence.
     visit.member.note_words_shown()
     return await explain_words(visit, words.words_of(visit.member.identity()))
 
 
-async def _ask_host(visit: SiteVisit) -> Answer:
+async def _request_hosts_screen(visit: SiteVisit) -> Answer:
+    """Give this session a number with which the host's screen shows the member's words."""
     if visit.member.record.state in ("active", "left"):
         directory = visit.host.service.home.directory
         request = await asyncio.to_thread(new_request, directory, visit.signed_in.device.id)
-        # The host's terminal shows the words without a running peer, which could note it.
+        # The words count as seen already: the host's terminal can show them while no peer runs that
+        # could note it.
         visit.member.change(words_request=request, has_seen_words=True)
     return Moved("/account/words")
 
 
 async def ask_for_words(visit: SiteVisit) -> Answer:
-    """Ask for three words; after an error, for the same ones."""
+    """Ask for three of the words, by their positions; after a mistake, for the same ones."""
     if _uses_hosts_screen(visit):
         return Moved("/account/words")
-    asked = list(words.answers_in(visit.form))
-    places = asked if len(asked) == words.ASKED_COUNT else words.draw_places()
-    return visit.show("words_check", places=places)
+    answered_positions = list(words.answers_in(visit.form))
+    positions = (
+        answered_positions if len(answered_positions) == words.ASKED_COUNT else words.draw_places()
+    )
+    return visit.show("words_check", places=positions)
 
 
 async def check_words(visit: SiteVisit) -> Answer:
-    """Note that the member has the words."""
+    """Check the three typed words, and note that the member has them. Raises ApiError."""
     if _uses_hosts_screen(visit):
         return Moved("/account/words")
     words.check_answers(visit.member.identity(), words.answers_in(visit.form))
@@ -136,7 +166,7 @@ async def check_words(visit: SiteVisit) -> Answer:
 
 
 async def explain_move_out(visit: SiteVisit) -> Answer:
-    """Say what moving out does."""
+    """Say what moving out ("Change host") does."""
     record = visit.member.record
     if record.state != "active":
         return Moved("/wait")
@@ -144,9 +174,10 @@ async def explain_move_out(visit: SiteVisit) -> Answer:
 
 
 async def move_out(visit: SiteVisit) -> Answer:
-    """Stop the peer for good. The form names the member, as a page may be a former user's."""
+    """Stop the member's peer for good, so that they can use their key elsewhere."""
     if visit.signed_in.words_from_s is not None:
         return await explain_move_out(visit)
+    # The box carries the member's id, since the page may be that of the browser's former user.
     if visit.form.get("sure") != visit.member.record.feed:
         raise ApiError("usage", N_("Tick the box to confirm."))
     visit.member.move_out()
@@ -154,7 +185,7 @@ async def move_out(visit: SiteVisit) -> Answer:
 
 
 async def send_backup(visit: SiteVisit) -> Answer:
-    """Send the encrypted backup of somebody who has left."""
+    """Send the encrypted backup of a member who has left. Anybody else is led to moving out."""
     member = visit.member
     if member.record.state != "left":
         return Moved("/account/move-out")

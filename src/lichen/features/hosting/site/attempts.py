@@ -1,4 +1,9 @@
-"""Counts what strangers try, by their address."""
+"""The rate limit for visitors of a host's site who are not signed in.
+
+The site counts their forms and wrong links, so that nobody can guess secrets or make many requests
+to join. A visitor is an IPv4 address, or an IPv6 network of /64, since one visitor can use all of
+that.
+"""
 
 from collections import Counter
 
@@ -7,21 +12,28 @@ from lichen.web.connections import parse_visitor
 
 
 class Attempts:
-    """The attempts of the present period. The caller supplies the time."""
+    """The attempts of each visitor in the present period of ``ATTEMPTS_S``.
 
-    def __init__(self, most: int | None = None) -> None:
-        """``most`` is the limit for one address, by default that of forms."""
-        self._most = most
+    All visitors share that period, and all counts are dropped at its end. Call ``allows`` before
+    ``count``, since only ``allows`` begins a new period.
+    """
+
+    def __init__(self, limit: int | None = None) -> None:
+        """Take the ``limit`` for one visitor in a period; None means ``ATTEMPTS_MAX``."""
+        self._limit = limit
         self._counts: Counter[str] = Counter()
         self._until_s = 0.0
 
     def allows(self, address: str, now_s: float) -> bool:
-        """Return whether an address may try again."""
+        """Return whether an IP address may try again. ``now_s`` is on the caller's steady clock."""
+        # A full table also begins a new period, so that many addresses cannot use up the memory.
         if now_s >= self._until_s or len(self._counts) >= limits.ADDRESSES_MAX:
             self._counts.clear()
             self._until_s = now_s + limits.ATTEMPTS_S
-        return self._counts[parse_visitor(address)[1]] < (self._most or limits.ATTEMPTS_MAX)
+        _, network = parse_visitor(address)
+        return self._counts[network] < (self._limit or limits.ATTEMPTS_MAX)
 
     def count(self, address: str) -> None:
-        """Note an attempt."""
-        self._counts[parse_visitor(address)[1]] += 1
+        """Note an attempt from an IP address."""
+        _, network = parse_visitor(address)
+        self._counts[network] += 1

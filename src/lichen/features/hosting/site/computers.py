@@ -1,8 +1,16 @@
 """Answers the Lichen on a neighbour's computer, which has its own key and needs no page.
 
-GET /ssb              a WebSocket to the host's peer, or else the sign that there is one
-POST /ssb             whether the caller is a member, and then the host's id
-POST /join/SECRET     the same, the poster, and the state of the caller's request
+A host's site mainly serves browsers, whose peers the host runs. A neighbour with a computer uses
+the same site to ask to join a circle, and then to connect. ``router.py`` sends these requests here,
+and ``invites/site_calls.py`` is the caller's side.
+
+    GET /ssb a WebSocket to the host's peer; or else ``GREETING``, which identifies a site
+    POST /ssb           whether the site would accept the caller's connection; if so, the host's id
+    POST /join/SECRET   the same, and the poster with that secret; or the state of a request to join
+
+A poster is a circle's reusable link for asking to join. A POST is a ``SiteCall``, in which the
+caller signs this site's origin, so that nobody can ask about another's key or reuse the call at
+another site. A stranger without a valid poster learns no id.
 """
 
 import asyncio
@@ -36,26 +44,34 @@ _JOIN = "/join/"
 
 
 def is_from_computer(request: Request) -> bool:
-    """Return whether a request is one for ``Computers``."""
+    """Return whether a request is one for ``Computers``.
+
+    A browser's form goes to the same ``/join/`` path, but lacks the header ``Authorization``.
+    """
     path: str = request.scope["path"]
     is_call = request.method == "POST" and request.headers.get("authorization") == SCHEME
     return path == sites.PATH or (is_call and path.startswith(_JOIN))
 
 
 class Computers:
-    """The part of a site for computers. Their wrong links count as ``attempts``, like a phone's."""
+    """The part of a site for computers.
+
+    Their wrong links count against ``attempts``, the same rate limit as that of browsers.
+    """
 
     def __init__(self, host: Host, attempts: Attempts) -> None:
         self._host = host
         self._service = host.service
         self._attempts = attempts
         self._calls = Attempts(limits.CALLS_MAX)
+        """The rate limit for all POST requests."""
         self._requests = Attempts(limits.REQUESTS_PER_ADDRESS_MAX)
+        """A lower limit for new requests to join, since the host signs a message for each."""
 
     async def answer(self, origin: str, request: Request) -> Response | None:
         """Return the response; None after a WebSocket, which leaves no connection for one."""
         if is_peer_request(request):
-            if self._service.shell.is_crowded:
+            if self._service.shell.is_crowded:  # the host's peer has its most connections
                 return Response(status_code=HTTPStatus.SERVICE_UNAVAILABLE)
             await Caller(self._host, request).serve()
             return None
@@ -63,6 +79,8 @@ class Computers:
             return PlainTextResponse(GREETING, HTTPStatus.UPGRADE_REQUIRED)
         try:
             call = await self._read_call(origin, request)
+            # ``automatic`` marks a message that forwards a request as the peer's own work, not the
+            # owner's.
             with store_errors(), automatic():
                 reply = await self._reply(call, request)
         except HTTPException as error:
@@ -72,7 +90,8 @@ class Computers:
         return Response(msgspec.json.encode(reply), media_type="application/json")
 
     async def _read_call(self, origin: str, request: Request) -> SiteCall:
-        _spend(self._calls, request)
+        """Return the body of a POST once its signature is verified. Raises ``HTTPException``."""
+        _spend_attempt(self._calls, request)
         body = await limit_body(request, limits.FORM_BYTES_MAX).body()
         try:
             call = msgspec.json.decode(body, type=SiteCall)
@@ -84,60 +103,88 @@ class Computers:
         return call
 
     async def _reply(self, call: SiteCall, request: Request) -> SiteReply:
-        own = self._service.keyring.id
-        refusal = why_refused(self._host, call.feed, request)
-        reply = SiteReply(refusal, None if refusal else own)
-        is_hosted = refusal in ("site-hosted-here", "site-hosted-elsewhere")
-        if is_hosted or (found := await self._find_poster(request)) is None:
-            return reply
-        circle, poster = found
-        if call.request is not None:
-            return replace(reply, request=await self._take(call, circle, poster, request))
-        if await asyncio.to_thread(self._is_member, circle, call.feed):
-            return reply
-        closed = await self._host.admission.closed_as(circle, poster)
-        if closed and call.feed not in circle.remaining():
-            return replace(reply, closed=closed)
-        linked = await CircleLinks.of(self._service).linked(circle)
-        return replace(reply, host=own, poster=SitePoster(poster.id, poster.until_ms, linked))
+        """Answer a verified call.
 
-    def _is_member(self, circle: Circle, feed: FeedId) -> bool:
-        """Return whether somebody has joined a circle, or will follow a deputy into it. Blocks."""
+        The reply always says why a connection would be refused, if so.
+        """
+        own_id = self._service.keyring.id
+        refusal = why_refused(self._host, call.feed, request)
+        reply = SiteReply(refusal, None if refusal else own_id)
+        # A host runs this key already. A computer must not use it too, so it gets no poster.
+        is_hosted = refusal in ("site-hosted-here", "site-hosted-elsewhere")
+        if is_hosted or (circle_and_poster := await self._find_poster(request)) is None:
+            return reply
+        circle, poster = circle_and_poster
+        if call.request is not None:
+            return replace(reply, request=await self._take_request(call, circle, poster, request))
+        # A member who opens the poster needs only the address.
+        if await asyncio.to_thread(self._is_joined_member, circle, call.feed):
+            return reply
+        why_closed = await self._host.admission.closed_as(circle, poster)
+        # Somebody who is admitted but has not joined yet still gets the poster, even if it has
+        # closed.
+        if why_closed and call.feed not in circle.remaining():
+            return replace(reply, closed=why_closed)
+        linked_circle = await CircleLinks.of(self._service).linked(circle)
+        return replace(
+            reply, host=own_id, poster=SitePoster(poster.id, poster.until_ms, linked_circle)
+        )
+
+    def _is_joined_member(self, circle: Circle, feed: FeedId) -> bool:
+        """Return whether somebody has joined a circle, or will follow a deputy into it. Blocks.
+
+        A deputy continues a circle as a new one, which the members of the old one join by
+        themselves. So the newest of these circles that knows the key decides.
+        """
         peer = self._service.peer_for("")
-        for each in (circle, *circle.predecessors(peer.circles.get, peer.id)):
-            if feed in each.ever_members or feed in each.refused:
-                return feed in each.remaining() and each.has_joined(feed)
+        for candidate in (circle, *circle.predecessors(peer.circles.get, peer.id)):
+            if feed in candidate.ever_members or feed in candidate.refused:
+                return feed in candidate.remaining() and candidate.has_joined(feed)
         return False
 
     async def _find_poster(self, request: Request) -> tuple[Circle, Poster] | None:
+        """Return the circle and poster of the secret in the path; None without a right one.
+
+        A wrong secret counts as an attempt. Raises ``HTTPException`` after too many.
+        """
         path: str = request.scope["path"]
         if path == sites.PATH:
             return None
-        _require(self._attempts, request)
-        found = await self._host.admission.poster_for(path.removeprefix(_JOIN))
-        if found is None:
-            _spend(self._attempts, request)
-        return found
+        _require_allowance(self._attempts, request)
+        circle_and_poster = await self._host.admission.poster_for(path.removeprefix(_JOIN))
+        if circle_and_poster is None:
+            _spend_attempt(self._attempts, request)
+        return circle_and_poster
 
-    async def _take(
+    async def _take_request(
         self, call: SiteCall, circle: Circle, poster: Poster, request: Request
     ) -> HelperReply:
-        signed = parse_request(poster.id, {**(call.request or {}), "feed": call.feed})
-        if signed is None:  # a standby's link leads to another poster after a take-over
+        """Pass a signed request to join on to the circle's steward, and return its state.
+
+        If the call ``waits``, the answer is held back for a while, until the steward has decided.
+        """
+        join_request = parse_request(poster.id, {**(call.request or {}), "feed": call.feed})
+        # The request is not signed for this poster. That happens once a standby has taken the
+        # circle over from a lost host: its link then leads to the new circle's poster.
+        if join_request is None:
             return HelperReply("moved")
         helper = Helper.of(self._service)
-        if await helper.is_new(circle, signed):
-            _spend(self._requests, request)
-        return await helper.reply(circle, signed, "news" if call.waits else "", is_at_site=True)
+        if await helper.is_new(circle, join_request):
+            _spend_attempt(self._requests, request)
+        return await helper.reply(
+            circle, join_request, "news" if call.waits else "", is_at_site=True
+        )
 
 
-def _require(attempts: Attempts, request: Request) -> None:
+def _require_allowance(attempts: Attempts, request: Request) -> None:
+    """Raise ``HTTPException`` if the request's sender has used up their attempts."""
     if not attempts.allows(_address_of(request), time.monotonic()):
         raise HTTPException(HTTPStatus.TOO_MANY_REQUESTS)
 
 
-def _spend(attempts: Attempts, request: Request) -> None:
-    _require(attempts, request)
+def _spend_attempt(attempts: Attempts, request: Request) -> None:
+    """Count an attempt of the request's sender. Raises ``HTTPException`` if none is left."""
+    _require_allowance(attempts, request)
     attempts.count(_address_of(request))
 
 

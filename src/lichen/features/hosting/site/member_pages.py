@@ -1,4 +1,16 @@
-"""The web app as a member gets it: the pages and watches listed here, on their own peer."""
+"""The web app as a hosted member gets it, on their own peer.
+
+A host runs a peer for each of its members, in one process and without a sandbox. ``router.py``
+finds the member by their cookie, and passes the request to their ``MemberPages``. Members get only
+what is listed here, since other pages manage the computer, which is the host's.
+
+*Watches* are the live queries of open pages, and *places* are the entries of the menu. An
+*everyday* page is one that an ordinary peer also opens to its owner's paired phones. A member's
+browser counts as such a device.
+
+Several people can share a browser. ``COOKIE`` has the session of the present user, and each of them
+has a further cookie, named ``COOKIE-MEMBER``.
+"""
 
 import asyncio
 import re
@@ -47,41 +59,53 @@ OWN_PAGES = frozenset(
     | {"/checklist"}
     | {"/circles/{circle}/poster/code.svg", "/circles/{circle}/requests", "/circles/{circle}/sites"}
 )
+"""The pages of the web app itself and of the features that members get."""
 OWN_WATCHES = frozenset(
     {"web.state", "web.folding", "web.publishing", "web.route", "web.sync", "web.files"}
     | {"web.copies", "web.waiting", "web.admission", "web.requests", "web.asking", "web.catch_up"}
     | {"web.notices"}
 )
-"""What members get of the web app and the features. Of their apps, they get what devices get."""
+"""The same for watches. Of the apps, members get what paired devices get."""
 FURTHER_PAGES = frozenset({"/people/{feed}/move"})
-"""Devices leave these to the computer, which members do not have."""
+"""Pages that members get although they are not everyday ones.
+
+Paired devices leave these to their computer, which members do not have. This one accepts a friend's
+new identity.
+"""
 _find_forms = re.compile(rb'<form\b[^>]*\bmethod="post"[^>]*>')
 
 
 def served_apps(host: Service) -> list[App]:
-    """Return the apps with only those pages, watches and places that members have."""
-    own = replace(
+    """Return the web app and then the members' apps, with only the pages that members get."""
+    web_app = replace(
         WEB_APP,
-        pages=[each for each in WEB_APP.pages if each.path in OWN_PAGES],
-        watches=[each for each in WEB_APP.watches if each.name in OWN_WATCHES],
-        places=[each for each in WEB_APP.places if each.path in OWN_PAGES],
+        pages=[page for page in WEB_APP.pages if page.path in OWN_PAGES],
+        watches=[watch for watch in WEB_APP.watches if watch.name in OWN_WATCHES],
+        places=[place for place in WEB_APP.places if place.path in OWN_PAGES],
     )
     return [
-        replace(app, pages=[p for p in app.pages if p.is_everyday or p.path in FURTHER_PAGES])
-        for app in (own, *member_apps(host))
+        replace(
+            app,
+            pages=[page for page in app.pages if page.is_everyday or page.path in FURTHER_PAGES],
+        )
+        for app in (web_app, *member_apps(host))
     ]
 
 
 def set_cookie(response: Response, secret: str, name: str = COOKIE) -> None:
-    """Set a cookie, or delete it. It is ``Lax``, so that a shared link arrives signed in."""
+    """Set a cookie, or delete it if ``secret`` is empty.
+
+    It is ``Lax``, so that a link from a messenger or another site arrives signed in.
+    """
     age_s = COOKIE_AGE_S if secret else 0
     response.set_cookie(name, secret, max_age=age_s, secure=True, httponly=True, samesite="lax")
 
 
 def name_owner_in_forms(page: Response, member: Member) -> None:
-    """Add a field to each form of a page, so that it is never sent as the browser's next user.
+    """Add the member's id to each form of a rendered page, as a hidden field.
 
-    Scripts send a header for this, but forms also work without them.
+    A form that is left open is then refused if somebody else has signed in on the browser
+    meanwhile. Scripts send a header for this, but forms also work without them.
     """
     field = f'<input type="hidden" name="{PAGE_OWNER}" value="{segment_of(member.record.feed)}">'
     page.body = _find_forms.sub(rb"\g<0>" + field.encode(), page.body)
@@ -89,21 +113,25 @@ def name_owner_in_forms(page: Response, member: Member) -> None:
 
 
 class MemberPages(PageServer):
-    """The pages of one run of a member's peer."""
+    """The pages of one run of a member's peer. The router makes new ones after a restart.
+
+    ``PageServer`` does the serving. The private methods without a docstring are its hooks, which
+    here use the member's sessions.
+    """
 
     def __init__(self, host: Host, member: Member, service: Service, renderer: Renderer) -> None:
         self._host = host
         self._member = member
         self._service = service
-        own, *others = served_apps(host.service)
-        watches = [*own.watches, *everyday(Watch(REFUSAL_WATCH, self._watch_refusal))]
-        apps = [replace(own, watches=watches), *others]
+        web_app, *other_apps = served_apps(host.service)
+        watches = [*web_app.watches, *everyday(Watch(REFUSAL_WATCH, self._watch_refusal))]
+        apps = [replace(web_app, watches=watches), *other_apps]
         live = Live(service, apps)
         frames = FrameBuilder(service, Places(apps, live))
         super().__init__(Site(apps, frames, renderer.for_peer(service.peer_for), live))
 
     def close(self) -> None:
-        """End the event streams."""
+        """End the event streams of open pages. The router calls this when the peer stops."""
         self._live.close()
 
     async def show(self, answer: Answer, request: Request) -> Response:
@@ -111,20 +139,29 @@ class MemberPages(PageServer):
         return await self._show(answer, self._visit(request), request)
 
     async def _watch_refusal(self, visit: OwnVisit) -> JsonValue:
-        """Return why the member cannot write, or null once they can."""
+        """Return why the member cannot publish, or None once they can."""
         refusal = self._member.notice()
         return {"text": visit.words.translate(refusal.message)} if refusal else None
 
     def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[BaseRoute]:
+        """Return the routes of the apps' pages, and of the two for use without a connection.
+
+        These are the offline page, here with the host's other addresses, and the list of pages that
+        a phone keeps.
+        """
         offline = replace(OFFLINE_PAGE, function=partial(show_offline, self._host, self._member))
-        own = ((offline, NO_APP), (self._kept_list, NO_APP))
-        return [PageRoute(page, app, self._endpoint) for page, app in (*pages, *own)]
+        extra_pages = ((offline, NO_APP), (self._kept_list, NO_APP))
+        return [PageRoute(page, app, self._endpoint) for page, app in (*pages, *extra_pages)]
 
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None
     ) -> Response:
+        """Render an answer, and add what only the site knows about the browser.
+
+        ``shared_by`` is the member's name if other people use the browser too, and otherwise empty.
+        """
         if isinstance(answer, Shown):
-            others = self._others_on(request)
+            others = self._others_in_browser(request)
             about_browser: dict[str, object] = {
                 "shared_by": self._member.record.name if others else ""
             }
@@ -137,33 +174,50 @@ class MemberPages(PageServer):
         return response
 
     def _explain_notices(self, request: Request, others: Sequence[Member]) -> dict[str, object]:
-        """Return what the account's page says about the notices that lead to it. Blocks."""
+        """Return what the account's page says about the notices that lead to it. Blocks.
+
+        These say that a circle has admitted another key in the member's place, or that a browser
+        was added.
+        """
         replacement = replacement_of(self._service, self._member.record.feed)
-        session = self._member.sessions.id_of(self._session_of(request))
+        session_id = self._member.sessions.id_of(self._session_of(request))
         return {
             "replacement": replacement,
             "successor": self._find_successor(others) if replacement else "",
             "main_origin": self._host.addresses.origin,
-            "added_browsers": unseen(self._member, session),
+            "added_browsers": unseen(self._member, session_id),
         }
 
     def _find_successor(self, others: Sequence[Member]) -> str:
-        """Return the id of the one among some members who has this one's place, or ""."""
+        """Return the id of the member among ``others`` whose key has replaced this one's, or "".
+
+        The page can then offer to switch to that identity in the same browser.
+        """
         feed = self._member.record.feed
         with suppress(StoreError):
             circles = self._service.peer_for("").circles
             keys = {circles.community(circle).member(feed).key for circle in circles.of(feed)}
-            return next((each.folder.name for each in others if each.record.feed in keys), "")
+            return next((other.folder.name for other in others if other.record.feed in keys), "")
         return ""
 
-    def _others_on(self, request: Request | None) -> list[Member]:
-        """Return the other people who have a cookie in the browser."""
-        names = request.cookies if request else ()
-        found = (self._host.roster.members.get(name.removeprefix(f"{COOKIE}-")) for name in names)
-        return [e for e in found if e and e is not self._member and not e.is_withdrawn]
+    def _others_in_browser(self, request: Request | None) -> list[Member]:
+        """Return the other members who have a cookie in the browser. Its value is not checked."""
+        if not request:
+            return []
+        members = self._host.roster.members
+        named = (members.get(name.removeprefix(f"{COOKIE}-")) for name in request.cookies)
+        return [
+            other
+            for other in named
+            if other and other is not self._member and not other.is_withdrawn
+        ]
 
     def _spool_folder(self) -> Path | None:
-        """Prefer the member's folder while it has room: the temporary one may be in memory."""
+        """Return where a large upload waits; None for the system's temporary folder.
+
+        The member's folder is preferred while its disk has room, since the temporary one may be in
+        memory.
+        """
         with suppress(StoreError):
             if self._service.store.blobs.has_room(limits.UPLOAD_BYTES_MAX):
                 return self._member.folder
@@ -173,13 +227,15 @@ class MemberPages(PageServer):
         return self._member.sessions.find(self._session_of(request), time.time())
 
     def _is_signed_in(self, request: Request) -> bool:
+        # A request can outlast the peer for which these pages were made.
         return self._member.service is self._service and self._device(request) is not None
 
     def _session_of(self, request: Request) -> str:
         return request.cookies.get(COOKIE, "")
 
     def _renew_cookie(self, request: Request, response: Response) -> None:
-        if self._is_signed_in(request):  # somebody else may have signed in meanwhile
+        # A slow response must not bring back a cookie whose session has ended meanwhile.
+        if self._is_signed_in(request):
             set_cookie(response, self._session_of(request))
 
     def _visit(self, request: Request) -> OwnVisit:
@@ -195,7 +251,10 @@ class MemberPages(PageServer):
         )
 
     async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:
-        """Answer a request during which the session has ended, or the peer has stopped."""
+        """Answer a request during which the session has ended, or the peer has stopped.
+
+        Scripts keep their unsent text after 503, and leave the page after 401.
+        """
         is_stopped = self._device(request) is not None
         return PlainTextResponse(
             "closed\n", HTTPStatus.SERVICE_UNAVAILABLE if is_stopped else status

@@ -1,11 +1,19 @@
-"""The pages on which a member adds a browser.
+"""The pages on which a hosted member adds a browser, without typing their recovery words.
 
-    the signed-in browser   shows a code
-    the new browser         sends the code, gets a cookie, and shows four digits
+    the signed-in browser   shows a code; that is its *offer*
+    the new browser sends the code, gets a cookie, and shows four digits; that is its *claim*
     the signed-in browser   sends the digits, and the cookie becomes a session
 
 So whoever has only seen the code gets nothing, and nobody can make a member's browser ask for
 approval. Wrong digits, or a second browser with the code, end the attempt.
+
+An offer is kept in memory (``hosting/pairings.py``), and works only at the address where it was
+made. Its state is ``open``, ``added``, ``mismatch`` (wrong digits), ``contested`` (a second
+browser) or ``expired``. Both pages poll it, and reload when it changes.
+
+A member can be talked into all this. So their other browsers are told, and the new session has a
+delay of some days, until ``words_from_s``, in which it sees no recovery words and adds no browser.
+A member whose request to join is still waiting (``asking``) adds none either.
 """
 
 import asyncio
@@ -29,9 +37,10 @@ CLAIM = "/pairing"
 
 
 def _own_offer(visit: SiteVisit) -> Offer | None:
-    for each in visit.host.pairings.at(visit.origin):
-        if each.member is visit.member and each.session == visit.signed_in.device.id:
-            return each
+    """Return the offer that this browser's session has made, if the host still has it."""
+    for offer in visit.host.pairings.at(visit.origin):
+        if offer.member is visit.member and offer.session == visit.signed_in.device.id:
+            return offer
     return None
 
 
@@ -53,12 +62,14 @@ async def show_offer(visit: SiteVisit) -> Answer:
     """Show the code and ask for the digits, or say how the attempt has ended."""
     if visit.member.record.state == "asking":
         return Moved("/wait")
-    if (from_s := visit.signed_in.words_from_s) is not None:
-        return visit.show("add_browser", state="delayed", from_s=from_s)
+    if (delay_ends_s := visit.signed_in.words_from_s) is not None:
+        return visit.show("add_browser", state="delayed", from_s=delay_ends_s)
     offer = _own_offer(visit)
     if offer is None or offer.state != "open":
         return visit.show("add_browser", state=_state_of(offer))
+    # The QR code has a long form of the code. The short form is for typing.
     outline = await asyncio.to_thread(qr_outline, f"{visit.origin}/pair/{offer.pairing.long_code}")
+    # This is for typing too. An IP address keeps its scheme.
     address = visit.origin if visit.local_host else visit.origin.removeprefix("https://")
     return visit.show(
         "add_browser", state="open", code=offer.pairing.code, outline=outline, address=address
@@ -66,7 +77,10 @@ async def show_offer(visit: SiteVisit) -> Answer:
 
 
 async def answer_offer(visit: SiteVisit) -> Answer:
-    """Sign the new browser in if the digits are its own, or cancel the attempt."""
+    """Sign the new browser in if the typed digits are those that it shows, or cancel the attempt.
+
+    Input that is not four digits raises ApiError, and does not end the attempt.
+    """
     offer = _own_offer(visit)
     if offer is None or offer.state != "open":
         return Moved(OFFER)
@@ -86,7 +100,10 @@ async def answer_offer(visit: SiteVisit) -> Answer:
 
 
 def _add_browser(offer: Offer, claim: Claim) -> None:
-    """Save the notice first, so that no session begins without one. Raises ApiError."""
+    """Turn the new browser's cookie into a session. Raises ApiError.
+
+    The notice for the other browsers is saved first, so that no session begins without one.
+    """
     member = offer.member
     pairing_notices.announce(member, claim.name, member.sessions.id_of(offer.cookie))
     begin_session(member, offer.cookie, claim.name)
@@ -94,7 +111,10 @@ def _add_browser(offer: Offer, claim: Claim) -> None:
 
 
 async def send_offer_state(visit: SiteVisit) -> Answer:
-    """Tell the page with the code whether it is out of date. A claim does not change it."""
+    """Send the offer's state to the page with the code.
+
+    A claim does not change it, so the new browser cannot make that page ask for anything.
+    """
     return Sent(_state_of(_own_offer(visit)).encode(), "text/plain")
 
 
@@ -108,17 +128,21 @@ async def dismiss_notice(visit: SiteVisit) -> Answer:
 
 
 def _claimed_offer(visit: SiteVisit) -> Offer | None:
-    held = [each for each in visit.host.pairings.at(visit.origin) if visit.has_cookie(each.cookie)]
-    return max(held, key=lambda each: each.pairing.until_s, default=None)
+    """Return the newest offer whose cookie this browser has got."""
+    offers = [
+        offer for offer in visit.host.pairings.at(visit.origin) if visit.has_cookie(offer.cookie)
+    ]
+    return max(offers, key=lambda offer: offer.pairing.until_s, default=None)
 
 
 async def ask_for_code(visit: SiteVisit) -> Answer:
-    """Show the form. A scanned code is checked only when that is sent."""
+    """Show the form for the code. A scanned one is filled in, and checked only when it is sent."""
     return visit.show("pair_code", scanned=visit.token)
 
 
 async def use_code(visit: SiteVisit) -> Answer:
     """Claim an offer. The same browser or form can do so again, after a lost response."""
+    # Somebody may paste the whole link.
     code = visit.form.get("code", "").strip().rpartition("/pair/")[2]
     offer = visit.host.pairings.with_code(code, visit.origin)
     if offer is None:
@@ -127,9 +151,12 @@ async def use_code(visit: SiteVisit) -> Answer:
     if visit.knows(offer.member):
         hint = N_("Use the code in your other browser.")
         raise ApiError("refused", N_("You are signed in here already."), hint)
+    # The browser that has claimed the offer is recognised by the cookie. If that was lost, it is
+    # recognised by its mark (a random cookie from an earlier page), or by the form's token. Any
+    # other browser contests the offer.
     if not (visit.has_cookie(offer.cookie) or visit.has_mark(offer.mark)):
-        once = visit.form.get("once", "")
-        if offer.pairing.use(code, visit.browser_name, once, time.time()) is None:
+        form_token = visit.form.get("once", "")
+        if offer.pairing.use(code, visit.browser_name, form_token, time.time()) is None:
             return visit.show("pair_digits", HTTPStatus.CONFLICT, state="contested")
         offer.mark = visit.mark
     visit.give_cookie(offer.cookie)
@@ -144,6 +171,7 @@ async def show_claim(visit: SiteVisit) -> Answer:
     if offer.state == "open":
         name = offer.member.record.name
         return visit.show("pair_digits", state="open", member=name, digits=claim.number)
+    # The offer has ended. Its cookie is a session only if the digits were right.
     if (session := visit.find(offer.cookie)) is None:
         visit.take_cookie(offer.cookie)
         return visit.show("pair_digits", state=offer.state)
@@ -153,7 +181,7 @@ async def show_claim(visit: SiteVisit) -> Answer:
 
 
 async def send_claim_state(visit: SiteVisit) -> Answer:
-    """Tell the page with the digits whether it is out of date."""
+    """Send the offer's state to the page with the digits."""
     return Sent(_state_of(_claimed_offer(visit)).encode(), "text/plain")
 
 

@@ -1,7 +1,14 @@
-"""Tells a member's browsers that another one was added.
+"""Tells a hosted member's browsers that another one has signed in, in case it is a thief's.
 
-Each browser puts the notice away for itself, at every address, and for later sessions. It
-outlasts the added session, so a thief can hide it neither by dismissing it nor by signing out.
+A notice is an ``AddedBrowser`` in the member's record, and names the added session by its id. It is
+shown for ``ADDED_NOTICE_S``, to every browser whose session is not in its ``seen_by``.
+
+Each browser dismisses the notice only for itself, and for sessions that begin later. The notice
+outlasts the added session. So a thief can hide it from the member's browsers neither by dismissing
+it nor by signing out.
+
+A browser can have two sessions, at the host's Wi-Fi address and at the public one. What it has
+dismissed at one counts at both.
 """
 
 import time
@@ -18,57 +25,86 @@ ADDED = N_("A phone or browser was added to your account.")
 
 
 def announce(
-    member: Member, name: str, session: str, *, is_paired: bool = True, has_words: bool = False
+    member: Member,
+    browser_name: str,
+    session_id: str,
+    *,
+    is_paired: bool = True,
+    has_words: bool = False,
 ) -> None:
-    """Notify every browser but the added one, whose session has this id. Raises ApiError.
+    """Notify every browser but the added one, whose session has ``session_id``. Raises ApiError.
 
-    One that was not paired may replace a lost phone, so it still gets the earlier notices.
+    ``is_paired`` says that it was added with a code from a signed-in browser, so it is spared the
+    earlier notices. One that used a link or the recovery words may replace a lost phone, so it gets
+    them. ``has_words`` says that it used the words, and so can sign in again after any sign-out.
     """
-    earlier = [each for each in _recent(member) if each.session != session]
+    earlier = [notice for notice in _recent_notices(member) if notice.session != session_id]
     if is_paired:
-        earlier = [_seen_by(each, session) for each in earlier]
-    added = _seen_by(AddedBrowser(session, name, time.time(), has_words=has_words), session)
+        earlier = [_marked_as_seen(notice, session_id) for notice in earlier]
+    added = _marked_as_seen(
+        AddedBrowser(session_id, browser_name, time.time(), has_words=has_words), session_id
+    )
     member.change(added_browsers=(*earlier, added)[-limits.ADDED_NOTICES_MAX :])
     if member.service is not None:
-        member.service.peer_for("").push.announce(ADDED, "/account#sessions", f"added-{session}")
+        member.service.peer_for("").push.announce(ADDED, "/account#sessions", f"added-{session_id}")
 
 
-def unseen(member: Member, session: str) -> dict[AddedBrowser, bool]:
-    """Return the notices for a session's id, and whether each added browser is signed in."""
-    untold = [each for each in _recent(member) if not _has_seen(member, session, each)]
-    began_s = {each.id: each.paired_at for each in member.sessions.all()} if untold else {}
+def unseen(member: Member, session_id: str) -> dict[AddedBrowser, bool]:
+    """Return the notices to show to a session, each with whether its browser is still signed in."""
+    notices = [
+        notice for notice in _recent_notices(member) if not _has_seen(member, session_id, notice)
+    ]
+    if not notices:
+        return {}
+    began_s = {device.id: device.paired_at for device in member.sessions.all()}
     return {
-        each: each.session in began_s
-        for each in untold
-        if each.dismissed_s is None or began_s.get(session, 0) < each.dismissed_s
+        notice: notice.session in began_s
+        for notice in notices
+        # A session that began after the first dismissal does not get the notice.
+        if notice.dismissed_s is None or began_s.get(session_id, 0) < notice.dismissed_s
     }
 
 
-def dismiss(member: Member, session: str, added: str) -> None:
-    """Put away the notices of the sessions in ``added``, separated by spaces. Raises ApiError."""
-    kept = (
-        replace(_seen_by(each, session), dismissed_s=each.dismissed_s or time.time())
-        if each.session in added.split() and not _has_seen(member, session, each)
-        else each
-        for each in _recent(member)
+def dismiss(member: Member, session_id: str, added_ids: str) -> None:
+    """Dismiss, for one session, the notices about some added sessions. Raises ApiError.
+
+    ``added_ids`` has their ids, separated by spaces. The added browser has seen its own notice from
+    the start, so it cannot set ``dismissed_s`` and hide the notice from later sessions.
+    """
+    notices = []
+    for notice in _recent_notices(member):
+        if notice.session in added_ids.split() and not _has_seen(member, session_id, notice):
+            dismissed_s = notice.dismissed_s or time.time()
+            notices.append(replace(_marked_as_seen(notice, session_id), dismissed_s=dismissed_s))
+        else:
+            notices.append(notice)
+    member.change(added_browsers=tuple(notices))
+
+
+def carried_notices(member: Member, old_id: str, new_id: str) -> tuple[AddedBrowser, ...]:
+    """Return the notices as they are once a browser has a new session in place of an old one.
+
+    The new session has seen what the old one has, and a notice about the old one names the new one.
+    The caller saves them.
+    """
+    notices = (
+        _marked_as_seen(notice, new_id) if old_id in notice.seen_by else notice
+        for notice in _recent_notices(member)
     )
-    member.change(added_browsers=tuple(kept))
+    return tuple(
+        replace(notice, session=new_id) if notice.session == old_id else notice
+        for notice in notices
+    )
 
 
-def carried_notices(member: Member, old: str, new: str) -> tuple[AddedBrowser, ...]:
-    """Return the notices as they are once a browser has a new session in place of an old one."""
-    seen = (_seen_by(each, new) if old in each.seen_by else each for each in _recent(member))
-    return tuple(replace(each, session=new) if each.session == old else each for each in seen)
+def _has_seen(member: Member, session_id: str, notice: AddedBrowser) -> bool:
+    return not sessions_of_browser(member, session_id).isdisjoint(notice.seen_by)
 
 
-def _has_seen(member: Member, session: str, added: AddedBrowser) -> bool:
-    return not sessions_of_browser(member, session).isdisjoint(added.seen_by)
-
-
-def _recent(member: Member) -> list[AddedBrowser]:
+def _recent_notices(member: Member) -> list[AddedBrowser]:
     oldest_s = time.time() - limits.ADDED_NOTICE_S
-    return [each for each in member.record.added_browsers if each.at_s > oldest_s]
+    return [notice for notice in member.record.added_browsers if notice.at_s > oldest_s]
 
 
-def _seen_by(added: AddedBrowser, session: str) -> AddedBrowser:
-    return replace(added, seen_by=(*added.seen_by, session)[-limits.SESSIONS_MAX :])
+def _marked_as_seen(notice: AddedBrowser, session_id: str) -> AddedBrowser:
+    return replace(notice, seen_by=(*notice.seen_by, session_id)[-limits.SESSIONS_MAX :])

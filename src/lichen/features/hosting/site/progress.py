@@ -1,4 +1,15 @@
-"""The pages on which a member waits: for admission, for their peer, or for their own messages."""
+"""The pages on which a hosted member waits: for admission, for their peer, or to publish again.
+
+The host runs the member's peer. While that serves no pages, the router shows ``/wait`` instead,
+with one of the stages of ``stage_of``.
+
+``/publishing`` is for a member whose key signs nothing, because it may have been used elsewhere or
+its newest messages may be missing, as after a restore or a change of host. Signing then would fork
+their feed. So they first check and confirm their newest message.
+
+Each of these pages has a *version*. Its script asks ``/wait/version``, which holds the request
+until the version differs, and then reloads.
+"""
 
 import asyncio
 from contextlib import suppress
@@ -22,11 +33,19 @@ from lichen.web.catch_up import describe_progress
 from lichen.words import N_
 
 LOOK_S = 1.0
-"""How often a held request looks for own messages, whose arrival changes no record."""
+"""How often a held request looks at the version, since arriving messages change no record."""
 
 
 def stage_of(visit: SiteVisit) -> str:
-    """Return what the member waits for, or ``ready``."""
+    """Return what the member waits for, or ``ready``.
+
+    left       they have moved out or were removed, and their peer never runs again
+    stopped    their peer should run, but has failed
+    leaving    their peer hands its last messages to the host's
+    ended      the host's announced end of hosting has come
+    asking     their request to join a circle is waiting, or was refused
+    starting   their peer is opening, or fetches the messages of the circle that admitted them
+    """
     member = visit.member
     record = visit.member.record
     if record.state == "left":
@@ -43,25 +62,27 @@ def stage_of(visit: SiteVisit) -> str:
 
 
 async def version_of(visit: SiteVisit) -> str:
-    """Return a text that changes when a waiting page is out of date."""
+    """Return a text that changes when a waiting page is out of date. It is only compared."""
     member = visit.member
     ask = visit.member.record.ask
     parts = [stage_of(visit), ask.state if ask and ask.state != "admitted" else ""]
-    if visit.onward:
+    if visit.onward:  # the host has got a public address, to which the page then leads
         parts.append("onward")
+    # The page that asks for confirmation shows the newest own message, and whether more are due.
     if member.record.is_unconfirmed and (service := member.service):
         parts += [str(service.store.log.received(member.record.feed)), str(member.is_behind())]
-    if awaited := await member.awaited():
-        parts.append(digest_of(str(awaited.message)))
+    if obstacle := await member.awaited():
+        parts.append(digest_of(str(obstacle.message)))
     if member.record.was_left_alone:
         parts.append("alone")
-    if visit.signed_in.device.id in member.record.moved_from:
+    if visit.signed_in.device.id in member.record.moved_from:  # the request is in another browser
         parts.append("moved")
     return "-".join(parts)
 
 
 async def show_wait(visit: SiteVisit) -> Answer:
     """Say what the member waits for. After moving out, offer words and backup."""
+    # The version is read first, so that a change during this function makes the page reload.
     version = await version_of(visit)
     stage = stage_of(visit)
     record = visit.member.record
@@ -71,11 +92,15 @@ async def show_wait(visit: SiteVisit) -> Answer:
         return await _show_left(visit)
     data: dict[str, object] = {}
     if stage == "asking" and (ask := record.ask) is not None:
+        # ``STATES`` names the first two states by whom the request waits for: a helper ("door"),
+        # who forwards it, or the steward.
         state = {"new": "door", "waiting": "steward"}.get(ask.state, ask.state)
         was_removed = Helper.of(visit.host.service).was_removed
+        # A key that the steward has removed is answered with "declined" too.
         if state == "declined" and await asyncio.to_thread(was_removed, ask.circle, record.feed):
             state = "removed"
         data = {"sentence": STATES[state], "poster": await _poster_path(visit, ask.circle)}
+        # The steward has admitted them after a refusal, and the host has become full meanwhile.
         if visit.member.lacks_seat:
             host = visit.host.name
             data["sentence"] = N_("{host}'s computer has no room for more people.", host=host)
@@ -87,34 +112,42 @@ async def show_wait(visit: SiteVisit) -> Answer:
 
 
 async def _show_left(visit: SiteVisit) -> Answer:
+    """Offer a former member their words and backup, and show what their browser has not sent.
+
+    The browser's outbox is encrypted with a key that is derived from the member's. No peer runs
+    that could give it, so this page has it, and must not be cached.
+    """
     record = visit.member.record
     try:
         identity = await asyncio.to_thread(visit.member.identity)
-        key = browser_key_of(Keyring(identity, b"")).hex()
+        browser_key = browser_key_of(Keyring(identity, b"")).hex()
     except ApiError:  # the browser can still count what it has not sent
-        key = ""
+        browser_key = ""
     visit.headers["cache-control"] = "no-store"
     return visit.show(
         "left",
         record=record,
         last_s=visit.host.roster.written_s(record.feed, record.last_sequence),
         words_from_s=visit.signed_in.words_from_s,
-        former_key=key,
+        former_key=browser_key,
     )
 
 
-async def _poster_path(visit: SiteVisit, circle: str) -> str:
-    """Return the path of the poster that the member has used, while it takes requests."""
+async def _poster_path(visit: SiteVisit, circle_id: str) -> str:
+    """Return the path of the poster with which the member has asked, to edit the request.
+
+    Return "" if that poster has expired, was replaced, or no longer leads to this host.
+    """
     ask = visit.member.record.ask
-    own = visit.host.service.keyring.id
-    for each in await visit.host.admission.agreed():
-        if ask and each.id == circle and each.hosts[own].poster == ask.request.poster:
-            return urlsplit(each.hosts[own].link).path
+    host_id = visit.host.service.keyring.id
+    for circle in await visit.host.admission.agreed():
+        if ask and circle.id == circle_id and circle.hosts[host_id].poster == ask.request.poster:
+            return urlsplit(circle.hosts[host_id].link).path
     return ""
 
 
 async def send_version(visit: SiteVisit) -> Answer:
-    """Answer as soon as the page with the version ``seen`` is out of date."""
+    """Send the version as soon as it differs from the query's ``seen``, or after ``HOLD_S``."""
     with suppress(TimeoutError):
         async with asyncio.timeout(limits.HOLD_S):
             while await version_of(visit) == visit.query.get("seen"):
@@ -125,25 +158,28 @@ async def send_version(visit: SiteVisit) -> Answer:
 
 
 async def send_progress(visit: SiteVisit) -> Answer:
-    """Answer with a newcomer's progress, or with null once they have entered."""
+    """Send how far a newcomer's peer is with their circle's messages; null once it has them."""
     member = visit.member
     progress = describe_progress(member.progress, visit.words) if member.is_entering else None
     return Sent(msgspec.json.encode(progress), "application/json")
 
 
 async def show_newest(visit: SiteVisit) -> Answer:
-    """Show the newest own message, and ask whether the key was used elsewhere.
+    """Show what has to happen before the member can publish, or go to Home if nothing has to.
 
-    The host's own questions come first. After a mere absence, one short question is enough.
+    held         something is due at the host first, such as an answer of its owner
+    used_words   the host was only away, so it is enough to ask if the key was used elsewhere
+    confirm      the newest own message, to confirm; or the news that the feed has forked
     """
     member = visit.member
     version = await version_of(visit)
-    awaited = await member.awaited()
+    obstacle = await member.awaited()
     if (service := member.service) is None:
         return Moved("/wait")
     is_forked = service.store.pause is not None and service.store.pause.reason == "fork"
-    if awaited is not None and not is_forked:
-        return visit.show("held", obstacle=awaited, version=version)
+    # A fork is final, so there is no use in waiting for the host.
+    if obstacle is not None and not is_forked:
+        return visit.show("held", obstacle=obstacle, version=version)
     if not (member.record.is_unconfirmed or service.shell.is_guarded or is_forked):
         is_asked = member.record.was_left_alone
         return visit.show("used_words", version=version) if is_asked else Moved("/")
@@ -156,21 +192,23 @@ async def show_newest(visit: SiteVisit) -> Answer:
         is_forked=is_forked,
         is_used_elsewhere=member.record.is_used_elsewhere or await _names_other_host(visit),
         has_used_words="elsewhere" in visit.query,
+        # The computers of the member's circles that may have later messages, and have not been
+        # compared.
         unheard=await read_unheard(service),
         version=version,
     )
 
 
 async def _names_other_host(visit: SiteVisit) -> bool:
-    """Return whether the member last told a circle of another host, or of none."""
+    """Return whether the member last told a circle of another host, or of having none."""
     host = visit.host.service
     circles = await asyncio.to_thread(host.peer_for("").circles.joined)
-    said = latest(each.introductions for each in circles).get(visit.member.record.feed)
-    return said is not None and said.host != host.keyring.id
+    introduction = latest(circle.introductions for circle in circles).get(visit.member.record.feed)
+    return introduction is not None and introduction.host != host.keyring.id
 
 
 async def confirm_newest(visit: SiteVisit) -> Answer:
-    """Allow publishing, if the message that the member has seen is still the newest."""
+    """Allow publishing, if the message that the member has seen (``last``) is still the newest."""
     if (service := visit.member.service) is None:
         return Moved("/wait")
     newest = newest_own(service.peer_for(""))
@@ -183,7 +221,10 @@ async def confirm_newest(visit: SiteVisit) -> Answer:
 
 
 async def answer_absence(visit: SiteVisit) -> Answer:
-    """Take a member's answer to whether they have used their words elsewhere."""
+    """Take a member's answer to whether they used their words elsewhere while the host was away.
+
+    After yes, they have to confirm their newest message too.
+    """
     answer = visit.form.get("answer")
     if answer not in ("yes", "no"):
         raise ApiError("usage", N_("This form could not be read."))

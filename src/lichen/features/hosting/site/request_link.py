@@ -1,11 +1,19 @@
-"""The link that moves a waiting request to another browser.
+"""The link that moves a waiting request to join a circle to another browser.
+
+A newcomer at a host's site is known only by a cookie. If they have asked in the window of a QR
+scanner or messenger, that window may forget it. So while they wait for the steward (the state
+``asking``), they can continue in their usual browser:
 
     the first browser   asks for the link
     the other browser   opens it, which changes nothing, and sends its form to get a cookie
     its next request    brings that cookie, which becomes the member's only session
 
 Until the last step the link and the first browser keep working, so neither a preview nor a lost
-response locks anybody out. The link is never a QR code, since people show their waiting page.
+response locks anybody out. The member's record has only digests: of the link's token, and as
+``claim`` of the cookie. The link works at one address, and ends with the session that made it.
+
+Whoever has the link can take the request over. So it is never a QR code, since people show their
+waiting page to others.
 """
 
 import hmac
@@ -29,31 +37,37 @@ PATH = "/continue"
 TOKEN_CHARACTERS = 32
 
 
-class _Request(NamedTuple):
+class _LinkedRequest(NamedTuple):
+    """A member who waits for admission, with their working link."""
+
     member: Member
     link: RequestLink
     browser: Device
-    """The one that has made the link."""
+    """The session that has made the link."""
 
 
 def _own_token(visit: SiteVisit) -> str:
-    """Derive the token from the cookie, so that it can be shown again without being saved."""
+    """Return the token of this browser's link.
+
+    It is derived from the cookie, so that it can be shown again without being saved.
+    """
     digest = hmac.digest(visit.signed_in.secret.encode(), visit.origin.encode(), "sha256")
     return digest.hex()[:TOKEN_CHARACTERS]
 
 
-def _find_request(visit: SiteVisit, token: str) -> _Request | None:
+def _find_request(visit: SiteVisit, token: str) -> _LinkedRequest | None:
+    """Return the request that a link's token moves; None if the link does not work here and now."""
     digest = token_digest(token)
     for member in visit.host.roster.all():
         link = member.record.request_link if member.record.state == "asking" else None
         if link and link.digest == digest and link.origin == visit.origin:
-            makers = (each for each in member.sessions.all() if each.id == link.session)
-            return next((_Request(member, link, each) for each in makers), None)
+            makers = (device for device in member.sessions.all() if device.id == link.session)
+            return next((_LinkedRequest(member, link, device) for device in makers), None)
     return None
 
 
 async def make_link(visit: SiteVisit) -> Answer:
-    """Make the link of this browser's request."""
+    """Make the link of this browser's request, unless it exists or the member is admitted."""
     session = visit.signed_in
     token = _own_token(visit)
     if visit.member.record.state == "asking" and _find_request(visit, token) is None:
@@ -63,7 +77,8 @@ async def make_link(visit: SiteVisit) -> Answer:
 
 
 async def show_link(visit: SiteVisit) -> Answer:
-    """Show the link, while it works."""
+    """Show the link while it works, and otherwise the error of making it, or the waiting page."""
+    # The page reloads when its version changes, as it does once the steward has answered.
     version = await version_of(visit)
     token = _own_token(visit)
     if _find_request(visit, token) is None:
@@ -78,18 +93,22 @@ async def open_link(visit: SiteVisit) -> Answer:
         return Moved("/") if visit.session else visit.show("request_arrival", HTTPStatus.NOT_FOUND)
     for cookie in visit.session_cookies:
         if token_digest(cookie) == request.link.claim:
-            _move(visit, request, cookie)
+            _move_request(visit, request, cookie)
             return Moved("/wait")
     return visit.show(
         "request_arrival",
         link=f"{visit.origin}{PATH}/{visit.token}",
         is_here=visit.knows(request.member),
+        # The button was pressed, but the browser has not sent its cookie back.
         lacks_cookie="sent" in visit.query,
     )
 
 
 async def claim_request(visit: SiteVisit) -> Answer:
-    """Give the browser a cookie, in place of any earlier one for this link."""
+    """Give the browser a cookie that can move the request. Any earlier such cookie becomes void.
+
+    A browser in which the member is signed in already gets none.
+    """
     request = _find_request(visit, visit.token)
     if request is None or visit.knows(request.member):
         return await open_link(visit)
@@ -99,20 +118,26 @@ async def claim_request(visit: SiteVisit) -> Answer:
     return Moved(f"{PATH}/{visit.token}?sent")
 
 
-def _move(visit: SiteVisit, request: _Request, cookie: str) -> None:
-    """Replace the member's sessions. Raises ApiError.
+def _move_request(visit: SiteVisit, request: _LinkedRequest, cookie: str) -> None:
+    """Make a cookie the member's only session, and sign this browser in with it. Raises ApiError.
 
-    The new one has the way and the age of the link's maker, so a move neither begins nor ends a
-    delay. One that was carried to a public address counts as new, or it could go there again.
+    A session that began with a link or a code sees no recovery words for some days. The new session
+    has the sign-in method (``way``) and the age of the link's maker, so a move neither begins nor
+    ends that delay.
     """
     member, link, browser = request
+    # A session on the Wi-Fi may be carried to the public address once, if it is older than that
+    # address. If the maker was carried already, its successor counts as new, or it could go there
+    # again.
     since_s = None if link.session in member.record.carried else browser.paired_at
     session = begin_session(member, cookie, visit.browser_name, since_s)
-    former = [each for each in member.sessions.all() if each.id != session.device.id]
-    for each in former:
-        member.sessions.revoke(each)
-    moved_from = (*member.record.moved_from, *(each.id for each in former))
-    with suppress(ApiError):  # the link has ended with its session
+    former_sessions = [device for device in member.sessions.all() if device.id != session.device.id]
+    for device in former_sessions:
+        member.sessions.revoke(device)
+    moved_from = (*member.record.moved_from, *(device.id for device in former_sessions))
+    # ``moved_from`` lets the former browsers say where the request has gone. If it cannot be saved,
+    # the link has still ended with its session.
+    with suppress(ApiError):
         member.change(request_link=None, moved_from=moved_from[-limits.SESSIONS_MAX :])
     visit.switch_to(session)
 

@@ -1,4 +1,20 @@
-"""A request for one of the site's own pages, which need no running peer."""
+"""A request for one of a host's own site pages, which need no running peer, and its cookies.
+
+A host runs the peers of members who have only a phone. ``router.py`` makes a ``SiteVisit`` for each
+request, and gives it to the ``SitePage``. A browser can have three kinds of cookie:
+
+    COOKIE           the secret of its present user's session, which begins with the member's id
+    COOKIE-MEMBER    a member's *own cookie*, which keeps their secret while others use the browser
+    MARK_COOKIE      the *mark*: a random text by which the browser is recognised without a session
+
+The mark is for a lost response. If a form at a link (a poster or a sign-in link) has begun a
+session, and its cookie never arrived, the link is used up or would make a second member. So that
+session's secret is derived from the mark, the link's token and a salt, which the member's record
+keeps as a *delivery*. ``resume`` derives it again when the browser opens the link again.
+
+A *local address* is the one on the host's Wi-Fi. Anybody there can pose as it, so its sessions work
+nowhere else. ``sessions.py`` has the format of a secret.
+"""
 
 import re
 import secrets
@@ -37,10 +53,14 @@ from lichen.web.application import PAGE_OWNER
 from lichen.words import Words, words_for_browser
 
 _is_own_path = re.compile(r"/(?!/)[\w/?&=%.~@+,-]*", re.ASCII).fullmatch
+"""Matches a path on this site. One that begins with ``//`` would lead to another site."""
 
 
 class SiteVisit:
-    """What a page gets. The response has the ``cookies`` and ``headers`` that the page has set."""
+    """One request, as a page gets it.
+
+    A page sets ``cookies`` and ``headers``, and the router adds them to the response.
+    """
 
     def __init__(self, host: Host, tickets: Tickets, origin: str, request: Request) -> None:
         self.host = host
@@ -48,20 +68,24 @@ class SiteVisit:
         self.origin = origin
         """Which of the host's addresses was asked."""
         self.local_host = host.addresses.local_host(origin)
-        """Its IP address if it is a local one, where words are neither shown nor asked for."""
+        """The IP address of that origin if it is a local address, and otherwise "".
+
+        Recovery words are neither shown nor asked for there.
+        """
         self.request = request
         self.session = self.find(request.cookies.get(COOKIE, ""))
+        """The session of the browser's present user, or None if nobody is signed in."""
         self.form: Mapping[str, str] = {}
         self.fault: ApiError | None = None
-        """Why the form was refused."""
+        """The error that the page shows, such as why its form was refused."""
         self.cookies: dict[str, str] = {}
-        """An empty value deletes one."""
+        """The cookies to set, by name. An empty value deletes one."""
         self.headers: dict[str, str] = {}
         self._end_delivery()
 
     @property
     def token(self) -> str:
-        """The secret in the path."""
+        """The secret of the link in the path, or "" for a page that has none."""
         return str(self.request.path_params.get("token", ""))
 
     @property
@@ -71,7 +95,7 @@ class SiteVisit:
 
     @property
     def words(self) -> Words:
-        """The browser's language."""
+        """The translator for the browser's language."""
         return words_for_browser(self.request.headers.get("accept-language", "")).for_pages()
 
     @property
@@ -82,7 +106,7 @@ class SiteVisit:
 
     @property
     def onward(self) -> str:
-        """The public origin, if this is another address and visitors should go there."""
+        """The public origin if this is another address and visitors should go there, or else ""."""
         return self.host.addresses.onward(self.origin)
 
     @property
@@ -106,40 +130,48 @@ class SiteVisit:
     def others(self) -> list[Session]:
         """The sessions of the other people who share this browser."""
         member = self.session.member if self.session else None
-        return [each for each in self.kept if each.member is not member]
+        return [session for session in self.kept if session.member is not member]
 
     @cached_property
     def kept(self) -> list[Session]:
-        """The sessions in the members' own cookies, also those that have just been carried here."""
+        """The sessions in the members' own cookies, which can include the present user's.
+
+        Reading this has an effect: a cookie that was given for a ticket, to carry a session here
+        from another address, becomes a session.
+        """
         cookies = [
             value for name, value in self.request.cookies.items() if name == own_cookie(value)
         ]
-        found: list[Session | None] = []
+        sessions: list[Session | None] = []
         for secret in cookies[-limits.PEOPLE_PER_BROWSER_MAX :]:
-            with suppress(ApiError):  # the ticket stays valid
-                found.append(self.find(secret) or self._redeem(secret))
-        return [each for each in found if each is not None]
+            with suppress(ApiError):  # the session could not be saved, and its ticket stays valid
+                sessions.append(self.find(secret) or self._redeem(secret))
+        return [session for session in sessions if session is not None]
 
     def _redeem(self, secret: str) -> Session | None:
+        """Make a session of a cookie that was given for a ticket.
+
+        Those work only at a public address.
+        """
         return None if self.local_host else self.tickets.redeem(secret)
 
     def find(self, secret: str) -> Session | None:
-        """Return the session of a cookie at this address."""
+        """Return the session of a secret, or None if it is not valid at this address."""
         return find_session(self.host.roster, secret, self.local_host)
 
     def knows(self, member: Member) -> bool:
         """Return whether a member is signed in on this browser, whoever uses it now."""
-        return any(each and each.member is member for each in (self.session, *self.kept))
+        return any(session and session.member is member for session in (self.session, *self.kept))
 
     @property
     def session_cookies(self) -> list[str]:
-        """The browser's cookies for sessions, also for those that have ended or not yet begun."""
+        """The browser's secrets, also those of sessions that have ended or not yet begun."""
         cookies = self.request.cookies.items()
         return [value for name, value in cookies if name in (COOKIE, own_cookie(value))]
 
     def has_cookie(self, secret: str) -> bool:
-        """Return whether the browser has sent this one of them."""
-        return any(is_same(each, secret) for each in self.session_cookies)
+        """Return whether a secret is among ``session_cookies``."""
+        return any(is_same(cookie, secret) for cookie in self.session_cookies)
 
     def give_cookie(self, secret: str) -> None:
         """Set the cookie of a session that may begin later. The browser's user stays signed in."""
@@ -147,11 +179,13 @@ class SiteVisit:
 
     def take_cookie(self, secret: str) -> None:
         """Delete the cookie of a session that will not begin."""
-        self.cookies |= {name: "" for name, each in self.request.cookies.items() if each == secret}
+        self.cookies |= {
+            name: "" for name, value in self.request.cookies.items() if value == secret
+        }
 
     @property
     def mark(self) -> str:
-        """The random text that an earlier page has given to this browser, or ""."""
+        """The browser's mark, or "" if no earlier page has given it one."""
         mark = self.request.cookies.get(MARK_COOKIE, "")
         return mark if len(mark) == MARK_CHARACTERS else ""
 
@@ -160,35 +194,51 @@ class SiteVisit:
         return bool(mark) and is_same(self.mark, mark)
 
     def _delivery_to_browser(self, member: Member) -> Delivery | None:
-        held = member.record.delivery
-        return held if held and is_same(held.mark_digest, token_digest(self.mark)) else None
+        """Return a member's delivery if it is for this browser's mark, even if it has expired."""
+        delivery = member.record.delivery
+        return (
+            delivery
+            if delivery and is_same(delivery.mark_digest, token_digest(self.mark))
+            else None
+        )
 
-    def _secret_of(self, member: Member, held: Delivery) -> str:
-        random_part = held.random_part(self.mark, self.token)
-        return secret_with(random_part, member, held.way, self.local_host)
+    def _delivered_secret(self, member: Member, delivery: Delivery) -> str:
+        random_part = delivery.random_part(self.mark, self.token)
+        return secret_with(random_part, member, delivery.way, self.local_host)
 
-    def _new_secret(self, member: Member, way: Way) -> str:
-        """Return one that this browser can fetch again with this link, if there is one."""
+    def _new_secret(self, member: Member, sign_in_method: Way) -> str:
+        """Return the secret for a new session. Raises ApiError.
+
+        At a link, and for a browser with a mark, save a delivery, so that ``resume`` can derive the
+        secret again.
+        """
         if not (self.token and self.mark):
-            return new_secret(member, way, self.local_host)
+            return new_secret(member, sign_in_method, self.local_host)
         until_s = time.time() + limits.DELIVERY_S_MAX
-        held = Delivery(token_digest(self.mark), secrets.token_hex(32), way, until_s)
-        member.change(delivery=held)
-        return self._secret_of(member, held)
+        delivery = Delivery(token_digest(self.mark), secrets.token_hex(32), sign_in_method, until_s)
+        member.change(delivery=delivery)
+        return self._delivered_secret(member, delivery)
 
     def _end_delivery(self) -> None:
-        """Stop holding a session once it is used, or its browser has signed in another way."""
+        """Delete the delivery to this browser once it is signed in as that member.
+
+        The cookie has arrived or is not needed, and the mark must be worthless from then on.
+        """
         if self.session and self._delivery_to_browser(self.member):
             with suppress(ApiError):  # the next request tries again
                 self.member.change(delivery=None)
 
     def resume(self) -> bool:
-        """Deliver the session that this link has begun for this browser, if its cookie was lost."""
+        """Sign the browser in again, if this link has begun a session whose cookie was lost.
+
+        Return whether there was one. This begins no session, so it cannot bring back one that has
+        ended.
+        """
         for member in self.host.roster.all():
-            held = self._delivery_to_browser(member)
-            if held is None or time.time() >= held.until_s:
+            delivery = self._delivery_to_browser(member)
+            if delivery is None or time.time() >= delivery.until_s:
                 continue
-            secret = self._secret_of(member, held)
+            secret = self._delivered_secret(member, delivery)
             if not self.has_cookie(secret) and (session := self.find(secret)):
                 if self.session_cookies:  # the lost response may have signed somebody out
                     self.headers["clear-site-data"] = '"cache"'
@@ -197,13 +247,16 @@ class SiteVisit:
         return False
 
     def _has_moved_away(self) -> bool:
-        """Return whether a link has moved this browser's request to another."""
+        """Return whether a link has moved this browser's request to join to another browser."""
         secret = self.request.cookies.get(COOKIE, "")
         member = self.host.roster.members.get(secret.partition(".")[0])
         return member is not None and member.sessions.id_of(secret) in member.record.moved_from
 
     def _has_lost_session(self) -> bool:
-        """Return whether a member's session here has ended without a sign-out, as in a restore."""
+        """Return whether a member's session here has ended without a sign-out, as in a restore.
+
+        Pages then advise signing in, so that the member does not join a second time.
+        """
         member = self.host.roster.members.get(self.request.cookies.get(COOKIE, "").split(".")[0])
         if member is None or member.is_withdrawn:
             return False
@@ -211,62 +264,84 @@ class SiteVisit:
 
     def _was_deleted(self) -> bool:
         """Return whether the host has deleted the member who has used this browser."""
-        name = self.request.cookies.get(COOKIE, "").partition(".")[0]
-        return self.session is None and was_deleted(self.host.service.home.directory, name)
+        member_id = self.request.cookies.get(COOKIE, "").partition(".")[0]
+        return self.session is None and was_deleted(self.host.service.home.directory, member_id)
 
-    def sign_in(self, member: Member, way: Way, *, keeps_former: bool = False) -> None:
-        """Begin a session, and end the browser's former one unless it is kept. Raises ApiError."""
+    def sign_in(self, member: Member, sign_in_method: Way, *, keeps_former: bool = False) -> None:
+        """Begin a session, and make it the browser's present one. Raises ApiError.
+
+        The present user is signed out, unless ``keeps_former`` is set and they are somebody else.
+        """
         former = self.session
-        secret = self._new_secret(member, way)
-        if way != "poster" and member.sessions.all() and not self.knows(member):
-            added = member.sessions.id_of(secret)
-            announce(member, self.browser_name, added, is_paired=False, has_words=way == "words")
+        secret = self._new_secret(member, sign_in_method)
+        # The member's other browsers are told of a new one, in case the words or the link were
+        # stolen. The notice is saved first, so that no session begins without it.
+        if sign_in_method != "poster" and member.sessions.all() and not self.knows(member):
+            added_id = member.sessions.id_of(secret)
+            announce(
+                member,
+                self.browser_name,
+                added_id,
+                is_paired=False,
+                has_words=sign_in_method == "words",
+            )
         session = begin_session(member, secret, self.browser_name)
         if former is not None and former.member is member:
-            carried = carried_notices(member, former.device.id, session.device.id)
-            with suppress(ApiError):  # at worst, it is told of itself
-                member.change(added_browsers=carried)
+            notices = carried_notices(member, former.device.id, session.device.id)
+            with suppress(ApiError):  # at worst, the browser gets a notice about itself
+                member.change(added_browsers=notices)
         if former is not None and (former.member is member or not keeps_former):
             with suppress(ApiError):
                 self.sign_out()
         self.switch_to(session)
 
     def switch_to(self, session: Session) -> None:
-        """Let a session use the browser. Whoever has used it can return."""
+        """Make a session the browser's present one.
+
+        The former user can return by their own cookie.
+        """
         former = self.session
         if former is not None:
             self.cookies[own_cookie(former.secret)] = former.secret
-            self._forget(former)
+            self._clear_traces(former)
+        # The browser is shared, so the new user needs an own cookie too.
         if former is not None or self.kept:
             self.cookies[own_cookie(session.secret)] = session.secret
         self.cookies[COOKIE] = session.secret
         self.session = session
 
     def sign_out(self) -> None:
-        """End the session. Raises ApiError."""
+        """End the present session, and delete its cookies. Raises ApiError."""
         session = self.signed_in
         session.end()
-        self._forget(session)
+        self._clear_traces(session)
         self.cookies[COOKIE] = ""
         if own_cookie(session.secret) in self.request.cookies:
             self.cookies[own_cookie(session.secret)] = ""
         self.session = None
         for secret in self.session_cookies:
             member = self.host.roster.members.get(secret.partition(".")[0])
-            if member and member.is_withdrawn:  # or the browser's next user could get that key
+            # The cookie of a withdrawn request works again if the steward admits it all the same.
+            # The browser's next user would then get that key.
+            if member and member.is_withdrawn:
                 self.take_cookie(secret)
 
-    def _forget(self, session: Session) -> None:
-        """Leave no picture or notification of a member for the browser's next user.
+    def _clear_traces(self, session: Session) -> None:
+        """Leave no cached picture or push notification of a member for the browser's next user.
 
-        The next page's scripts clear the storage, since the header would delete the outbox too.
+        The header clears only the cache. Clearing the storage would delete the outbox of unsent
+        messages too, so the next page's scripts clear the rest.
         """
         self.headers["clear-site-data"] = '"cache"'
         with suppress(ApiError):
             session.member.sessions.set_subscription(session.device.id, None)
 
     def show(self, template: str, status: int = 200, **data: object) -> Shown:
-        """Return a page, with the error of its form. A browser without a mark gets one."""
+        """Return the page ``web/hosting/TEMPLATE.html``, with ``data`` and what all site pages get.
+
+        If ``fault`` is set, the page shows it, and a status below 400 becomes 400. A browser
+        without a mark gets one.
+        """
         if self.request.method == "GET" and not self.mark:
             self.cookies[MARK_COOKIE] = secrets.token_hex(MARK_CHARACTERS // 2)
         is_main = self.origin == self.host.addresses.origin
@@ -283,10 +358,11 @@ class SiteVisit:
             "owner": segment_of(self.member.record.feed) if self.session else "",
             "site_origin": self.origin,
             "onward": self.onward,
+            # The other addresses at which some member is still signed in, and can come here from.
             "earlier": self.host.awaited_origins() if is_main else [],
             "signed_in_as": self.member.record.name if self.session else "",
             "is_asking": self.session is not None and self.member.record.state == "asking",
-            "others": {each.member.folder.name: each.member.record.name for each in self.others},
+            "others": {other.member.folder.name: other.member.record.name for other in self.others},
             **data,
         }
         is_refused = self.fault is not None and status < 400
@@ -299,12 +375,17 @@ def own_path(text: str) -> str:
 
 
 Step = Callable[[SiteVisit], Awaitable[Answer]]
+"""A function that shows a page or handles its form."""
 
 
 class SitePage(NamedTuple):
-    """A page and its form. If ``submit`` raises ApiError, ``show`` answers with it."""
+    """One of the site's own pages, with ``show`` for GET and ``submit`` for its form.
+
+    If ``submit`` raises ApiError, ``show`` answers instead, with the error in ``visit.fault``.
+    """
 
     path: str
     show: Step
     submit: Step | None = None
     is_public: bool = False
+    """The page needs no session. Its forms count against the rate limit for strangers."""

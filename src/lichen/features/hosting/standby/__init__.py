@@ -1,1 +1,1 @@
-"""What keeps a street going when its host's computer is lost for good."""
+"""Lets a standby (a circle's steward or deputy) host its members if their host is lost for good."""

@@ -1,4 +1,9 @@
-"""``host take-over``."""
+"""``lichen host take-over``: host a circle's members after their host's computer is lost for good.
+
+The owner has to be a *standby*: the circle's steward or deputy, with a computer of their own. They
+have no member's key, so the members join again with new identities, by the poster (the link for
+asking to join) that this prints. ``standby/service.py`` does the work.
+"""
 
 from pathlib import Path
 
@@ -49,22 +54,32 @@ async def take_over_command(
     and the poster leads here. If that is interrupted, repeat the command.
     """
     out = session.out
+    # This changes nothing yet. ``plan.origin`` is the address at which the owner hosts already, or
+    # "".
     plan = await session.ask(api.CheckTakeOver(circle))
-    chosen = None if wifi or address == SiteAddress() else address
-    on_wifi = terms.wifi_request(address) if wifi else None
-    warnings = wording.objections(plan)
-    for sentence in (*warnings, *wording.losses(plan), *([WIFI_TERMS] if wifi else [])):
+    # The default ``SiteAddress`` means that no flag gave a public address.
+    public_address = None if wifi or address == SiteAddress() else address
+    wifi_request = terms.wifi_request(address) if wifi else None
+    warnings = [*wording.objections(plan), *wording.losses(plan)]
+    if wifi:
+        warnings.append(WIFI_TERMS)
+    for sentence in warnings:
         out.warning(WORDS.translate(sentence))
     if not yes:
         terms.require_consent(session, wording.PURPOSE)
-    if not (plan.origin or chosen or wifi) and out.can_ask():
+    # Without a terminal to ask at, ``TakeOver`` refuses for lack of an address.
+    if not (plan.origin or public_address or wifi) and out.can_ask():
         await choose_address(session, yes=yes)
-    place = api.WifiAddress(on_wifi.interface, on_wifi.port) if on_wifi else None
-    taken = await session.ask(api.TakeOver(plan.circle, chosen, place))
-    await print_poster(session, await session.ask(ShowPoster(taken.circle)), qr=qr, svg=svg)
+    wifi_address = (
+        api.WifiAddress(wifi_request.interface, wifi_request.port) if wifi_request else None
+    )
+    poster = await session.ask(api.TakeOver(plan.circle, public_address, wifi_address))
+    await print_poster(session, await session.ask(ShowPoster(poster.circle)), qr=qr, svg=svg)
     out.info(WORDS.translate(wording.NEXT))
-    if not local_host(taken.link):
+    # The advice for neighbours with their own computer is for a public site, not one on the Wi-Fi.
+    if not local_host(poster.link):
         out.info(WORDS.translate(wording.NEXT_FOR_COMPUTERS))
+    # This computer will hold the neighbours' keys, so it needs backups on another disk.
     backups = await session.ask(GetBackups())
     if backups.last_at is None or backups.is_same_disk:
         out.warning(WORDS.translate(NO_BACKUP))

@@ -1,4 +1,9 @@
-"""The page that takes a street over, and the button that puts a notice away."""
+"""The page that takes a street over, and the button that dismisses a notice about its computers.
+
+A street is a private circle whose members with only a phone are run by a host. If that host is lost
+for good, the circle's steward or deputy can host them instead, under new identities.
+``standby/service.py`` does the work, and ``OfflineClient`` calls it within this process.
+"""
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import form_page, shown_form
@@ -13,7 +18,10 @@ from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, everyday
 
 
 async def show_take_over(visit: OwnVisit, error: ApiError | None) -> Answer:
-    """Say what is lost, and offer the Wi-Fi address if there is no site yet."""
+    """Say what a take-over of the query's ``circle`` loses, with the ``error`` of a refused form.
+
+    If the owner has no web address for phones yet, offer the one on the Wi-Fi.
+    """
     plan = await api.CheckTakeOver(circle_at(visit)).call(OfflineClient(visit.service))
     data = {
         "plan": plan,
@@ -26,22 +34,26 @@ async def show_take_over(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 
 async def take_over(visit: OwnVisit) -> Answer:
-    """Take the street over, and go to its poster. Whoever has no name first gives one."""
+    """Take the street over, and go to its poster, with which the members join again."""
     client = OfflineClient(visit.service)
+    # A host needs a name of their own. Somebody who began on a phone has one only within the
+    # circle.
     if "name" in visit.form:
         await client.call("social.introduce", visit.form["name"])
     wifi = api.WifiAddress() if "wifi" in visit.form else None
-    taken = await api.TakeOver(circle_at(visit), wifi=wifi).call(client)
-    return Moved(f"{circle_path(MsgId(taken.circle))}/poster")
+    poster = await api.TakeOver(circle_at(visit), wifi=wifi).call(client)
+    # After a deputy's take-over, this is a new circle.
+    return Moved(f"{circle_path(MsgId(poster.circle))}/poster")
 
 
 async def put_away(visit: OwnVisit) -> Answer:
-    """Dismiss a notice of Home."""
+    """Dismiss the notice of Home that has the form's ``key``."""
     await notices.put_away(visit, visit.form.get("key", ""))
     return Moved("/")
 
 
 PAGES = (
     *form_page(paths.TAKE_OVER, show_take_over, take_over),
+    # Paired devices and hosted members may dismiss notices, but only the computer may take over.
     *everyday(Page(paths.PUT_AWAY, put_away, "POST")),
 )

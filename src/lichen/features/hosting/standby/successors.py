@@ -1,4 +1,15 @@
-"""Leads phones to where their street goes on. All functions block."""
+"""Leads phones to where their street goes on after a take-over. All functions block.
+
+A street is a private circle in which a host runs the peers of members who have only a phone. If the
+host is lost, a *standby* takes over. If that is the deputy, they *continue* the circle as a new
+one. Members join again with new keys, and the steward *replaces* each old key with the new one.
+
+Two things still lead to the past. If the old host returns, its members have to be sent to their new
+site (``find_replacement``). And printed posters, the links for asking to join, name a link of the
+standby for the old circle (``continued_secret``).
+
+A ``Community`` is a circle together with its continuations.
+"""
 
 import hmac
 from collections.abc import Callable, Iterable
@@ -17,56 +28,75 @@ class Replacement(NamedTuple):
     """A circle in which another key has taken a member's place."""
 
     circle: str
-    """Its untrusted name."""
+    """The circle's name. Its steward chose it, so clean it before showing it."""
     origin: str
-    """The site of that key's host, or "" if none is known."""
+    """The web address of the new key's host, or "" if none is known."""
 
 
 def find_replacement(circles: Circles, feed: FeedId) -> Replacement | None:
-    """Return where somebody goes on whom a steward has replaced.
+    """Return where somebody goes on whose key a steward has replaced; None if nobody has.
 
-    Any member can found a successor and claim that, so only the deputy's counts, or one that the
-    person has joined.
+    Any member can found a successor of a circle and claim a replacement there. So only a deputy's
+    continuation counts, or a circle that the person has joined.
     """
     for circle in reversed(circles.of(feed)):
         community = circles.community(circle)
-        if (key := community.replaced.get(feed)) is not None:
-            return Replacement(community.latest.name, _site_of(community, key))
+        if (new_key := community.replaced.get(feed)) is not None:
+            return Replacement(community.latest.name, _site_of(community, new_key))
     return None
 
 
 def replacement_of(service: Service, feed: FeedId) -> Replacement | None:
-    """Return ``find_replacement`` for a member's peer; None while its views are being rebuilt."""
+    """Return ``find_replacement`` for a member's peer; None while its indexes are being rebuilt."""
     with suppress(StoreError):
         return find_replacement(service.peer_for("").circles, feed)
     return None
 
 
-def _site_of(community: Community, key: FeedId) -> str:
-    """Return the origin of the host that a community names for a key, or ""."""
+def _site_of(community: Community, new_key: FeedId) -> str:
+    """Return the origin of a key's host, by the latest circle that names one; "" if unknown."""
     for circle in community.line:
-        if (host := circle.hosted.get(key)) is not None:
+        if (host := circle.hosted.get(new_key)) is not None:
             return circle.host_offers[host].origin if host in circle.host_offers else ""
     return ""
 
 
 def continued_secret(
-    circles: Circles, own: FeedId, typed: str, secrets_for: Callable[[Circle], Iterable[str]]
+    circles: Circles, own_id: FeedId, typed: str, secrets_for: Callable[[Circle], Iterable[str]]
 ) -> str | None:
-    """Return the secret of the poster to which the link of a former standby leads now.
+    """Return the secret of the new circle's poster, if ``typed`` is that of a link for the old one.
 
-    An old sheet names the link that the standby had offered when it was printed, which need not be
-    their last one. Each leads to the continuation's first poster only, so that replacing that
-    poster still ends all printed copies.
+    Return None for any other secret. ``own_id`` is this host, who was the standby, and
+    ``secrets_for`` returns the secrets of all links that it may have offered to a circle.
+
+    A printed poster names the link that the standby had offered when it was printed, which need not
+    be their last one. Each of these leads to the continuation's first poster only, so that
+    replacing that poster still ends all printed copies.
     """
-    secret = "".join(filter(str.isalnum, typed.casefold())).encode("utf-8", "replace")
-    for new in circles.joined():
-        old = circles.get(new.continues) if new.continues and new.founder == own else None
-        if old is None or own not in old.host_offers or len(new.posters) != 1:
+    typed_secret = "".join(filter(str.isalnum, typed.casefold())).encode("utf-8", "replace")
+    for continuation in circles.joined():
+        predecessor = (
+            circles.get(continuation.continues)
+            if continuation.continues and continuation.founder == own_id
+            else None
+        )
+        if (
+            predecessor is None
+            or own_id not in predecessor.host_offers
+            or len(continuation.posters) != 1
+        ):
             continue
-        offered = {_secret_in(old.host_offers[own].link), *secrets_for(old)} - {"none"}
-        if any(hmac.compare_digest(secret, each.encode()) for each in offered):
-            return _secret_in(new.hosts[own].link) if own in new.poster_hosts() else None
+        # Up to 0.3.0, an offer that was made before any poster had "none" in place of a secret.
+        old_secrets = {
+            _secret_in(predecessor.host_offers[own_id].link),
+            *secrets_for(predecessor),
+        } - {"none"}
+        if any(hmac.compare_digest(typed_secret, candidate.encode()) for candidate in old_secrets):
+            return (
+                _secret_in(continuation.hosts[own_id].link)
+                if own_id in continuation.poster_hosts()
+                else None
+            )
     return None
 
 
