@@ -1,11 +1,12 @@
 """``lichen host answer``: the questions that stop a host and its members from publishing.
 
-A host runs the peers of members who have only a phone. It signs nothing while one of these waits
-for its owner (see ``hosting/hold.py``):
+A host runs the peers of members who have only a phone. These questions wait for its owner, and
+meanwhile the members sign nothing (see ``hosting/hold.py``):
 
     elsewhere   Was this host restored on another computer? Two copies would fork the feeds.
-                After "yes" nothing is signed here, and "no" ends the wait.
+                The host signs nothing either. After "yes" that stays so, and "no" ends the wait.
     removals    Was anybody removed from a circle after the restored backup? They could read on.
+                The host signs nothing for a private group.
                 After "yes" the steward repeats the removal; "done" or "no" ends the wait.
 """
 

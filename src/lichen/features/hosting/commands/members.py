@@ -149,6 +149,6 @@ async def restore_command(session: Session, folder: Path) -> None:
         # signing. Without the mark, both computers could go on.
         if pending.is_unmarked:
             session.out.warning(WORDS.translate(UNMARKED))
-        # Nobody publishes until the owner has answered with ``host answer``.
+        # No member publishes until the owner has answered with ``host answer``.
         if pending.question:
             session.out.warning(MEMBERS_WAIT)

@@ -32,8 +32,8 @@ async def words_command(session: Session, number: tuple[str, ...], *, reveal: bo
     # The number may have been typed with a space, as several arguments.
     record, identity = find_asker(session.home.directory, "".join(number))
     title = _("Only {name} should see these words.").format(name=record.name)
-    # Without a check, the words are only printed. That fails unless the output is a terminal, or
-    # ``--reveal`` allows a file or pipe.
+    # With ``--reveal`` or without a terminal to ask at, the words are printed and not checked.
+    # ``print_words`` refuses a file or pipe unless ``--reveal`` is given.
     if reveal or not (session.out.can_ask() and sys.stdout.isatty()):
         session.out.info(title)
         print_words(session, identity, reveal=reveal)

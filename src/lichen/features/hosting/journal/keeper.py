@@ -142,7 +142,7 @@ class JournalKeeper:
             alarm.cancel()
 
     async def _renew_backup(self) -> None:
-        """Begin a backup if there is no journal, the last has failed, or a member has none."""
+        """Begin a backup if there is no journal, the last backup failed, or a member has none."""
         schedule = self._backups.schedule
         if schedule is not None and self._service.home.is_host and not self._backups.disk_problem:
             if self._writer is None:

@@ -47,7 +47,10 @@ class JournalWriter:
         self._files = files
         self._log = log
         self._cuts = 0
-        """How often the log had truncated a feed at the last look."""
+        """How often the log had truncated a feed at the last look.
+
+        It begins at 0, as the log's count does, so a cut from before this writer is noticed too.
+        """
         self._size = 0
         """The bytes of the file, up to the end of the last good entry."""
         self._ends: dict[FeedId, int] = {}

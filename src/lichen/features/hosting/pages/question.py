@@ -1,8 +1,9 @@
 """The page on which a host's owner answers the question that stops publishing.
 
 A host runs the peers of its members. After an absence it may ask whether it was restored on another
-computer, and after a restore whether anybody was removed from a circle since the backup. Until then
-neither host nor members sign; see ``hosting/hold.py``.
+computer, and after a restore whether anybody was removed from a circle since the backup. Until that
+is settled, members sign nothing, and the host nothing that the question concerns; see
+``hosting/hold.py``.
 """
 
 from lichen.api.client import OfflineClient

@@ -115,7 +115,7 @@ async def _try_backup(service: Service, folder: str | None) -> None:
 async def _retire(service: Service) -> None:
     """Stop signing for good, and close the site and the members' peers."""
     if not service.home.is_retired:
-        # The folder is about to get another identity, which must not be interrupted.
+        # No move begins while the folder is about to get another identity.
         service.gate.refuse_if_handing_over()
         _write_state_file(service, RETIRED_FILE, "")
         log.info("retired")

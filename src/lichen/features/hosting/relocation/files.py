@@ -1,7 +1,7 @@
 """The sessions and the files of the sites, which only a move takes along. Everything blocks.
 
-An ordinary backup of a host has no sessions, since a restore would bring back those that have been
-ended. The last backup before a move to another computer has them, so that browsers stay signed in.
+An ordinary backup of a host has no sessions, so its restore signs every browser out. The last
+backup before a move to another computer has them, so that browsers stay signed in.
 ``departure.py`` reads the files on the old computer, and ``arrival.py`` writes them on the new one.
 
 A *site* is an HTTPS server with its settings and certificates. There are two: that of the hosted

@@ -37,8 +37,7 @@ async def show_account(visit: SiteVisit) -> Answer:
     if member.record.state == "asking":
         return Moved("/wait")
     if member.service is not None:
-        # Uploads that no message or draft names are released first, so that they do not count as
-        # used.
+        # Old uploads that no message or draft names are released before the space is counted.
         await member.service.blob_quota.review_uploads()
     return visit.show(
         "account",

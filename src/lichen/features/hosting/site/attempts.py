@@ -1,8 +1,8 @@
-"""The rate limit for visitors of a host's site who are not signed in.
+"""The rate limit for what needs no session at a host's site, whether or not a visitor has one.
 
-The site counts their forms and wrong links, so that nobody can guess secrets or make many requests
-to join. A visitor is an IPv4 address, or an IPv6 network of /64, since one visitor can use all of
-that.
+The site counts the forms of public pages, wrong links and the calls of computers, so that nobody
+can guess secrets or make many requests to join. A visitor is an IPv4 address, or an IPv6 network of
+/64, since one visitor can use all of that.
 """
 
 from collections import Counter

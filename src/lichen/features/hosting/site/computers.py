@@ -4,7 +4,7 @@ A host's site mainly serves browsers, whose peers the host runs. A neighbour wit
 the same site to ask to join a circle, and then to connect. ``router.py`` sends these requests here,
 and ``invites/site_calls.py`` is the caller's side.
 
-    GET /ssb a WebSocket to the host's peer; or else ``GREETING``, which identifies a site
+    GET /ssb            a WebSocket to the host's peer; or else ``GREETING``, which marks a site
     POST /ssb           whether the site would accept the caller's connection; if so, the host's id
     POST /join/SECRET   the same, and the poster with that secret; or the state of a request to join
 

@@ -226,8 +226,8 @@ async def sign_in_with_words(visit: SiteVisit) -> Answer:
         )
     await visit.host.admission.refuse_stolen(member.record.feed)
     await _sign_in(visit, member, "words")
-    # Typing the words shows that the member has saved them. Failing to note that is no reason to
-    # fail.
+    # Typing the words shows that the member has saved them. The sign-in stands even if that cannot
+    # be noted.
     with suppress(ApiError):
         member.note_words()
     return Moved(own_path(visit.form.get("back", "")))

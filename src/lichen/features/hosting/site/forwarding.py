@@ -77,9 +77,8 @@ def _asks_for_page(visit: SiteVisit) -> bool:
     request = visit.request
     is_script = PAGE_OWNER in request.headers or PAGE_OWNER in request.query_params
     # Safari before 16.4 does not send the mode, so the other headers have to tell.
-    is_subresource = "referer" in request.headers and "text/html" not in request.headers.get(
-        "accept", ""
-    )
+    accepts_html = "text/html" in request.headers.get("accept", "")
+    is_subresource = "referer" in request.headers and not accepts_html
     mode = request.headers.get("sec-fetch-mode")
     is_navigation = mode == "navigate" if mode else not is_subresource
     is_page = not request.url.path.startswith(("/static/", DEPARTURE))

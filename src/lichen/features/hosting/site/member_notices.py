@@ -64,8 +64,8 @@ def _refusal_notices(member: Member) -> Iterator[Notice]:
     """Yield why the member's key signs nothing at present, if there is a reason."""
     if (refusal := member.notice()) is None:
         return
-    # The host was away, so the member is asked whether they have used their key elsewhere.
-    # Otherwise they have to confirm their newest message.
+    # ``LEFT_ALONE``: the host was away, so the member is asked whether they have used their key
+    # elsewhere. The other label is for a member who has to confirm their newest message.
     is_question_of_absence = member.reason() is Reason.LEFT_ALONE
     label = N_("See the question") if is_question_of_absence else N_("Check and confirm")
     yield Notice(

@@ -115,8 +115,8 @@ def name_owner_in_forms(page: Response, member: Member) -> None:
 class MemberPages(PageServer):
     """The pages of one run of a member's peer. The router makes new ones after a restart.
 
-    ``PageServer`` does the serving. The private methods without a docstring are its hooks, which
-    here use the member's sessions.
+    ``PageServer`` does the serving. This class overrides its hooks, such as ``_is_signed_in`` and
+    ``_visit``, so that they use the member's sessions.
     """
 
     def __init__(self, host: Host, member: Member, service: Service, renderer: Renderer) -> None:

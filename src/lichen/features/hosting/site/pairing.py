@@ -1,7 +1,7 @@
 """The pages on which a hosted member adds a browser, without typing their recovery words.
 
     the signed-in browser   shows a code; that is its *offer*
-    the new browser sends the code, gets a cookie, and shows four digits; that is its *claim*
+    the new browser         sends the code, gets a cookie, and shows four digits: its *claim*
     the signed-in browser   sends the digits, and the cookie becomes a session
 
 So whoever has only seen the code gets nothing, and nobody can make a member's browser ask for
@@ -69,7 +69,7 @@ async def show_offer(visit: SiteVisit) -> Answer:
         return visit.show("add_browser", state=_state_of(offer))
     # The QR code has a long form of the code. The short form is for typing.
     outline = await asyncio.to_thread(qr_outline, f"{visit.origin}/pair/{offer.pairing.long_code}")
-    # This is for typing too. An IP address keeps its scheme.
+    # The address to type in the new browser. ``local_host`` is set at the host's Wi-Fi address.
     address = visit.origin if visit.local_host else visit.origin.removeprefix("https://")
     return visit.show(
         "add_browser", state="open", code=offer.pairing.code, outline=outline, address=address

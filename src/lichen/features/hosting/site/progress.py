@@ -4,11 +4,11 @@ The host runs the member's peer. While that serves no pages, the router shows ``
 with one of the stages of ``stage_of``.
 
 ``/publishing`` is for a member whose key signs nothing, because it may have been used elsewhere or
-its newest messages may be missing, as after a restore or a change of host. Signing then would fork
+its newest messages may be missing, as after a restore or a change of host. Signing then could fork
 their feed. So they first check and confirm their newest message.
 
-Each of these pages has a *version*. Its script asks ``/wait/version``, which holds the request
-until the version differs, and then reloads.
+A page that waits has a *version*. Its script asks ``/wait/version``, which holds the request until
+the version differs or some seconds have passed. The script reloads the page once it differs.
 """
 
 import asyncio

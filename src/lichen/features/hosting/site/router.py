@@ -141,8 +141,8 @@ class HostSite:
             # If the host was away for long, signing stops before this request can publish.
             await self._host.hold.check(is_visited=True)
         scope[_VISIT] = visit
-        # That page is opened when the public address is out of reach, so it must not lead back
-        # there.
+        # The page of ``wifi_arrival`` is opened when the public address is out of reach, so it must
+        # not lead back there.
         forwarding_answer = (
             None if scope["path"] == wifi_arrival.PATH else forwarding.forward(visit)
         )
@@ -175,9 +175,8 @@ class HostSite:
         cookie = visit.request.cookies.get(COOKIE, "")
         # A cookie begins with its member's id, even if its session has ended.
         former_member = self._host.roster.members.get(cookie.partition(".")[0])
-        has_no_browser = (
-            former_member is not None and not former_member.sessions.all()
-        )  # as after a restore
+        # A restore, for example, leaves a member without any session.
+        has_no_browser = former_member is not None and not former_member.sessions.all()
         page = visit.show("sign_in", 401, back=back, has_no_browser=has_no_browser)
         return await self._show(page, visit)
 
@@ -268,7 +267,8 @@ class HostSite:
             visit.form = dict(parse_qsl(body.decode("utf-8", "replace"), keep_blank_values=True))
             if visit.session and not visit.find(visit.session.secret):
                 return Moved("/")  # the session ended while the form was being sent
-            # The browser's previous user left this form open. Public pages check that themselves.
+            # The browser's previous user left this form open. A public page checks that itself if
+            # it acts for the signed-in member.
             if visit.is_of_another and not page.is_public:
                 visit.fault = ApiError("refused", *OF_ANOTHER)
                 return visit.show("fault")

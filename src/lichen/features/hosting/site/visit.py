@@ -388,4 +388,4 @@ class SitePage(NamedTuple):
     show: Step
     submit: Step | None = None
     is_public: bool = False
-    """The page needs no session. Its forms count against the rate limit for strangers."""
+    """The page needs no session. Its forms count against the visitor's rate limit."""
