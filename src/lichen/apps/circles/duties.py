@@ -1,7 +1,12 @@
 """What the owner's peer does by itself, while it runs and during ``lichen sync``.
 
+A *step* is one such action, such as closing an overdue poll or admitting an invited person.
 ``membership/duties.py``, ``membership/successors.py`` and ``polls/duties.py`` find the steps. Each
 is derived from the messages again, so a step that fails or is interrupted is simply repeated later.
+``app.py`` calls ``perform`` when messages arrive, and from time to time.
+
+No step is taken while the peer is *catching up*, that is, while many messages of its circles have
+yet to be stored or indexed. Counts would then be too low, and closed polls look open.
 """
 
 import asyncio
@@ -17,24 +22,30 @@ from lichen.sdk import ApiError, Duty, Peer, log
 
 
 async def perform(peer: Peer) -> bool:
-    """Do everything that is due. Return False if it is certain that nothing was."""
+    """Take the steps that are due. Return False if it is certain that none was.
+
+    After False, the caller skips messages that cannot make a step due. After True, it tries again
+    after any message, which may be what a step waits for.
+    """
     if peer.status().is_guarded:
-        return True
-    taken = peer.shared(_no_steps)
-    steps = [each for each in await _due_steps(peer) if each.name not in taken]
+        return True  # publishing is blocked, as after a restore
+    taken_names = peer.shared(_taken_step_names)
+    steps = [step for step in await _due_steps(peer) if step.name not in taken_names]
     for name, _, take in steps:
         if peer.circles.is_catching_up():
             break  # the steps may rest on a part of the messages
         try:
-            if name not in taken and (done := await take()) and done.messages:
-                taken.add(name)
+            # The name is checked again, since another call may have taken the step meanwhile.
+            # A step that has published nothing has chosen to wait, and stays due.
+            if name not in taken_names and (done := await take()) and done.messages:
+                taken_names.add(name)
         except ApiError as error:
             log.info("circle-duty-postponed", reason=error.slug)
     return bool(steps) or peer.circles.is_catching_up()
 
 
 async def describe(peer: Peer) -> list[Duty]:
-    """Return what ``perform`` would do."""
+    """Return the steps that are due, to show to an owner whose publishing is paused."""
     return [step.duty for step in await _due_steps(peer)]
 
 
@@ -45,7 +56,8 @@ async def _due_steps(peer: Peer) -> list[Step]:
         return []
     running = peer.replication.feeds_here(only_running=True)
     return await asyncio.to_thread(
-        # A member's new key takes the old one's place before a link can admit it beside that.
+        # The order matters: a member's new key must take the old one's place before an invitation
+        # link can admit it as a second member.
         lambda: [
             *move_steps(peer),
             *circle_steps(peer),
@@ -54,9 +66,10 @@ async def _due_steps(peer: Peer) -> list[Step]:
     )
 
 
-def _no_steps(_peer: Peer) -> set[str]:
+def _taken_step_names(_peer: Peer) -> set[str]:
     """Create the set of the steps that have published something since the peer started.
 
-    They are not repeated, so that a step whose message has no effect cannot fill the feed.
+    ``peer.shared`` calls this once, and keeps the set. These steps are not repeated, so that a step
+    whose message has no effect cannot fill the feed.
     """
     return set()

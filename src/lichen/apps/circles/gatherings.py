@@ -1,4 +1,12 @@
-"""Links a date poll with the gatherings that are made of its result.
+"""Links a date poll with the gatherings (events) that are made of its result.
+
+Gatherings belong to another app. A gathering names the poll in its message; its author is its
+*organiser*. The two apps meet through hooks: ``date_poll`` gives other apps the poll, and their
+``move_event`` and ``is_event_cancelled`` are called from here.
+
+The *chosen date* is the winner of the close, unless the asker has named another in an *outcome*,
+the message that says what follows from a poll or settles its tie. A poll's ``readers`` are empty if
+it is public, and else name a private group or the people of a conversation.
 
 The synchronous functions are thread-safe.
 """
@@ -18,13 +26,17 @@ from lichen.sdk import DateOption, DatePoll, Peer, Statement, network_of
 
 
 def date_poll(peer: Peer, key: MsgId) -> DatePoll | None:
-    """Return a date poll for other apps; None for any other id."""
+    """Return a date poll for other apps.
+
+    Returns None for any other id, and for a poll in a circle whose asker is not known as a present
+    or former member.
+    """
     tally = queries.tally_of(peer, key)
     if tally is None or not tally.poll.kind.traits.has_dates or not queries.is_in_order(tally):
         return None
     poll = tally.poll
     options = _options(tally)
-    chosen = _chosen(tally)
+    chosen = _chosen_index(tally)
     return DatePoll(
         id=poll.key,
         asker=poll.asker,
@@ -39,70 +51,82 @@ def date_poll(peer: Peer, key: MsgId) -> DatePoll | None:
 
 
 def announced(peer: Peer, tally: Tally) -> list[MsgId]:
-    """Return the gatherings of a poll, without those that strangers or hidden people host."""
-    return [each.key for each in _announcements(peer, tally)]
+    """Return the ids of the gatherings that were made of a poll."""
+    return [gathering.key for gathering in _gatherings_of(peer, tally)]
 
 
 def is_cancelled(peer: Peer, tally: Tally) -> bool:
-    """Return whether a poll has gatherings, and all of them are cancelled."""
-    keys = announced(peer, tally) if tally.verdict else []
-    return bool(keys) and all(
-        any(app.is_event_cancelled(its, key) for app, its in peer.apps() if app.is_event_cancelled)
-        for key in keys
+    """Return whether a decided poll has gatherings, and all of them are cancelled."""
+    gathering_ids = announced(peer, tally) if tally.verdict else []
+    return bool(gathering_ids) and all(_is_event_cancelled(peer, key) for key in gathering_ids)
+
+
+def _is_event_cancelled(peer: Peer, gathering_id: MsgId) -> bool:
+    return any(
+        app.is_event_cancelled(app_peer, gathering_id)
+        for app, app_peer in peer.apps()
+        if app.is_event_cancelled
     )
 
 
 def unannounced_date(peer: Peer, tally: Tally) -> int | None:
-    """Return the index of a poll's chosen date, unless a gathering has been made of it."""
+    """Return the index of a poll's chosen date; None if it has none, or has a gathering."""
     is_date = tally.poll.kind.traits.has_dates and tally.withdrawal is None
-    chosen = _chosen(tally) if is_date else None
-    return None if chosen is None or _announcements(peer, tally) else chosen
+    chosen = _chosen_index(tally) if is_date else None
+    return None if chosen is None or _gatherings_of(peer, tally) else chosen
 
 
 async def move(peer: Peer, tally: Tally, choices: Sequence[int]) -> None:
-    """Move the gatherings of the owner's poll, if an outcome chooses another date.
+    """Move the gatherings of the owner's poll to the date that a new outcome chooses.
 
-    Outside a circle, those that others host stay. Raises ApiError.
+    ``choices`` are those of the outcome, which is not published yet; ``tally`` has the earlier
+    date. Outside a circle, the gatherings that others organise stay. Raises ApiError.
     """
-    if len(choices) != 1 or choices[0] == _chosen(tally):
+    if len(choices) != 1 or choices[0] == _chosen_index(tally):
         return
     poll = await asyncio.to_thread(date_poll, peer, tally.poll.key)
     if poll is None:
         return
     poll = replace(poll, chosen=poll.options[choices[0]])
-    made = await asyncio.to_thread(_announcements, peer, tally)
-    for key in (each.key for each in made if tally.circle or each.author == peer.id):
-        for app, its_peer in peer.apps():
+    for gathering in await asyncio.to_thread(_gatherings_of, peer, tally):
+        if tally.circle is None and gathering.author != peer.id:
+            continue
+        for app, app_peer in peer.apps():
             if app.move_event is not None:
-                await app.move_event(its_peer, key, poll)
+                await app.move_event(app_peer, gathering.key, poll)
 
 
 def composer_fields(peer: Peer, tally: Tally) -> dict[str, str] | None:
     """Return the chosen date as fields for another app's form, such as that of a gathering.
 
-    Returns None once the asker or the owner hosts one, and in a conversation, which cannot have
-    gatherings.
+    Returns None without a chosen date, once the asker or the owner has made a gathering of it, and
+    in a conversation, which cannot have gatherings.
     """
     poll = tally.poll
-    chosen = _chosen(tally)
+    chosen = _chosen_index(tally)
     readers = poll.statement.readers
     is_conversation = bool(readers) and not group_of_readers(readers)
     if not poll.kind.traits.has_dates or chosen is None or is_conversation:
         return None
-    if any(each.author in (poll.asker, peer.id) for each in _announcements(peer, tally)):
+    if any(gathering.author in (poll.asker, peer.id) for gathering in _gatherings_of(peer, tally)):
         return None
     fields: dict[str, str] = {"poll": poll.key}
     if tally.circle is not None:
         fields["circle"] = tally.circle.id
-    elif readers:  # a form that does not know ``poll`` would publish the details for everybody
+    elif readers:
+        # A private group without a circle gets no title and no date: a form that does not know the
+        # field ``poll`` would publish them for everybody.
         return fields
     zone = dates.zone_of(poll.zone)
     start = dates.moment_in(poll.numbers[chosen], zone)
     return fields | {"title": tally.title, "start": f"{start:%Y-%m-%dT%H:%M}", "zone": zone.name}
 
 
-def _chosen(tally: Tally) -> int | None:
-    """Return the date that the asker has settled on, or else the one that has won."""
+def _chosen_index(tally: Tally) -> int | None:
+    """Return the index of the date that the asker has chosen, or else of the winner.
+
+    Returns None if there is no such date, as in an open poll or a tie that is not settled.
+    """
     choices = tally.verdict.choices if tally.verdict else ()
     if tally.outcome and tally.outcome.choices:
         choices = tally.outcome.choices
@@ -110,17 +134,22 @@ def _chosen(tally: Tally) -> int | None:
 
 
 def _options(tally: Tally) -> tuple[DateOption, ...]:
+    """Return the dates, each with the people whose latest answer, even a late one, says yes.
+
+    People who cannot vote in the poll's circle, or have left it, are left out.
+    """
     poll = tally.poll
     circle = tally.circle
     leavers = circle.leavers() if circle else ()
-    yes: list[list[FeedId]] = [[] for _ in poll.options]
-    for each in tally.latest.answers:
-        if each.vote and rules.voter_of(poll, circle, each.author) and each.author not in leavers:
-            for index in each.vote.choices:
-                yes[index].append(each.author)
+    yes_voters: list[list[FeedId]] = [[] for _ in poll.options]
+    for answer in tally.latest.answers:
+        author = answer.author
+        if answer.vote and rules.voter_of(poll, circle, author) and author not in leavers:
+            for index in answer.vote.choices:
+                yes_voters[index].append(author)
     zone = dates.zone_of(poll.zone)
     options = []
-    for span, people in zip(dates.spans_of(poll), yes, strict=True):
+    for span, people in zip(dates.spans_of(poll), yes_voters, strict=True):
         end_ms = span.end_ms
         if span.is_day:
             end_ms = dates.end_of_day(dates.moment_in(span.start_ms, zone).date(), zone)
@@ -128,17 +157,30 @@ def _options(tally: Tally) -> tuple[DateOption, ...]:
     return tuple(options)
 
 
-def _announcements(peer: Peer, tally: Tally) -> list[Statement]:
+def _gatherings_of(peer: Peer, tally: Tally) -> list[Statement]:
+    """Return the gatherings that name a date poll, and have the same readers.
+
+    Anybody can name a poll. In a circle, only the gatherings of present and former members count,
+    and a block or a mute hides none, so that all members see the same. Elsewhere the organiser must
+    be the asker or known to the owner, and not hidden.
+    """
     poll = tally.poll
     if not poll.kind.traits.has_dates:
         return []
-    hosts = {poll.asker, *(tally.circle.ever_members if tally.circle else peer.known())}
+    organisers = {poll.asker, *(tally.circle.ever_members if tally.circle else peer.known())}
     if tally.circle is None:
-        hosts -= network_of(peer, peer.id).hidden
-    found = read_beside(peer, tally, poll.key, _gatherings)
-    readers = poll.statement.readers
-    return [each for each in found if each.author in hosts and each.readers == readers]
+        organisers -= network_of(peer, peer.id).hidden
+    return [
+        gathering
+        for gathering in read_beside(peer, tally, poll.key, _parse_gatherings)
+        if gathering.author in organisers and gathering.readers == poll.statement.readers
+    ]
 
 
-def _gatherings(_poll: str, statements: Sequence[Statement]) -> list[Statement]:
-    return [each for each in statements if each.type == "gathering" and not each.is_silenced]
+def _parse_gatherings(_poll_id: str, statements: Sequence[Statement]) -> list[Statement]:
+    """Return the gatherings among messages, except those written after a removal for good."""
+    return [
+        statement
+        for statement in statements
+        if statement.type == "gathering" and not statement.is_silenced
+    ]

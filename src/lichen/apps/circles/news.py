@@ -1,4 +1,18 @@
-"""The app's items in Activity: polls, reminders, results and requests to join."""
+"""The app's items in Activity: polls, reminders, results and requests to join.
+
+Activity is the page of news for the *owner*, the person whose peer this is. It calls ``items``, and
+lists an item for as long as that returns it. ``membership/`` and ``polls/`` find the events, as
+``News``. This module adds a title and a link to each, and leaves out what is too old or comes from
+people whom the owner hides.
+
+To *hide* somebody is to mute or to block them. That must not hide what a circle needs from its
+members, so ``_left_out_authors`` spares some people, and a blocked person's text is left out
+instead.
+
+A *steward* keeps a circle's minutes, and can replace a member's key by a new one. A *continuation*
+is a new circle with which the deputy carries on; removing the deputy for good *undoes* it. A
+*poster* is a reusable link for asking to join.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -29,7 +43,7 @@ from lichen.sdk.web import title_of
 from lichen.words import N_
 
 _OWN_ACTS = ("asked", "outcome", "corrected", "extended", "replaced")
-"""The events of a poll that are no news to their author, and so none to the author's new key."""
+"""The keys of a poll's events that are no news to their author, nor to that author's new key."""
 
 
 class _Row(Hidden, frozen=True):
@@ -41,6 +55,7 @@ class _Row(Hidden, frozen=True):
     has_dates: bool = False
     """The text quotes the labels of shifts, whose dates a page makes readable."""
     is_request: bool = False
+    """A stranger has caused it, so Activity lists it apart, and sends no notification."""
     person: FeedId | None = None
     """The newest key of the cause's author, if a steward has replaced that key."""
 
@@ -49,9 +64,9 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     """Return the news of the last 30 days, and the reminders to come. Thread-safe."""
     joined = peer.circles.joined()
     # An undone continuation no longer holds, so its only news is that it was undone.
-    circles = [each for each in joined if not stewardship.is_undone(peer, each)]
+    circles = [circle for circle in joined if not stewardship.is_undone(peer, circle)]
     # A continuation pins the old circle's notice again, which is news only once.
-    homes = [each for each in circles if not stewardship.followed(peer, each)]
+    latest_circles = [circle for circle in circles if not stewardship.followed(peer, circle)]
     network = network_of(peer, peer.id)
     rows = [
         *_member_rows(peer, circles),
@@ -59,18 +74,18 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         *_removal_rows(peer),
         *_undo_rows(peer, joined),
         *_vacancy_rows(peer, circles),
-        *_pin_rows(peer, homes, network),
+        *_pin_rows(peer, latest_circles, network),
         *_poll_rows(peer, network, now_ms),
         *_free_shift_rows(peer, network, now_ms),
         *_lost_slot_rows(peer, circles, now_ms),
         *_replacement_rows(peer),
     ]
-    silent = _silent(peer, network)
-    requests = [each for circle in circles for each in _poster_requests(peer, circle)]
+    left_out_authors = _left_out_authors(peer, network)
+    requests = [request for circle in circles for request in _poster_requests(peer, circle)]
     return requests + [
         _item(row)
         for row in rows
-        if now_ms - STALE_MS < row.news.at_ms and row.news.cause.author not in silent
+        if now_ms - STALE_MS < row.news.at_ms and row.news.cause.author not in left_out_authors
     ]
 
 
@@ -90,7 +105,8 @@ def _item(row: _Row) -> ActivityItem:
     )
 
 
-def _about(circle: Circle, news: News, page: str = "", *, is_request: bool = False) -> _Row:
+def _circle_row(circle: Circle, news: News, page: str = "", *, is_request: bool = False) -> _Row:
+    """Return an event under the name of its circle. ``page`` is added to the circle's path."""
     path = circle_path(circle.id) + page
     return _Row(news, results.name_of(circle), path, is_request=is_request)
 
@@ -98,9 +114,9 @@ def _about(circle: Circle, news: News, page: str = "", *, is_request: bool = Fal
 def _member_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
     for circle in circles:
         for news in circle_news(peer, circle):
-            yield _about(circle, news, is_request=_is_request(peer, circle, news))
-        yield from (_about(circle, news, "/minutes") for news in leave_news(peer, circle))
-        yield from (_about(circle, news, "/minutes") for news in deputy_news(peer, circle))
+            yield _circle_row(circle, news, is_request=_is_request(peer, circle, news))
+        yield from (_circle_row(circle, news, "/minutes") for news in leave_news(peer, circle))
+        yield from (_circle_row(circle, news, "/minutes") for news in deputy_news(peer, circle))
 
 
 def _is_request(peer: Peer, circle: Circle, news: News) -> bool:
@@ -112,25 +128,25 @@ def _is_request(peer: Peer, circle: Circle, news: News) -> bool:
 
 def _poster_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
     for circle in circles:
-        yield from (_about(circle, news, "/poster") for news in poster_news(peer, circle))
+        yield from (_circle_row(circle, news, "/poster") for news in poster_news(peer, circle))
 
 
 def _removal_rows(peer: Peer) -> Iterator[_Row]:
     # Former circles too, since it may be the owner who was removed.
     for circle in stewardship.own_circles_and_continuations(peer):
-        yield from (_about(circle, news, "/minutes") for news in removal_news(peer, circle))
+        yield from (_circle_row(circle, news, "/minutes") for news in removal_news(peer, circle))
 
 
 def _undo_rows(peer: Peer, joined: Sequence[Circle]) -> list[_Row]:
     # One removal can undo a chain of continuations, and is listed once.
-    rows = (_about(circle, news) for circle in joined for news in undo_news(peer, circle))
+    rows = (_circle_row(circle, news) for circle in joined for news in undo_news(peer, circle))
     return [*{row.news.cause.key: row for row in rows}.values()]
 
 
 def _vacancy_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
     # The owner may have become the steward of a circle after leaving it.
     for circle in (*circles, *peer.circles.unfinished()):
-        yield from (_about(circle, news) for news in vacancy_news(peer, circle))
+        yield from (_circle_row(circle, news) for news in vacancy_news(peer, circle))
 
 
 def _pin_rows(peer: Peer, circles: Sequence[Circle], network: SocialNetwork) -> Iterator[_Row]:
@@ -141,10 +157,11 @@ def _pin_rows(peer: Peer, circles: Sequence[Circle], network: SocialNetwork) -> 
                 title = "" if post.entry.author in network.blocks else title_of(post.entry)
                 yield _Row(news, title, circle_path(circle.id))
     for circle in circles:
-        yield from (_about(circle, news, "/pin") for news in edit_news(peer, circle))
+        yield from (_circle_row(circle, news, "/pin") for news in edit_news(peer, circle))
 
 
 def _poll_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Iterator[_Row]:
+    """Yield the events of the owner's polls. Those that strangers send unasked give none."""
     replaced_in: dict[MsgId | None, Mapping[FeedId, FeedId]] = {}
     for tally in queries.without_requests(peer, now_ms):
         if tally.poll.circle not in replaced_in:
@@ -163,16 +180,17 @@ def _free_shift_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Itera
     for tally in queries.without_requests(peer, now_ms):
         if tally.poll.asker in network.blocks:
             continue  # the offer would consist of the asker's words
-        for news, shifts in free_shifts(tally, peer.id, now_ms):
+        for news, labels in free_shifts(tally, peer.id, now_ms):
             if not _is_hidden(tally, news, network):
-                text = f"{tally.title}: {shifts}"
+                text = f"{tally.title}: {labels}"
                 yield _Row(news, text, poll_path(tally.poll.key), has_dates=True)
 
 
 def _is_hidden(tally: Tally, news: News, network: SocialNetwork) -> bool:
     """Return whether a hidden person has caused an event outside circles.
 
-    ``_silent`` spares fellow members for the sake of a circle's business, and this is none.
+    ``_left_out_authors`` spares fellow members for the sake of a circle's business. A poll outside
+    circles is no such business, even if a fellow member asks it.
     """
     return tally.circle is None and news.cause.author in network.hidden
 
@@ -191,30 +209,44 @@ def _replacement_rows(peer: Peer) -> Iterator[_Row]:
             yield _Row(news, text, path)
 
 
-def _silent(peer: Peer, network: SocialNetwork) -> frozenset[FeedId]:
-    """Return whose news is left out. A mute spares members and applicants, a block stewards."""
+def _left_out_authors(peer: Peer, network: SocialNetwork) -> frozenset[FeedId]:
+    """Return the hidden people whose news is left out.
+
+    A muted member or applicant of the owner's circles is spared, so that polls and requests still
+    show. A present or former steward is spared even if blocked, since results and admissions are
+    their messages.
+    """
     if not network.hidden:
         return frozenset()
-    own = [each for each in peer.circles.of(peer.id) if peer.id in (each.founder, *each.requests)]
-    fellows = {feed for each in own for feed in (*each.members, *each.applicants())}
-    stewards = {entry.state.steward for each in own for entry in each.minutes}
+    # Anybody can list the owner as a member, so only circles that the owner founded or asked to
+    # join count.
+    own_circles = [
+        circle
+        for circle in peer.circles.of(peer.id)
+        if peer.id in (circle.founder, *circle.requests)
+    ]
+    fellows = {feed for circle in own_circles for feed in (*circle.members, *circle.applicants())}
+    stewards = {entry.state.steward for circle in own_circles for entry in circle.minutes}
     return network.hidden - stewards - (fellows - network.blocks)
 
 
 def _poster_requests(peer: Peer, circle: Circle) -> list[ActivityItem]:
-    """Return the open requests. Their feeds are not fetched, so the name is part of the text."""
+    """Return the open requests to join that the owner has to decide as the steward.
+
+    The feeds of these people are not fetched, so the name that each gave is part of the text.
+    """
     return [
         ActivityItem(
-            id=f"poster {each.poster} {each.feed}",
-            message=each.message,
-            author=each.feed,
+            id=f"poster {request.poster} {request.feed}",
+            message=request.message,
+            author=request.feed,
             sentence=N_("Somebody on your Wi-Fi asks to join")
-            if each.is_nearby
+            if request.is_nearby
             else N_("Somebody asks to join by poster"),
-            text=f"{results.name_of(circle)}: {each.name}",
+            text=f"{results.name_of(circle)}: {request.name}",
             path=f"{circle_path(circle.id)}/requests",
-            at_ms=each.asked_s * 1000,
+            at_ms=request.asked_s * 1000,
             is_private=True,
         )
-        for each in peer.circles.poster_requests(circle)
+        for request in peer.circles.poster_requests(circle)
     ]

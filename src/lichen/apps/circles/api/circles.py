@@ -1,4 +1,20 @@
-"""The requests and results of the ``circles.*`` methods."""
+"""The requests and results of the ``circles.*`` methods.
+
+``membership/service.py`` has the methods. The API reference is generated from the docstrings here,
+and scripts rely on the names of the fields. A request's ``POSITIONAL`` fields can be given as bare
+arguments. ``IS_PRIVATE`` says that the method publishes nothing unencrypted.
+
+The *owner* is the person whose peer answers the call. A circle's *steward* admits and removes
+members, and records that in the *minutes*. The *deputy* can carry on with a new circle, a
+*continuation*. A private circle lives in a *group*, whose key opens its messages; a removal *for
+good* also changes that key. A *child* circle has a *seat* in a wider one, its *parent*, and
+*delegates* hold that seat. A *poster* is a reusable link for asking to join. A *host* runs the
+peers of other members, and has their keys. A person's *key* is their identity, the id of their
+feed.
+
+Pages return ``CircleDetails`` as JSON too, but without the fields that only ``circles.get`` fills
+in.
+"""
 
 from typing import ClassVar
 
@@ -12,6 +28,7 @@ class Seat(Result, frozen=True):
     """The seat of a child circle."""
 
     circle: MsgId
+    """The id of the child circle."""
     name: str
     delegates: list[FeedId]
     is_readable: bool
@@ -23,7 +40,9 @@ class Applicant(Result, frozen=True):
 
     feed: FeedId
     seat: MsgId | None
+    """The circle for which they ask to be a delegate; null if they ask for themselves."""
     seat_name: str
+    """The name of that circle, or ""."""
     is_request: bool = False
     """The owner does not know them, and no member has invited them."""
     may_replace: FeedId | None = None
@@ -38,6 +57,7 @@ class Move(Result, frozen=True):
     old: CircleSummary
     new: CircleSummary
     moved: int
+    """How many of the old circle's remaining members the new one has admitted."""
     is_by_deputy: bool = False
     """The old circle's deputy continues it, so the members' peers follow by themselves."""
 
@@ -56,7 +76,7 @@ class KeyChange(Result, frozen=True):
     """What a removal for good means for others than those who are removed."""
 
     obstacle: Note | None = None
-    """Why nobody can be removed for good."""
+    """Why nobody can be removed for good; null if it is possible."""
     shut_out: list[FeedId] = []
     """Who can read without being a member, and would not get the new key."""
     returning: dict[FeedId, list[FeedId]] = {}
@@ -102,11 +122,17 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     leavers: list[FeedId] = []
     """Those of ``members`` who have left, which the minutes do not record yet."""
     key_change: KeyChange | None = None
-    """Only for the steward. Null in the JSON of pages."""
+    """What a removal for good would involve.
+
+    Null unless the owner is the steward, and in the JSON of pages.
+    """
     can_write: bool = True
     """False once the owner has left its group, or was removed from it for good."""
     can_steward_write: bool = True
-    """The same for the steward, who can otherwise hand the circle over even after leaving it."""
+    """False once the steward has left its group, or was removed from it for good.
+
+    A steward who has left only the circle can still hand it over.
+    """
 
 
 class Person(Result, frozen=True):
@@ -117,9 +143,11 @@ class Person(Result, frozen=True):
     place: str
     """A house number, or another short text that tells members apart."""
     text: str
+    """A line about themselves."""
     image: str | None
     """The link to an encrypted blob, with its key."""
     host: FeedId | None
+    """The member whose computer has their key; null if they are not hosted."""
 
 
 class MinutesRow(Result, frozen=True):
@@ -137,6 +165,7 @@ class MinutesRow(Result, frozen=True):
     text: str = ""
     """A name, a rule with its quorum, or the title of a poll."""
     poll: PollSummary | None = None
+    """For the event closed, the poll with its result."""
 
 
 class Replacement(Result, frozen=True):
@@ -144,10 +173,14 @@ class Replacement(Result, frozen=True):
 
     circle: MsgId
     old: FeedId
+    """The key whose place the new one would take."""
     running_host: FeedId | None
-    """Their host, if it still runs. A sign-in link from there keeps more than a new key does."""
+    """The person's host, if it still runs.
+
+    They can then sign in there again, which keeps more than a new key does.
+    """
     obstacle: Note | None
-    """Why the old key cannot be removed for good."""
+    """Why the old key cannot be removed for good; null if it can."""
     is_excluded: bool
     """The old key is removed for good already."""
     was_removed: bool
@@ -179,12 +212,15 @@ class Leaving(Result, frozen=True):
     earlier_promises: list[Matter]
     """The pledges, tasks and sign-ups in which others may still expect an earlier key."""
     earlier_questions: list[Matter]
+    """The open polls that earlier keys have asked."""
     earlier_posts: list[Matter]
     """The newest posts of earlier keys in the chat that are neither deleted nor hidden."""
     earlier_post_count: int
+    """How many such posts there are in all."""
     hiding_circle: MsgId | None
     """The circle whose steward can hide those posts. Null if nobody can, or there are none."""
     hiding_steward: FeedId | None
+    """The steward of ``hiding_circle``."""
 
 
 class ListCircles(StreamRequest[CircleSummary]):
@@ -263,11 +299,22 @@ class Create(Request[Done]):
     continues: str | None = None
     """The circle that it continues. Its members are admitted as soon as they ask."""
     rule: str | None = None
+    """What a proposal needs at least: majority, two-thirds or consent.
+
+    By default majority, or the rule of the circle that it continues.
+    """
     quorum: int | None = None
+    """The percentage of members who must answer a proposal.
+
+    By default 0, or that of the circle that it continues.
+    """
 
 
 class Change(CircleRequest):
-    """Change the name or the rules of a circle, as its steward."""
+    """Change the name or the rules of a circle, as its steward. Null keeps a value.
+
+    New rules are refused while an open proposal depends on the present ones.
+    """
 
     METHOD = "circles.change"
     name: str | None = None
@@ -313,7 +360,7 @@ class Admit(PeopleRequest):
 
     METHOD = "circles.admit"
     everybody: bool = False
-    """Leaves out those who may be a member already, with another key."""
+    """Admits all who have asked, except those who may be a member already with another key."""
     as_new: bool = False
     """Needed for somebody who may be a member already, but is another person."""
 
@@ -362,7 +409,7 @@ class RemoveForGood(PeopleRequest):
 
     METHOD = "circles.removeForGood"
     anyway: bool = False
-    """Removes them even if an account is not settled by somebody who would lose the key."""
+    """Removes them even if somebody who would lose the key has not settled their account."""
     is_replaced: bool = False
     """They will come back with new keys, which take over their balances."""
 

@@ -1,4 +1,18 @@
-"""The requests and results of the ``polls.*`` methods."""
+"""The requests and results of the ``polls.*`` methods.
+
+``polls/service.py`` has the methods. The API reference is generated from the docstrings here, and
+scripts rely on the names of the fields. A request's ``POSITIONAL`` fields can be given as bare
+arguments. ``IS_PRIVATE`` says that the method publishes nothing unencrypted.
+
+The *owner* is the person whose peer answers the call. A poll's *closer* ends it with a *close*,
+which lists the counted answers and gives the *verdict*. A *pledge* is a promise to act if enough
+others do, and its options are rising totals, called *steps*. A *sign-up* has *slots* to take, which
+in a *rota* are *shifts* with dates. A *task* is listed on the circle's board.
+
+A smaller circle can have a *seat* in a wider one, held by its *delegates*. A poll that counts
+people is *passed down* to it as a *copy*, whose totals a delegate *reports*. A *continuation* is a
+new circle with which a deputy carries on an old one, and asks its open polls again.
+"""
 
 from lichen.apps.circles.api.base import CircleSummary, Done, Note, RefusalCode, Result
 from lichen.apps.circles.board import Task
@@ -20,6 +34,7 @@ class Option(Result, frozen=True):
     number: int | None
     """The time in milliseconds, the step of a pledge, or the people that a slot needs."""
     total: int
+    """How many counted answers choose it. For a pledge, the people or the amount at this step."""
     maybe: int
     """For a date, how many can come if need be."""
     latest: int
@@ -41,6 +56,7 @@ class TextRow(Result, frozen=True):
     """A wording of a poll."""
 
     message: MsgId
+    """The poll or the correction that has this wording."""
     title: str
     body: str
 
@@ -58,6 +74,10 @@ class PollSummary(Result, frozen=True):
     id: MsgId
     kind: Kind
     title: str
+    """For a proposal, choice or pledge the original title, which is what is decided.
+
+    Otherwise the latest.
+    """
     asker: FeedId
     asked_ms: float
     deadline_ms: int | None
@@ -68,17 +88,26 @@ class PollSummary(Result, frozen=True):
     unit: str
     """With a unit, the steps, amounts and totals of a pledge are in hundredths of it."""
     zone: str
+    """The time zone of its dates."""
     state: State
+    """open, reported (closed, but messages to check that are missing here), checked or invalid."""
     closer: FeedId | None
+    """Who closes it or has closed it; null if nobody can, as for a sign-up or a task."""
     verdict: Verdict | None
-    """Its name is passed, rejected, no-quorum, chosen, tie, nothing, met or not-met."""
+    """The decision, or null until there is one.
+
+    Its name is passed, rejected, no-quorum, chosen, tie, nothing, met or not-met.
+    """
     outlook: Verdict | None
     """The verdict that everybody's latest answer would give."""
     answer_count: int
+    """How many answers the close lists, or while it is open would list."""
     origin: MsgId | None
     """The top poll, if this one was passed down."""
     task: Task | None
+    """For a task, its place on the board."""
     is_answered: bool
+    """The owner has answered, and has not withdrawn that."""
     duty: str | None
     """What waits for the owner: answer, close, pass-down, take-over, or act for a promise."""
     is_request: bool = False
@@ -86,7 +115,7 @@ class PollSummary(Result, frozen=True):
     is_withdrawn: bool = False
     """It takes no answers and has no closer. Its state stays, since a close would still count."""
     next_shift: int | None = None
-    """In a rota, the first option of the owner or their guests that is not over."""
+    """In a rota, the index of the next shift of the owner or their guests that is not over."""
     so_far: Verdict | None = None
     """The verdict of the answers that count; while it is open, what a close would give."""
     settled: int | None = None
@@ -94,7 +123,10 @@ class PollSummary(Result, frozen=True):
     need: Need | None = None
     """For a pledge before its deadline, what would bring it to a higher step."""
     hosts: list[HostShare] = []
-    """The largest share first. The totals that a delegate reports count as one answer."""
+    """The hosts, who run other members' peers, whose computers have signed counted answers.
+
+    The largest share is first. The totals that a delegate reports count as one answer.
+    """
     has_fallen_short: bool = False
     """It is a pledge that was met when it closed, but too few of its people are still in it."""
     is_cancelled: bool = False
@@ -123,22 +155,31 @@ class AnswerRow(Result, frozen=True):
     message: MsgId
     author: FeedId
     guest: str
+    """In a sign-up, the person without a peer for whom it is given; else ""."""
     at_ms: float
     choices: list[int]
     maybe: list[int]
+    """The dates that are possible if need be."""
     amount: int | None
+    """For a pledge with a unit, the amount in hundredths of it."""
     companions: list[FeedId]
+    """The pledge holds only if these people take part."""
     reason: str
     is_counted: bool
     is_latest: bool
+    """False for a counted answer that was changed or withdrawn too late.
+
+    The later one has a row too.
+    """
     is_withdrawn: bool
     is_acting: bool
     """Its author takes part in a pledge at the step that is met, or would be so far."""
     is_done: bool
+    """Its author has done their part of a pledge."""
     seat: str | None
     """The name of the circle for which its author answers."""
     totals: list[int] | None
-    """The totals that it reports."""
+    """For a delegate's report, the totals of their circle."""
     report: str | None
     """For a report: matches or differs if the child's close is here, else unchecked or contests."""
     earlier_text: MsgId | None = None
@@ -163,8 +204,11 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
 
     body: str
     rules: list[str]
+    """What a proposal needs: its own rule and its circle's, of majority, two-thirds and consent."""
     quorum: int
+    """The percentage of the electorate that must answer a proposal."""
     counts_people: bool
+    """Circles with a seat answer a copy and report its totals, instead of having one vote."""
     has_seats: bool = False
     """Some members of its circle are delegates. For the quorum, each seat counts as one."""
     electorate: int | None
@@ -172,14 +216,19 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     closed_ms: float | None
     answers: list[AnswerRow]
     unanswered: list[FeedId]
+    """The members who have not answered. Empty for a task, and in the state reported."""
     outcome: OutcomeRow | None
     notes: list[Note]
     cannot_answer: RefusalCode | None
-    """Why the owner cannot: no-circle, not-a-member, withdrawn, closed or late; elsewhere or
-    elsewhere-pending after an answer in another circle; for a delegate, delegate, seat-public,
-    seat-left, seat-no-steward or seat-late; excluded after a removal for good."""
+    """Why the owner cannot answer, or null: no-circle, not-a-member, withdrawn, closed or late;
+    elsewhere or elsewhere-pending after an answer in another circle; for a delegate, delegate,
+    seat-public, seat-left, seat-no-steward or seat-late; excluded after a removal for good;
+    asked-again, closed-before or undone after a continuation.
+    """
     if_chosen: list[int | None]
-    """For each step of a pledge in people, the step that is met if the owner picks it."""
+    """For each step of a pledge without a unit, the index of the step that is met if the owner
+    picks it, or null.
+    """
     passes_to: list[CircleSummary]
     """The circles to which the owner can pass it down."""
     correction: TextRow | None = None
@@ -193,7 +242,7 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     can_change: list[str] = []
     """What the owner can do: wording, deadline, dates, slots, withdraw."""
     gatherings: list[MsgId] = []
-    """Those that were made from the chosen date."""
+    """The gatherings that were made from the chosen date."""
     offers_gathering: bool = False
     """The owner can make a gathering from the chosen date."""
     missing: list[FeedId] | None = None
@@ -202,16 +251,20 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     Otherwise null, as in the JSON of pages.
     """
     unheard: list[FeedId] | None = None
-    """Likewise, the others whose answers may still be on their way."""
+    """If the owner has to close it: the others whose answers may still be on their way.
+
+    Otherwise null.
+    """
 
     def is_stopped(self, feed: FeedId) -> bool:
         """Return whether a known block keeps somebody's answers from the owner."""
-        return any(feed in e.people for e in self.notes if e.code in ("blocked", "blocks-you"))
+        blocks = (note for note in self.notes if note.code in ("blocked", "blocks-you"))
+        return any(feed in note.people for note in blocks)
 
     def shows(self, text: TextRow) -> bool:
-        """Return whether the poll is shown under a wording."""
-        shown = self.seen_correction or self
-        return (shown.title, shown.body) == (text.title, text.body)
+        """Return whether ``text`` is the wording under which people see the poll."""
+        wording = self.seen_correction or self
+        return (wording.title, wording.body) == (text.title, text.body)
 
 
 class ListPolls(StreamRequest[PollSummary]):
@@ -265,7 +318,11 @@ class Ask(Request[Asked]):
     unit: str = ""
     """For a pledge of amounts, such as EUR or hours."""
     rule: str = "majority"
+    """What a proposal needs: majority, two-thirds or consent. The circle's rule applies too."""
     quorum: int = 0
+    """The percentage of members who must answer a proposal, if that is more than the circle
+    requires.
+    """
     count_people: bool = False
     """In a circle of circles: add up the totals of the children."""
     circle: str | None = None
@@ -292,12 +349,14 @@ class AnswerPoll(PollRequest):
     maybe: list[int | str] = []
     """The dates that are possible if need be."""
     amount: str = ""
+    """For a pledge with a unit, how much the owner gives, as a person would type it."""
     companions: list[str] = []
     """The pledge holds only if these people take part."""
     guest: str = ""
     """In a sign-up, the name of somebody without a peer."""
     reason: str = ""
     withdraw: bool = False
+    """Takes the owner's answer back."""
     done: bool = False
     """Marks the owner's part of a pledge as done."""
     contest: bool = False
@@ -342,7 +401,7 @@ class WriteOutcome(PollRequest):
 
 
 class AskAgain(PollRequest):
-    """Open a copy of a poll, with a new deadline."""
+    """Open a new poll like an earlier one, with a new deadline and without its answers."""
 
     METHOD = "polls.again"
     until: str = ""

@@ -1,7 +1,15 @@
 """Whose answers a poll lacks through no choice of theirs, and whether that matters.
 
-This decides when a close is signed. It plays no part in checking one. All but ``unmet`` is
-thread-safe.
+A poll ends when its *closer* publishes a close, which lists the counted answers for good. So the
+closer's peer does not close by itself while people who could not answer, or whose answers may not
+have arrived, could change the verdict. ``closes.py`` asks here for these reasons to wait, and pages
+name the people. None of this plays a part in checking a close.
+
+A *hosted* member uses Lichen on somebody else's computer, and cannot answer while that host is
+away. A *continuation* is a new circle that carries on an old one, and asks its open polls again. A
+*copy* is a poll that a wider circle has passed down; it has an ``origin``.
+
+All but ``unmet`` is thread-safe. See "Missing answers" in docs/reference/circle-rules.md.
 """
 
 from collections.abc import Collection, Mapping
@@ -23,26 +31,38 @@ from lichen.sdk import Peer
 LAST_DAYS_MS = 2 * DAY_MS
 """The time before a deadline that people need to answer after their host has returned."""
 UNMET_WAIT_S = 2 * DAY_MS / 1000
-"""How long a closer waits for other computers, from the deadline or from its own return."""
+"""How long a closer waits for other computers.
+
+It counts from the deadline, and begins again if the closer's own computer has had no connection for
+more than a day.
+"""
 
 
 def missing(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
-    """Return who could not answer, or has not kept an answer, if they could change the result."""
+    """Return notes on who could not answer; none unless they could change the verdict.
+
+    Each person is in one note, the first of these that applies:
+
+        not-kept     answered in the old circle or with an old key, and has not repeated that
+        unreached    has another branch of the closer's forked feed, and gets no new messages of it
+        host-away    is hosted, and the host was away in the last days before the deadline
+    """
     not_kept = moves.not_answered_again(peer, tally)
     unreached = sorted(_unreached(peer, tally).difference(not_kept))
-    cut_off = sorted(_cut_off(peer, tally, now_ms).difference(not_kept, unreached))
-    if not could_change(tally, [*cut_off, *unreached, *not_kept]):
+    host_away = sorted(_with_absent_host(peer, tally, now_ms).difference(not_kept, unreached))
+    if not could_change(tally, [*host_away, *unreached, *not_kept]):
         return []
-    found = Note("host-away", cut_off), Note("unreached", unreached), Note("not-kept", not_kept)
-    return [each for each in found if each.people]
+    notes = Note("host-away", host_away), Note("unreached", unreached), Note("not-kept", not_kept)
+    return [note for note in notes if note.people]
 
 
 def unmet(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
-    """Return whose timely answer may still lie on their own computer, if it could matter.
+    """Return a note on whose timely answer may still lie on their own computer, or none.
 
     Another peer's copy of a feed may be older than the answer, or than a change of it. So a private
-    circle waits until each computer has itself connected since the deadline, or for
-    ``UNMET_WAIT_S``. Call it in the event loop.
+    circle (one with a ``group``) waits after the deadline until each computer has itself connected,
+    or for ``UNMET_WAIT_S``. There is no note if these people could not change the verdict. Call it
+    in the event loop.
     """
     circle = tally.circle
     deadline_ms = tally.poll.deadline_ms
@@ -62,7 +82,7 @@ def unmet(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
 
 
 def could_change(tally: Tally, people: Collection[FeedId]) -> bool:
-    """Return whether new answers of some people, in place of any they gave, could turn the verdict.
+    """Return whether new answers of ``people``, in place of any they gave, could turn the verdict.
 
     They have the most effect if all choose the same option, so only those cases are counted.
     """
@@ -73,37 +93,42 @@ def could_change(tally: Tally, people: Collection[FeedId]) -> bool:
         # A wider circle adds up the totals, so any answer may matter until it has decided.
         return tally.verdict is None
     electorate = tally.electorate
-    if electorate is not None:  # a continuation lists only those who are back
+    if electorate is not None:
+        # Only members are counted, and a continuation lists only those who have joined it so far.
         members = dict.fromkeys((*electorate.members, *people))
         electorate = replace(electorate, members=tuple(members))
+    # The imagined answers need a message each, whose author says who answers.
     statements = [replace(poll.statement, author=feed) for feed in people]
     others = [answer for answer in tally.count.answers if answer.author not in people]
     for option in range(len(poll.options)):
+        # In a pledge of amounts, anybody could give enough alone.
         vote = Vote((option,), amount=NUMBER_MAX if poll.unit else 1)
-        answers = [*others, *(SignedAnswer(each, vote) for each in statements)]
+        answers = [*others, *(SignedAnswer(statement, vote) for statement in statements)]
         if rules.count_of(poll, electorate, answers).verdict != tally.count.verdict:
             return True
     return False
 
 
-def _cut_off(peer: Peer, tally: Tally, now_ms: float) -> set[FeedId]:
+def _with_absent_host(peer: Peer, tally: Tally, now_ms: float) -> set[FeedId]:
     """Return who has not answered, and whose host was absent in a poll's last days."""
     if not peer.statements(POLLS).has_private():
-        return set()  # who is hosted is private
+        return set()  # who is hosted is private, and this caller may not read private messages
     deadline_ms = tally.poll.deadline_ms
     to_ms = min(deadline_ms or now_ms, now_ms)
-    # Whoever sets a deadline after the return may give people less time.
-    set_ms = board.time_of(tally.extension or tally.poll.statement)
-    from_ms = int(max(set_ms, to_ms - LAST_DAYS_MS))
-    keys = peer.replication.cut_off(peer.hosts(), from_ms / 1000, to_ms / 1000)
-    if not keys:
+    # An absence that ended before the poll was asked or last extended does not count: whoever sets
+    # a deadline after the host's return may give people less time.
+    deadline_set_ms = board.time_of(tally.extension or tally.poll.statement)
+    from_ms = int(max(deadline_set_ms, to_ms - LAST_DAYS_MS))
+    cut_off_keys = peer.replication.cut_off(peer.hosts(), from_ms / 1000, to_ms / 1000)
+    if not cut_off_keys:
         return set()
-    people = {person for key, person in _keys(peer, tally, from_ms).items() if key in keys}
+    present_keys = _present_keys(peer, tally, from_ms)
+    people = {present for key, present in present_keys.items() if key in cut_off_keys}
     return _without_answer(tally, people)
 
 
 def _unreached(peer: Peer, tally: Tally) -> set[FeedId]:
-    """Return who has not answered, and has another branch of the closer's feed.
+    """Return who has not answered, and has another branch of the closer's forked feed.
 
     Only the closer's peer knows that. A member can feign it, so a close by hand stays possible.
     """
@@ -113,19 +138,29 @@ def _unreached(peer: Peer, tally: Tally) -> set[FeedId]:
 
 
 def _without_answer(tally: Tally, people: set[FeedId]) -> set[FeedId]:
-    """Return those who have neither answered in time nor left."""
+    """Return ``people`` without those who answered in time or left before the deadline."""
     deadline_ms = tally.poll.deadline_ms
-    answered = {e.author for e in tally.messages.answers if rules.is_timely(e, deadline_ms)}
+    answered = {
+        answer.author for answer in tally.messages.answers if rules.is_timely(answer, deadline_ms)
+    }
     return people.difference(answered, unrecorded_leaves(tally.circle, deadline_ms))
 
 
-def _keys(peer: Peer, tally: Tally, since_ms: int) -> Mapping[FeedId, FeedId]:
-    """Return the keys that a poll's people have had since a time, each with their present one."""
+def _present_keys(peer: Peer, tally: Tally, since_ms: int) -> Mapping[FeedId, FeedId]:
+    """Map the keys that a poll's people have had since ``since_ms`` to their present keys.
+
+    Somebody who lost their host may have come back with a new key, too late to answer. The host is
+    then known by the old key. People who have yet to join a continuation are included.
+    """
     people = [*queries.electors(tally), *moves.not_back(peer, tally)]
-    keys = {feed: feed for feed in people}
-    if (circle := tally.circle) is not None:
-        for entry in circle.minutes:
-            if is_after(entry.statement, since_ms):
-                removed = feeds_in(entry.statement.content.get("remove"))
-                keys |= {old: new for old in removed if (new := circle.newest_key(old)) in people}
-    return keys
+    present_keys = {feed: feed for feed in people}
+    circle = tally.circle
+    if circle is None:
+        return present_keys
+    for entry in circle.minutes:
+        if is_after(entry.statement, since_ms):
+            # The entry of the minutes that admits a new key lists the old one as removed.
+            for old_key in feeds_in(entry.statement.content.get("remove")):
+                if (new_key := circle.newest_key(old_key)) in people:
+                    present_keys[old_key] = new_key
+    return present_keys

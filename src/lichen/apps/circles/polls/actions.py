@@ -1,4 +1,22 @@
-"""The owner's actions on polls. Every message gets the readers of its poll."""
+"""Asking and answering polls as the *owner*, the person whose peer this is.
+
+``service.py`` offers ``ask``, ``ask_again``, ``pass_down`` and ``answer`` as API methods, and pages
+call them too. ``changes.py`` and ``closes.py`` have the other actions. Every message about a poll
+gets the poll's *readers*: everybody (empty), a private group, or the people of a conversation.
+``peer.circles.lock`` is held from reading a tally to publishing an answer, so that no other action
+publishes in between. A ``Tally`` is a poll with its answers and its state.
+
+- A wider circle gives smaller ones a *seat*, held by their *delegates*. If its poll has
+  ``counts_people``, each smaller circle's steward *passes down* a *copy*, and the delegates answer
+  the wider poll with a *report* of the copy's totals.
+- A *continuation* is a new circle that carries on an old one, and asks its open polls again.
+- A *sign-up* has slots to take, also for a *guest*, who has no peer. In a *rota* (``poll.starts``)
+  the slots are shifts, which lock when they begin.
+- A *pledge* is a promise to act if enough others do. Its options are totals, called steps.
+
+No server can turn an answer away. So some rules, such as that a slot is full or that a person
+answers only one copy, are enforced here, by the answering peer.
+"""
 
 import asyncio
 import re
@@ -55,31 +73,36 @@ from lichen.sdk import ApiError, Circle, Peer, Zone, local_zone, parse_zone
 from lichen.words import N_, Phrase
 
 COMPANIONS_MAX = 20
+"""The most people whom a pledge can name in "only if these take part"."""
 CONFIRMATION_S = 5.0
-"""How long an answer waits for the closer of another copy to confirm a withdrawal."""
+"""The longest wait in ``_await_confirmation``."""
 RECENT_MS = 10 * 60_000
-"""Before the deadline, a member counts as heard from if the feed was compared this recently."""
+"""What counts as a moment ago.
+
+Within it, the same answer to a task is not published again, and a feed that was compared with
+another peer counts as up to date for an early close (``closes.py``).
+"""
 
 
 def now_ms() -> float:
-    """Return the time of this machine."""
+    """Return the Unix time on this computer's clock."""
     return time.time() * 1000
 
 
 async def ask(peer: Peer, request: api.Ask) -> api.Asked:
-    """Open a poll."""
+    """Open a poll. The result warns of typed dates that may have been misread."""
     poll = parse_new_poll(request, now_ms())
     done = await _ask(peer, poll, request)
     zone = zone_for(request)
-    asked = await with_notices(done, poll.kind, request.options, zone, request.weeks)
-    return await with_deadline_notices(asked, request.until, poll.deadline_ms, zone)
+    result = await with_notices(done, poll.kind, request.options, zone, request.weeks)
+    return await with_deadline_notices(result, request.until, poll.deadline_ms, zone)
 
 
 async def with_notices(
     done: api.Done, kind: Kind, typed: Sequence[str], zone: Zone, weeks: int = 1
 ) -> api.Asked:
-    """Return a result that names the typed dates or slots whose reading is doubtful."""
-    from lichen.apps.circles.freehand.lists import Reader  # noqa: PLC0415 (not for a start)
+    """Return ``done`` with a notice for each typed date or slot that may have been misread."""
+    from lichen.apps.circles.freehand.lists import Reader  # noqa: PLC0415 (not needed at start-up)
 
     reader = Reader(zone, now_ms(), is_weekly=weeks > 1)
     notices = await asyncio.to_thread(reader.doubts, kind, typed)
@@ -87,45 +110,58 @@ async def with_notices(
 
 
 async def with_deadline_notices(
-    asked: api.Asked, typed: str, deadline_ms: int | None, zone: Zone
+    result: api.Asked, typed: str, deadline_ms: int | None, zone: Zone
 ) -> api.Asked:
-    """Return a result that also says if the reading of a typed deadline is doubtful."""
+    """Return ``result`` with a further notice if the typed deadline may have been misread."""
     if not (typed.strip() and deadline_ms):
-        return asked
-    from lichen.appkit.freehand.reader import doubts_about  # noqa: PLC0415 (not for a start)
+        return result
+    from lichen.appkit.freehand.reader import doubts_about  # noqa: PLC0415 (not needed at start-up)
 
     notices = await asyncio.to_thread(doubts_about, typed, deadline_ms, zone, now_ms())
-    return replace(asked, notices=[*asked.notices, *map(str, notices)])
+    return replace(result, notices=[*result.notices, *map(str, notices)])
 
 
 async def _ask(peer: Peer, poll: Poll, request: api.Ask) -> api.Done:
+    """Publish a poll where the request says: in a circle, a group, a conversation or in public."""
     deadlines.check_ahead(peer, poll)
     people = parse_people(request.to)
-    places = [request.circle is not None, request.group is not None, bool(people)]
-    if places.count(True) > 1:
+    destinations = [request.circle is not None, request.group is not None, bool(people)]
+    if destinations.count(True) > 1:
         raise ApiError("usage", N_("Choose one place: a circle, a group or a conversation."))
     if request.circle is not None:
         return await _ask_in(peer, poll, await peer.circles.find(request.circle))
     if request.group is not None and peer.groups.get(request.group) is None:
         raise ApiError("not-found", N_("You are not in this group."))
-    readers = " ".join(sorted({peer.id, *people})) if people else request.group or ""
+    readers = request.group or ""
+    if people:
+        readers = " ".join(sorted({peer.id, *people}))
     return await _ask_outside(peer, poll, readers)
 
 
 async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
-    """Open a copy of a poll. A date poll keeps the dates to come, and a rota is continued."""
-    tally, now = await queries.open_tally(peer, request.id), now_ms()
+    """Open a new poll like an earlier one, without its answers.
+
+    A date poll keeps the dates that are still to come. A rota gets its next round of shifts, unless
+    ``moves.keeps_shifts`` says that the present ones need people again.
+    """
+    tally = await queries.open_tally(peer, request.id)
+    now = now_ms()
+    # The rule and the quorum that came from the circle are dropped: ``_ask_in`` adds today's.
     old = replace(proposals.without_copied_rules(tally), title=tally.title, body=tally.body)
-    place = request.circle
-    if place is None:
-        place = await asyncio.to_thread(moves.place_again, peer, tally)
-    circle = None if place is None else await peer.circles.find(place)
+    circle_id = request.circle
+    if circle_id is None:
+        circle_id = await asyncio.to_thread(moves.place_again, peer, tally)
+    circle = None if circle_id is None else await peer.circles.find(circle_id)
     keeps_shifts = await asyncio.to_thread(moves.keeps_shifts, peer, tally, circle)
     poll = repeated(old, now, keeps_shifts=keeps_shifts)
     poll = replace(poll, origin=None, replaces=None)
+
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
-    is_moved = old.kind.traits.has_slots and place != old.circle and not old.starts
-    if request.until or not (is_moved and old.deadline_ms and queries.is_open(tally, now)):
+    # Unless a deadline is typed, an open sign-up without shifts takes its own to another circle.
+    # Any other open poll that moves does so if that is later than the default.
+    is_moved_sign_up = old.kind.traits.has_slots and circle_id != old.circle and not old.starts
+    keeps_deadline = is_moved_sign_up and old.deadline_ms and queries.is_open(tally, now)
+    if request.until or not keeps_deadline:
         poll = with_deadline(poll, request.until, zone, now)
     kept_ms = moves.kept_deadline_ms(tally, circle, now)
     if not request.until and kept_ms > (poll.deadline_ms or 0):
@@ -139,9 +175,10 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
 
 
 def check_readers(poll: Poll, circle: Circle, *, is_chosen: bool) -> None:
-    """Raise ApiError unless a poll may be copied into a circle.
+    """Raise ApiError unless the text of a poll may be asked again in a circle.
 
-    The circle must have the readers of the poll, or be a private one that the owner has chosen.
+    The circle must have the readers of the poll, so that a private text is not published by
+    mistake. A private circle with other readers will do if the owner has named it (``is_chosen``).
     """
     readers = poll.statement.readers
     if readers != circle.readers and not (is_chosen and circle.group):
@@ -149,11 +186,11 @@ def check_readers(poll: Poll, circle: Circle, *, is_chosen: bool) -> None:
 
 
 async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
-    """Copy a parent's poll into the owner's own circle."""
+    """Copy a wider circle's poll into the circle whose steward and delegate the owner is."""
     async with peer.circles.lock:
-        above = await queries.open_tally(peer, request.id)
-        poll = above.poll
-        child = queries.passes_to(peer, above, now_ms())
+        parent = await queries.open_tally(peer, request.id)
+        poll = parent.poll
+        child = queries.passes_to(peer, parent, now_ms())
         if child is None or poll.deadline_ms is None:
             raise ApiError(
                 "refused",
@@ -163,10 +200,12 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
                     "has three days left. Both circles must be public, or both private."
                 ),
             )
+        # Copies at all levels name the first version of the top poll as their origin. Each ends
+        # earlier than the poll above it, which leaves time to close it and report its totals.
         copy = replace(
             poll,
             circle=child.id,
-            origin=poll.origin or above.first_key,
+            origin=poll.origin or parent.first_key,
             replaces=None,
             deadline_ms=poll.deadline_ms - HEAD_START_MS,
             counts_people=bool(child.seats),
@@ -184,50 +223,63 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         check_numbering(tally, request.id, [*request.choices, *request.maybe])
         guest = own_guest(tally, peer.id, request.guest)
         poll = tally.poll
-        last = queries.own_answer(tally, peer.id, guest)
+        last_answer = queries.own_answer(tally, peer.id, guest)
         if guest and not poll.kind.traits.takes_guests:
             raise ApiError("usage", N_("Only a sign-up takes guests."))
-        vote = await asyncio.to_thread(_vote_of, peer, tally, request, last)
+        vote = await asyncio.to_thread(_vote_of, peer, tally, request, last_answer)
         if request.ask_back and vote is not None:
             _check_not_completing(tally, peer.id, vote)
         if poll.starts:
-            vote = _with_begun_shifts(poll, vote, last)
+            vote = _with_begun_shifts(poll, vote, last_answer)
+        # ``saw`` tells readers which correction of the wording was answered. Withdrawing, or
+        # marking a promise as done, does not answer a newer one.
         saw = _correction_seen(tally, request.saw)
-        if last is not None and (request.done or request.withdraw):
-            saw = last.saw
-        if request.done and last is not None:
-            reason = reason or last.reason
-        new = SignedAnswer(poll.statement, vote, guest, reason, request.done, saw)
+        if last_answer is not None and (request.done or request.withdraw):
+            saw = last_answer.saw
+        if request.done and last_answer is not None:
+            reason = reason or last_answer.reason
+        new_answer = SignedAnswer(
+            poll.statement, vote, guest=guest, reason=reason, is_done=request.done, saw=saw
+        )
         mark_poll_read(peer, tally)
-        return await publish_answer(peer, tally, new, last)
+        return await publish_answer(peer, tally, new_answer, last_answer)
 
 
 class CompletingError(ApiError):
-    """An amount would complete a pledge, and the owner has yet to confirm it."""
+    """An amount would complete a pledge. Pages catch this, and ask whether it is meant."""
 
     def __init__(self, amount: int) -> None:
         super().__init__("refused", COMPLETES)
         self.amount = amount
 
 
-def _check_not_completing(tally: Tally, own: FeedId, vote: Vote) -> None:
-    """Raise CompletingError if a slip in the amount could decide a pledge."""
+def _check_not_completing(tally: Tally, own_id: FeedId, vote: Vote) -> None:
+    """Raise CompletingError if an amount would bring a pledge to its highest step.
+
+    The asker's peer closes such a pledge at once, so one mistyped amount could decide it. After the
+    deadline an answer is not counted, and so decides nothing.
+    """
     is_counted = not queries.is_overdue(tally.poll, now_ms())
-    if is_counted and pledges.would_complete(tally, own, vote):
+    if is_counted and pledges.would_complete(tally, own_id, vote):
         raise CompletingError(vote.amount)
 
 
-def own_guest(tally: Tally, own: FeedId, typed: str) -> str:
+def own_guest(tally: Tally, own_id: FeedId, typed: str) -> str:
     """Return the name of a guest, in the spelling of the owner's earlier answers."""
-    return parse_guest(typed, (each.guest for each in tally.messages.answers if each.author == own))
+    earlier_names = (answer.guest for answer in tally.messages.answers if answer.author == own_id)
+    return parse_guest(typed, earlier_names)
 
 
-def check_numbering(tally: Tally, key: str, given: Sequence[int | str]) -> None:
-    """Raise ApiError if dates are given by position, for a version that numbers them otherwise."""
-    named = tally.versions.get(MsgId(key), tally.poll)
-    shared = versions.shared_options(named, tally.poll)
-    is_renumbered = any(shared.get(index) != index for index in range(len(named.options)))
-    if is_renumbered and any(re.fullmatch(r"[\d\s,]+", str(each)) for each in given):
+def check_numbering(tally: Tally, poll_id: str, choices: Sequence[int | str]) -> None:
+    """Raise ApiError if options are given by position, and the positions have changed.
+
+    ``poll_id`` is the version of the poll that the caller saw, and ``tally`` the current one. If
+    dates or slots were changed in between, the same number could mean another option.
+    """
+    seen = tally.versions.get(MsgId(poll_id), tally.poll)
+    new_indexes = versions.shared_options(seen, tally.poll)
+    is_renumbered = any(new_indexes.get(index) != index for index in range(len(seen.options)))
+    if is_renumbered and any(re.fullmatch(r"[\d\s,]+", str(choice)) for choice in choices):
         command = f"lichen poll show {tally.poll.key[:9]}"
         raise ApiError("refused", DATES_CHANGED, N_("Next: {command}", command=command))
 
@@ -239,7 +291,10 @@ class ShiftError(ApiError):
 
 
 def check_not_begun(poll: Poll, slots: set[int]) -> None:
-    """Raise ApiError if one of some shifts is locked."""
+    """Raise ApiError if one of ``slots`` is a locked shift.
+
+    A shift locks when it begins, but one for a whole day (``poll.days``) only when that day ends.
+    """
     if begun := slots & rota.begun(poll, now_ms()):
         text = poll.options[min(begun)]
         if min(begun) in (poll.days or ()):
@@ -248,23 +303,39 @@ def check_not_begun(poll: Poll, slots: set[int]) -> None:
 
 
 def _with_begun_shifts(poll: Poll, vote: Vote | None, last: SignedAnswer | None) -> Vote | None:
+    """Return a vote that keeps the owner's locked shifts, even if it was a withdrawal.
+
+    Raises ApiError if it would add a locked shift.
+    """
     wanted = {*vote.choices} if vote else set()
     check_not_begun(poll, wanted - rota.slots_of(last))
     return rota.vote_for(poll, wanted, last, now_ms())
 
 
-def _correction_seen(tally: Tally, named: str | None) -> MsgId | None:
-    if named is None:
+def _correction_seen(tally: Tally, correction_id: str | None) -> MsgId | None:
+    """Return the correction that an answer was given to; None for the original wording.
+
+    ``correction_id`` is what the request says. None stands for the latest, and "" for no
+    correction.
+    """
+    if correction_id is None:
         return tally.correction_key
-    return MsgId(named) if named in tally.texts else None
+    return MsgId(correction_id) if correction_id in tally.texts else None
 
 
-async def _await_confirmation(peer: Peer, key: str) -> None:
-    """While connected, wait briefly until the owner's answer to another copy is omitted."""
+async def _await_confirmation(peer: Peer, poll_id: str) -> None:
+    """Wait briefly until the owner's withdrawal from another copy of a poll is confirmed.
+
+    Until that copy's closer confirms it with a ``poll-omit``, they might still count the old
+    answer, and a new one here is refused. The wait ends at once if nothing is pending or no peer is
+    connected.
+    """
     with suppress(TimeoutError):
         async with asyncio.timeout(CONFIRMATION_S):
             while peer.neighbours():
-                grown, tally = peer.growth(), await queries.open_tally(peer, key)
+                # Take the event before reading, so that no message in between is missed.
+                grown = peer.growth()
+                tally = await queries.open_tally(peer, poll_id)
                 refusal = await asyncio.to_thread(queries.answered_elsewhere, peer, tally)
                 if refusal != queries.ELSEWHERE_PENDING:
                     return
@@ -274,61 +345,76 @@ async def _await_confirmation(peer: Peer, key: str) -> None:
 async def publish_answer(
     peer: Peer, tally: Tally, new: SignedAnswer, last: SignedAnswer | None
 ) -> api.Done:
-    """Publish an answer, unless it repeats ``last``. Its ``statement`` is not used.
+    """Publish ``new``, unless it repeats ``last``, the owner's answer for the same guest.
 
-    The answer to a task may be repeated after ``RECENT_MS``, which renews its trace on the board.
-    A tap that has waited in an outbox replaces only an answer that its sender knew of.
+    The ``statement`` of ``new`` is not used. The result has no messages if nothing had to change.
+    The caller holds ``peer.circles.lock``.
     """
     poll = tally.poll
-    if last is None:
-        is_same = new.vote is None
-    else:
-        is_fresh = now_ms() - board.time_of(last.statement) < RECENT_MS
-        is_same = replace(new, statement=last.statement) == last
-        is_renewal = poll.kind.traits.is_on_board and not is_fresh
-        is_same = is_same and not is_renewal and not tally.is_omitted(last)
-    item = pending_item(peer.id)
-    if item and not await asyncio.to_thread(peer.statements(POLLS).has_feed, peer.id):
+    is_repeat = _is_repeat(tally, new, last)
+    # A browser's outbox keeps a tap while the peer is out of reach, so it may arrive after a newer
+    # answer. It replaces only an answer that its sender knew of, so ``last`` must be up to date.
+    outbox_item = pending_item(peer.id)
+    if outbox_item and not await asyncio.to_thread(peer.statements(POLLS).has_feed, peer.id):
         raise NotYetError("refused", N_("Some messages of this circle are not indexed yet."))
-    if is_same:
+    if is_repeat:
         return api.Done(poll.key, [])
-    if item and not item.may_replace(last.statement.key if last else None):
+    if outbox_item and not outbox_item.may_replace(last.statement.key if last else None):
         raise ApiError("refused", N_("Another answer of yours arrived first."))
     branch = [last.statement.key] if last else []
-    said = content.encode_answer(
+    position = content.encode_answer(
         poll, new.vote, branch, reason=new.reason, guest=new.guest, is_done=new.is_done, saw=new.saw
     )
-    return await publish_about(peer, poll, said)
+    return await publish_about(peer, poll, position)
 
 
-async def publish_about(peer: Peer, poll: Poll, said: Content) -> api.Done:
-    """Publish a content for the readers of a poll."""
-    (stored,) = await peer.publish([addressed(said, poll.statement.readers)])
+def _is_repeat(tally: Tally, new: SignedAnswer, last: SignedAnswer | None) -> bool:
+    """Return whether publishing ``new`` would change nothing."""
+    if last is None:
+        return new.vote is None  # there is nothing to withdraw
+    is_fresh = now_ms() - board.time_of(last.statement) < RECENT_MS
+    is_same = replace(new, statement=last.statement) == last
+    # The answers to a task fade with age, so giving the same one again renews it.
+    is_renewal = tally.poll.kind.traits.is_on_board and not is_fresh
+    # The closer has promised not to count an omitted answer, so only a new message can count.
+    return is_same and not is_renewal and not tally.is_omitted(last)
+
+
+async def publish_about(peer: Peer, poll: Poll, message: Content) -> api.Done:
+    """Publish a message for the readers of a poll. The result has the poll's id."""
+    (stored,) = await peer.publish([addressed(message, poll.statement.readers)])
     return api.Done(poll.key, [stored.key])
 
 
 async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
+    """Publish a poll in a circle, with the circle's rule and quorum. Raises ApiError."""
     await asyncio.to_thread(check_not_undone, peer, circle)
     if peer.id not in circle.members or not circle.has_joined(peer.id):
         raise ApiError("refused", N_("Only members can ask in this circle."))
     if poll.counts_people and (not circle.seats or not poll.kind.traits.can_pass_down):
         raise ApiError("usage", _NO_SEATS)
+    # No copy could be made if this circle is private, and all its seats are those of public
+    # circles.
     if poll.counts_people and [*circle.seats] == seats.unreachable(peer, circle):
         raise ApiError("refused", CANNOT_ANSWER["seat-public"])
+    # A copy ends ``HEAD_START_MS`` earlier, and that must leave a day.
     if poll.counts_people and queries.is_overdue(poll, now_ms() + HEAD_START_MS + DAY_MS):
-        words = N_("A question that is passed down needs at least four days.")
-        raise ApiError("usage", words, N_("Each level of circles ends three days earlier."))
+        problem = N_("A question that is passed down needs at least four days.")
+        raise ApiError("usage", problem, N_("Each level of circles ends three days earlier."))
     poll = proposals.with_rules_of(poll, circle)
-    said = content.encode_poll(poll)
+    message = content.encode_poll(poll)
+    # A poll that repeats an open one of the old circle names it, so that only one of them is
+    # closed.
     if circle.continues is not None:
         await folded(peer)
         if original := await asyncio.to_thread(moves.repeated_by, peer, poll, circle, now_ms()):
-            said[content.REPEATS_FIELD] = original
-    stored = await peer.circles.publish(said, circle)
+            message[content.REPEATS_FIELD] = original
+    stored = await peer.circles.publish(message, circle)
     return api.Done(stored.key, [stored.key])
 
 
 async def _ask_outside(peer: Peer, poll: Poll, readers: str) -> api.Done:
+    """Publish a poll outside circles, where there are no seats and no quorum."""
     if poll.counts_people:
         raise ApiError("usage", _NO_SEATS)
     if poll.quorum:
@@ -345,7 +431,9 @@ def _vote_of(
 ) -> Vote | None:
     """Return the vote of a request, or None for a withdrawal. Raises ApiError."""
     refusal = queries.why_not_answer(tally, peer.id, now_ms())
-    # An answer that was given can be withdrawn or carried out, whatever has become of its circle.
+    # ``why_not_answer`` reads only the poll's own circle. "delegate" means that the owner reports
+    # for a seat instead of answering, and such a person may still contest a report. An answer that
+    # was given can be withdrawn or carried out, whatever has become of its circle.
     if refusal in (None, "delegate") and not (request.withdraw or request.done):
         _check_circle_holds(peer, tally)
     if request.contest:
@@ -366,7 +454,7 @@ def _refused(peer: Peer, tally: Tally, refusal: Refusal) -> ApiError:
 
 
 def _check_circle_holds(peer: Peer, tally: Tally) -> None:
-    """Raise ApiError if a poll is decided elsewhere, or the owner has left the circle of a seat.
+    """Raise ApiError if a poll is decided elsewhere, or the owner has left their seat's circle.
 
     The count reads only the poll's own circle, so it would accept such an answer.
     """
@@ -375,9 +463,9 @@ def _check_circle_holds(peer: Peer, tally: Tally) -> None:
         raise ApiError("refused", CANNOT_ANSWER[refusal])
 
 
-def _contest(tally: Tally, own: FeedId, refusal: Refusal | None) -> Vote:
+def _contest(tally: Tally, own_id: FeedId, refusal: Refusal | None) -> Vote:
     """Return the report without totals, which keeps that of the other delegate from counting."""
-    seat = tally.circle.seats.get(own) if tally.circle else None
+    seat = tally.circle.seats.get(own_id) if tally.circle else None
     # Exactly those who report are refused as "delegate". A close has fixed which reports count.
     if refusal != "delegate" or seat is None or tally.state != OPEN:
         raise ApiError("refused", N_("Only a delegate can contest a report, before the close."))
@@ -398,7 +486,10 @@ def _check_withdrawal(
 
 
 def _fulfilled_vote(tally: Tally, last: SignedAnswer | None) -> Vote | None:
-    """Return the owner's pledge unchanged, since the answer that says "done" replaces it."""
+    """Return the owner's pledge unchanged, to send again in the answer that says "done".
+
+    Only a person's latest answer counts, so that answer has to repeat the pledge.
+    """
     # Before the verdict, ``acting`` only tells who would act so far.
     if last is None or tally.verdict is None or last not in queries.acting(tally):
         raise ApiError("refused", N_("You have no part in a pledge that is met."))
@@ -414,7 +505,7 @@ def _new_vote(peer: Peer, tally: Tally, request: api.AnswerPoll, last: SignedAns
         _check_slots_open(tally, {*vote.choices} - rota.slots_of(last))
     # A wider circle may get only totals, in which it cannot find a person who answered two copies.
     if elsewhere := queries.answered_elsewhere(peer, tally):
-        raise ApiError("refused", CANNOT_ANSWER[elsewhere], _way_to_answer(peer, tally))
+        raise ApiError("refused", CANNOT_ANSWER[elsewhere], _hint_after_other_answer(peer, tally))
     return vote
 
 
@@ -424,54 +515,62 @@ def _check_slots_open(tally: Tally, added: set[int]) -> None:
     if added & queries.late_slots(tally, now_ms()):
         raise ApiError("refused", CANNOT_ANSWER["late"])
     # The count turns nobody away, as peers cannot agree on who came first. So the own peer does.
-    free = queries.free_places(tally)
-    if full := [slot for slot in added if not free[slot]]:
-        raise ShiftError("refused", N_("“{text}” is full.", text=tally.poll.options[min(full)]))
+    free_places = queries.free_places(tally)
+    if full_slots := [slot for slot in added if not free_places[slot]]:
+        raise ShiftError(
+            "refused", N_("“{text}” is full.", text=tally.poll.options[min(full_slots)])
+        )
 
 
-def _way_to_answer(peer: Peer, tally: Tally) -> Phrase:
-    other = queries.to_withdraw(peer, tally)
-    if other is None:
+def _hint_after_other_answer(peer: Peer, tally: Tally) -> Phrase:
+    """Return how somebody who has answered another copy can answer this one, if at all."""
+    other_copy_id = queries.to_withdraw(peer, tally)
+    if other_copy_id is None:
         return N_("Each person counts once.")
-    command = f"lichen poll answer {other[:9]} --withdraw"
+    command = f"lichen poll answer {other_copy_id[:9]} --withdraw"
     return N_("To answer here, withdraw that answer first: {command}", command=command)
 
 
 def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
+    """Return the vote that a request describes. Raises ApiError if it does not fit the poll."""
     poll = tally.poll
     now = now_ms()
     choices = parse_choices(poll, request.choices, now)
     maybe = parse_choices(poll, request.maybe, now)
-    named = parse_people(request.companions)
-    newest = map(tally.circle.newest_key, named) if tally.circle else named
+    named_people = parse_people(request.companions)
+    # A companion's replaced key can no longer answer, so the pledge names the new one.
+    newest = map(tally.circle.newest_key, named_people) if tally.circle else named_people
     companions = [feed for feed in dict.fromkeys(newest) if feed != peer.id]
-    if not _is_right_number(poll.kind, len(choices)):
+    if not _is_valid_choice_count(poll.kind, len(choices)):
         raise ApiError("usage", N_("Choose one of the options."))
     if maybe and not poll.kind.traits.takes_maybe:
         raise ApiError("usage", N_("Only a date can be possible “if need be”."))
-    if (companions and not poll.kind.traits.takes_companions) or (request.amount and not poll.unit):
+    has_stray_companions = companions and not poll.kind.traits.takes_companions
+    if has_stray_companions or (request.amount and not poll.unit):
         raise ApiError("usage", N_("This question takes no such amount or condition."))
     if poll.unit and not request.amount.strip():
         raise ApiError("usage", N_("Say how much you give."))
     if len(companions) > COMPANIONS_MAX:
         raise ApiError("limit", N_("Name at most {most} people.", most=COMPANIONS_MAX))
+    # A companion must answer as a person, and not for a seat. In public, or in a group without a
+    # circle, ``people`` is empty, and anybody can be named.
     people = queries.electors(tally) if tally.circle is None else tally.circle.members
-    voters = [f for f in people if rules.voter_of(poll, tally.circle, f) == f]
+    voters = [feed for feed in people if rules.voter_of(poll, tally.circle, feed) == feed]
     if people and not {*companions} <= {*voters}:
         raise ApiError("usage", N_("Name only people who can answer this question."))
     amount = parse_amount(request.amount, poll.unit) if poll.unit else 1
-    only_maybe = tuple(each for each in maybe if each not in choices)
+    only_maybe = tuple(index for index in maybe if index not in choices)
     return Vote(choices, only_maybe, amount, tuple(companions))
 
 
-def _is_right_number(kind: Kind, chosen: int) -> bool:
-    """Return whether an answer can have so many options."""
+def _is_valid_choice_count(kind: Kind, choice_count: int) -> bool:
+    """Return whether an answer to this kind of poll can choose so many options."""
     match kind:
         case Kind.PROPOSAL | Kind.CHOICE | Kind.PLEDGE | Kind.TASK:
-            return chosen == 1
+            return choice_count == 1
         case Kind.DATE:
             return True  # that no date suits is an answer too
         case Kind.SIGN_UP:
-            return chosen >= 1
+            return choice_count >= 1
         case _:
             assert_never(kind)

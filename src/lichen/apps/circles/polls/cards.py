@@ -1,4 +1,15 @@
-"""The card of a poll: its options with their totals, and the owner's answer.
+"""The card of a poll: its options with their totals, and the answer of the peer's owner.
+
+A card is the form that takes an answer with a tap. ``card.html`` draws it in chats and timelines,
+with all options on the poll's own page, and as a compact row on Home. ``taps.py`` performs the tap.
+``cards.js`` keeps an open card up to date, by its ``stamp`` and its ``shape``. Buttons must not
+move under a finger, so a card that is drawn again keeps the options that it had.
+
+The kinds of poll differ by their ``traits``. A sign-up has *slots* to take, which in a rota are
+shifts with dates. A pledge has *steps*, the totals at which people will act. A proposal has four
+fixed options, of which the last is the *veto*. The *closer* is who may end the poll. A *copy* is a
+poll that a wider circle has passed down, and a *version* replaces a poll to change its options or
+its asker.
 
 All but ``with_unheard`` is thread-safe.
 """
@@ -30,7 +41,7 @@ from lichen.text.chat import chat_words
 from lichen.words import Words
 
 ROWS_MAX = 6
-"""A card with more options is cut."""
+"""A card with more options is *cut*: it shows a few, and links to the rest."""
 CUT_ROWS = 4
 """The options that a cut card shows, besides one of the owner's."""
 ROW_BUTTONS_MAX = 3
@@ -43,21 +54,29 @@ class Row(Hidden, frozen=True, kw_only=True):
     """An option on a card."""
 
     index: int
+    """The option's position in the poll, from 0."""
     total: int
     most: int
-    """The total that fills its bar."""
+    """The total that fills its bar. It is at least 1."""
     is_mine: bool
     is_maybe: bool
+    """The owner has accepted this date only "if need be"."""
     is_new: bool
     """The date was added after the owner's answer."""
     is_winner: bool
     is_locked: bool
+    """Its button is disabled."""
     field: str
-    """What its button asks for: choice, add or drop. Sending that twice changes nothing."""
+    """The form field that its button sends: choice, add or drop.
+
+    None of them toggles, so a tap that is sent twice has the effect of one.
+    """
     people: Sequence[str]
-    """The names of the others who have a slot."""
+    """The names of the others who have this slot, and of the owner's guests in it."""
     earlier: Sequence[str]
-    """The names of those who had it in a continued circle or with an earlier key."""
+    """The names of those who had this slot in an earlier circle or with an earlier key, and have
+    not answered since.
+    """
 
 
 class Card(Hidden, frozen=True, kw_only=True):
@@ -65,37 +84,58 @@ class Card(Hidden, frozen=True, kw_only=True):
 
     poll: api.PollSummary
     first_key: MsgId
-    """The id of the first version, which names the card on a page."""
+    """The id of the first version, which names the card on a page.
+
+    A version that was both closed and replaced keeps its own result, and so has its own id here.
+    """
     rows: Sequence[Row]
+    """All options, except a veto that has no effect of its own."""
     over: Collection[int]
-    """The shifts that have ended."""
+    """The indexes of the shifts that have ended."""
     own: Vote | None
+    """The owner's vote; None if they have none, or it no longer counts."""
     replaces: str
-    """The id of the owner's latest answer, if any, which a tap replaces."""
+    """The id of the owner's latest answer, or "".
+
+    A tap that has waited in the browser's outbox names it, so that it cannot overwrite a newer
+    answer.
+    """
     refusal: Refusal | None
+    """Why the owner cannot answer; None if they can."""
     note: api.Note | None
     """Why the owner should look at their answer again."""
     electorate: int
+    """How many people or seats may answer; 0 if anybody who can read the poll may."""
     none_count: int
     """How many have answered that no date suits them."""
     body: str
     """The first words of the description."""
     correction: str
-    """What a correction says, if the original wording is what is decided."""
+    """The corrected title and description, if the original wording is what is decided; else ""."""
     saw: str
+    """The id of the latest correction, or "".
+
+    The form sends it back, so that a tap on an outdated wording is refused.
+    """
     is_hidden: bool
+    """The owner hides the asker, so the card is only a link. See ``hiding_cause``."""
     has_hosts: bool
-    """Somebody who can answer is hosted. Only JSON twins show this."""
+    """Somebody who can answer is hosted on another's computer.
+
+    No template uses this, but Lichen 0.3.0 has released it in the JSON form of pages.
+    """
     missing: Sequence[FeedId]
     """For the closer of an overdue poll: who could not answer, and could change the result."""
     is_extendable: bool
+    """A later deadline is possible, and of use."""
     names: Mapping[FeedId, str]
+    """The name of everybody whom the card mentions."""
     unheard: Sequence[FeedId] = ()
     """For the same closer: whose answer may be on its way. ``with_unheard`` fills this in."""
 
     @property
     def stamp(self) -> str:
-        """Return a text that changes with anything that the card shows."""
+        """Return a digest of the card's state. The script fetches a card again when it changes."""
         poll = self.poll
         task = poll.task and (poll.task.status, poll.task.last_ms, poll.task.by)
         result = poll.state, poll.verdict, poll.settled, poll.need, poll.deadline_ms, task
@@ -106,7 +146,11 @@ class Card(Hidden, frozen=True, kw_only=True):
 
     @property
     def shape(self) -> str:
-        """Return a text that changes with the wording and the options."""
+        """Return a digest of the wording and the options.
+
+        While it stays the same, the script updates the card in place. Otherwise it only says "This
+        question has changed", and the reader asks for the new card.
+        """
         shape = [self.poll.id, self.saw, len(self.rows), self.is_hidden]
         # A late answer to the original wording changes the title without a new correction.
         return digest_of([*shape, "corrected"] if self.poll.seen_correction else shape)
@@ -130,14 +174,17 @@ class Card(Hidden, frozen=True, kw_only=True):
 
     @property
     def takes_further_taps(self) -> bool:
-        """Return whether one answer can take several taps in the poll's row on Home."""
+        """Return whether one answer can take several taps in the poll's row on Home.
+
+        Such a row stays under "Waiting for you" for a while after the first tap.
+        """
         return self.poll.kind.traits.takes_several and bool(self.row_buttons())
 
     def row_buttons(self, kept: Collection[int] = ()) -> Sequence[Row]:
-        """Return the options to tap in the poll's row on Home, or those on the screen already.
+        """Return the options to tap in the poll's row on Home; none if the row is only a link.
 
-        A row shows only a title. So it has none if an answer needs more reading or typing, or if it
-        would say no to options that are out of sight.
+        A row shows only a title. So it has no buttons if an answer needs more reading or typing, or
+        if it would say no to options that are out of sight. ``kept`` is as in ``shown``.
         """
         if kept:
             return self.shown(kept)
@@ -157,19 +204,28 @@ class Card(Hidden, frozen=True, kw_only=True):
         return [] if has_more_to_read or longest > ROW_LABEL_CHARACTERS_MAX else self.rows
 
     def shown(self, kept: Collection[int] = ()) -> Sequence[Row]:
-        """Return the rows that fit, or those that are on the screen already."""
-        if not kept:
-            rows = [row for row in self.rows if row.index not in self.over] or self.rows
-            if len(rows) <= ROWS_MAX:
-                return rows
-            ranked = sorted(rows, key=self._rank)
-            begun = {index for index, each in enumerate(self.poll.options) if each.has_begun}
-            mine = [row for row in ranked[CUT_ROWS:] if row.is_mine and row.index not in begun]
-            kept = [row.index for row in ranked[:CUT_ROWS] + mine[:1]]
-        return [row for row in self.rows if row.index in kept]
+        """Return the rows that fit on a card, in the order of the poll.
+
+        ``kept`` has the indexes of the options that are on the screen already, if the card is drawn
+        again. Then just these are returned.
+        """
+        if kept:
+            return [row for row in self.rows if row.index in kept]
+        rows = [row for row in self.rows if row.index not in self.over] or self.rows
+        if len(rows) <= ROWS_MAX:
+            return rows
+        ranked = sorted(rows, key=self._rank)
+        # A card that hides the owner's answer invites a second one, so one own option is added.
+        begun = {index for index, option in enumerate(self.poll.options) if option.has_begun}
+        own_rows = [row for row in ranked[CUT_ROWS:] if row.is_mine and row.index not in begun]
+        indexes = [row.index for row in ranked[:CUT_ROWS] + own_rows[:1]]
+        return [row for row in self.rows if row.index in indexes]
 
     def _rank(self, row: Row) -> tuple[int, int]:
-        """Return a sort key that an answer on the card does not change."""
+        """Return the key that sorts first the rows that a cut card should show.
+
+        These are the slots that can still be tapped, or the winners and then the best dates.
+        """
         option = self.poll.options[row.index]
         match self.poll.kind:
             case Kind.SIGN_UP:
@@ -182,7 +238,7 @@ class Card(Hidden, frozen=True, kw_only=True):
                 assert_never(self.poll.kind)
 
     def is_idle_veto(self, choices: Collection[int]) -> bool:
-        """Return whether an answer is a veto that the card counts as disagreeing."""
+        """Return whether an answer is a veto that counts as disagreeing, and so has no row."""
         return self.poll.kind.traits.has_pass_rule and VETO in choices and len(self.rows) <= VETO
 
     def wording(self, words: Words, now_s: float) -> Wording:
@@ -191,19 +247,28 @@ class Card(Hidden, frozen=True, kw_only=True):
 
 
 def read_card(peer: Peer, key: MsgId) -> Card | None:
-    """Return the card of a poll or of its replacement; None if it cannot be counted."""
+    """Return the card of a poll or of its replacement; None if it cannot be counted.
+
+    It is also None while the peer is catching up, since the totals could be too low.
+    """
     tally = None if peer.circles.is_catching_up() else queries.tally_of(peer, key)
     return None if tally is None else card_of(peer, tally, time.time() * 1000)
 
 
 def read_title(peer: Peer, key: MsgId) -> str:
-    """Return the title on the card of a corrected poll, and nothing for any other."""
+    """Return the title on the card of a corrected poll, and "" for any other.
+
+    Previews and search use this, as the poll's first message still has the old title.
+    """
     tally = None if peer.circles.is_catching_up() else queries.tally_of(peer, key)
     return tally.shown_text.title if tally and tally.correction else ""
 
 
 async def with_unheard(peer: Peer, card: Card, now_ms: float) -> Card:
-    """Add what only the event loop knows to the card of a poll that the owner has to close."""
+    """Fill in ``Card.unheard``, if the owner has to close the poll.
+
+    Only the event loop knows whose feeds are up to date, and ``card_of`` runs in a thread.
+    """
     if card.poll.duty != queries.CLOSE:
         return card
     if (tally := await asyncio.to_thread(queries.tally_of, peer, card.poll.id)) is None:
@@ -219,23 +284,26 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
     poll = poll_summary(peer, tally, now_ms)
     electorate = tally.electorate
     refusal = seats.refusal_of(peer, tally, now_ms)
-    absent = absences.missing(peer, tally, now_ms) if poll.duty == queries.CLOSE else []
-    missing = [feed for each in absent for feed in each.people]
+    absence_notes = absences.missing(peer, tally, now_ms) if poll.duty == queries.CLOSE else []
+    missing = [feed for note in absence_notes for feed in note.people]
     names = _names(peer, tally, poll, missing)
-    notes = (e for e in change_notes(tally, peer.id) if e.code in ("new-dates", "corrected"))
     voters = rules.voters_of(tally.poll, electorate) if electorate else queries.electors(tally)
-    last = queries.own_answer(tally, peer.id)
+    last_answer = queries.own_answer(tally, peer.id)
+    late_slots = queries.late_slots(tally, now_ms)
     return Card(
         poll=poll,
         first_key=poll.id if tally.replaced_by else tally.first_key,
-        rows=[*_rows(peer, tally, poll, refusal, names, queries.late_slots(tally, now_ms))],
+        rows=[*_rows(peer, tally, poll, refusal=refusal, names=names, late_slots=late_slots)],
         over=sorted(rota.ended(tally.poll, now_ms)),
         own=_own_vote(tally, poll, peer.id),
-        replaces=last.statement.key if last else "",
+        replaces=last_answer.statement.key if last_answer else "",
         refusal=refusal,
-        note=api.Note("asked-again") if queries.asked_again(peer, tally) else next(notes, None),
+        note=_note(peer, tally),
         electorate=len(voters),
-        none_count=sum(each.vote == Vote() and not each.unseen for each in tally.count.answers),
+        # An empty vote says that no date suits, unless dates were added since (``unseen``).
+        none_count=sum(
+            answer.vote == Vote() and not answer.unseen for answer in tally.count.answers
+        ),
         body=chat_words(tally.text.body),
         correction=_correction(tally),
         saw=tally.correction_key or "",
@@ -247,71 +315,102 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
     )
 
 
+def _note(peer: Peer, tally: Tally) -> api.Note | None:
+    """Return ``Card.note``: the poll is asked again in a new circle, or has changed."""
+    if queries.asked_again(peer, tally):
+        return api.Note("asked-again")
+    notes = change_notes(tally, peer.id)
+    return next((note for note in notes if note.code in ("new-dates", "corrected")), None)
+
+
 def hiding_cause(peer: Peer, tally: Tally) -> Cause | None:
-    """Return why a poll's wording takes a tap to see. In a circle, only a block is a reason."""
+    """Return why the owner hides a poll's asker, whose wording then takes a tap to see.
+
+    None if it is shown. In a circle only a block is a reason, since a mute must not hide what the
+    circle needs from its members.
+    """
     network = network_of(peer, peer.id)
     asker = tally.poll.asker
     return network.cause_of(asker) if tally.circle is None or asker in network.blocks else None
 
 
 def has_veto(peer: Peer, tally: Tally) -> bool:
-    """Return whether a veto can do more than disagreeing. For a copy, the top poll decides."""
+    """Return whether a veto defeats a proposal, instead of counting as disagreeing.
+
+    For a copy, the top poll of the widest circle decides.
+    """
     top = queries.tally_of(peer, tally.poll.origin) if tally.poll.origin else tally
-    if top is None:  # a rule that the asker has chosen conceals that of the wider circle
+    if top is None:
+        # The copy names one rule. If that is the asker's own choice, such as two thirds, the wider
+        # circle may require consent besides, so the veto is offered.
         return tally.poll.rule != MAJORITY
     return CONSENT in rules.rules_of(top.poll, top.electorate)[0]
 
 
 def _correction(tally: Tally) -> str:
+    """Return ``Card.correction``: the corrected parts that differ from the card's wording."""
     title = tally.title if tally.title != tally.text.title else ""
     body = chat_words(tally.body) if tally.body != tally.text.body else ""
     return " · ".join(filter(None, (title, body)))
 
 
-def _own_vote(tally: Tally, poll: api.PollSummary, own: FeedId) -> Vote | None:
-    """Return the owner's vote, unless it is left out or is a claim that has lapsed."""
-    last = queries.own_answer(tally, own)
-    if last is None or not last.is_personal or tally.is_omitted(last):
+def _own_vote(tally: Tally, poll: api.PollSummary, own_id: FeedId) -> Vote | None:
+    """Return the owner's vote; None if it is withdrawn, or is a seat's report of totals.
+
+    It is also None if the closer has promised to omit it, and for a claim to a task ("I'll do it")
+    that has lapsed.
+    """
+    last_answer = queries.own_answer(tally, own_id)
+    if last_answer is None or not last_answer.is_personal or tally.is_omitted(last_answer):
         return None
-    is_claim = last.vote == Vote((board.STATUSES.index(board.TAKEN),))
-    return None if poll.task and is_claim and own not in poll.task.lapses_ms else last.vote
+    is_claim = last_answer.vote == Vote((board.STATUSES.index(board.TAKEN),))
+    if poll.task and is_claim and own_id not in poll.task.lapses_ms:
+        return None
+    return last_answer.vote
 
 
 def _rows(
     peer: Peer,
     tally: Tally,
     poll: api.PollSummary,
+    *,
     refusal: Refusal | None,
     names: Mapping[FeedId, str],
-    late: Collection[int],
+    late_slots: Collection[int],
 ) -> Iterator[Row]:
+    """Yield the rows of a card. ``late_slots`` can no longer be taken, although others can."""
     vote = _own_vote(tally, poll, peer.id) or Vote()
-    mine = {*vote.choices}
+    own_choices = {*vote.choices}
     winners = _winners(tally)
-    earlier = moves.earlier_names(peer, tally)
+    earlier_holders = moves.earlier_names(peer, tally)
     holders = _holders(peer, tally, names)
-    totals = [each.total for each in poll.options]
+    totals = [option.total for option in poll.options]
     if poll.kind.traits.has_pass_rule and not has_veto(peer, tally):
+        # The veto only counts as disagreeing, so it gets no row: the ``zip`` below ends before it.
         totals[DISAGREE] += totals.pop(VETO)
-        mine = {DISAGREE} if VETO in mine else mine
-    most = sum(totals)
-    last = queries.own_answer(tally, peer.id)
+        if VETO in own_choices:
+            own_choices = {DISAGREE}
+    full_bar = sum(totals)
+    last_answer = queries.own_answer(tally, peer.id)
     if poll.kind.traits.has_dates:
-        most = max(poll.answer_count, *(each.total + each.maybe for each in poll.options))
+        # An answer can accept several dates, so a full bar means that everybody can come.
+        attendances = (option.total + option.maybe for option in poll.options)
+        full_bar = max(poll.answer_count, *attendances)
     for index, (total, option) in enumerate(zip(totals, poll.options, strict=False)):
+        is_mine = index in own_choices
+        is_late = index in late_slots and not is_mine
         yield Row(
             index=index,
             total=total,
-            most=(option.number if poll.kind.traits.has_targets else most) or 1,
-            is_mine=index in mine,
+            most=(option.number if poll.kind.traits.has_targets else full_bar) or 1,
+            is_mine=is_mine,
             is_maybe=index in vote.maybe,
-            is_new=last is not None and index in last.unseen,
+            is_new=last_answer is not None and index in last_answer.unseen,
             is_winner=index in winners,
-            is_locked=_is_locked(poll, option, refusal, is_mine=index in mine)
-            or (index in late and index not in mine),
-            field=_field(poll, is_mine=index in mine),
+            is_locked=_is_locked(poll, option, refusal, is_mine=is_mine) or is_late,
+            field=_field(poll, is_mine=is_mine),
             people=holders.get(index, [])[:NAMES_MAX],
-            earlier=earlier.get(index, [])[:NAMES_MAX],
+            earlier=earlier_holders.get(index, [])[:NAMES_MAX],
         )
 
 
@@ -322,10 +421,15 @@ def _is_locked(
         return refusal is not None
     if is_mine:  # a slot can be given up after the deadline too
         return option.has_begun or refusal in ("withdrawn", "excluded")
-    return option.has_begun or refusal is not None or option.total >= (option.number or 0)
+    is_full = option.total >= (option.number or 0)
+    return option.has_begun or refusal is not None or is_full
 
 
 def _field(poll: api.PollSummary, *, is_mine: bool) -> str:
+    """Return ``Row.field``.
+
+    "add" and "drop" change one option, and "choice" replaces the answer.
+    """
     if poll.kind.traits.takes_several:
         return "drop" if is_mine else "add"
     # Once a pledge is reached or met, others rely on it, and a stray tap must not withdraw it.
@@ -335,28 +439,37 @@ def _field(poll: api.PollSummary, *, is_mine: bool) -> str:
 
 
 def _winners(tally: Tally) -> Collection[int]:
+    """Return the winning options, or the one with which the asker has settled their tie."""
     if tally.settled is not None:
         return (tally.settled,)
     return tally.verdict.choices if tally.verdict else ()
 
 
 def _holders(peer: Peer, tally: Tally, names: Mapping[FeedId, str]) -> dict[int, list[str]]:
-    """Return the names in each slot. A blocked person's name stands for that of their guest."""
-    own = peer.id
-    blocks = network_of(peer, own).blocks
-    found: dict[int, list[str]] = {}
-    for each in tally.count.answers if tally.poll.kind.traits.has_slots else ():
-        for index in each.vote.choices if each.vote and (each.guest or each.author != own) else ():
-            guest = "" if each.author in blocks else each.guest
-            found.setdefault(index, []).append(guest or names[each.author])
-    return found
+    """Return ``Row.people`` for each slot.
+
+    A guest's name is a text that the answer's author has typed. So if the owner blocks the author,
+    the author's name is shown instead.
+    """
+    blocks = network_of(peer, peer.id).blocks
+    if not tally.poll.kind.traits.has_slots:
+        return {}
+    names_by_slot: dict[int, list[str]] = {}
+    for answer in tally.count.answers:
+        if answer.author == peer.id and not answer.guest:
+            continue  # the template says "You"
+        guest = "" if answer.author in blocks else answer.guest
+        for slot in answer.vote.choices if answer.vote else ():
+            names_by_slot.setdefault(slot, []).append(guest or names[answer.author])
+    return names_by_slot
 
 
 def _names(
     peer: Peer, tally: Tally, poll: api.PollSummary, missing: Sequence[FeedId]
 ) -> dict[FeedId, str]:
+    """Return the names of everybody whom a card mentions, as the poll's circle knows them."""
     people = {*(poll.need.people if poll.need else ()), *(poll.task.by if poll.task else ())}
     if poll.kind.traits.has_slots:
-        people |= {each.author for each in tally.count.answers}
-    people |= {each.host for each in poll.hosts}
+        people |= {answer.author for answer in tally.count.answers}
+    people |= {share.host for share in poll.hosts}
     return member_names(peer, people.union(missing), tally.circle)

@@ -1,4 +1,10 @@
-"""The changes of a poll that Activity lists."""
+"""The changes of a poll that Activity lists for the owner, the person whose peer this is.
+
+A poll can be withdrawn, corrected in its wording, extended, or replaced by a new *version*, which
+has other dates or slots or a new asker and takes the answers over. A *rota* is a sign-up whose
+slots are shifts. ``polls/news.py`` and the app's ``news.py`` collect these events. The short key of
+each, such as "replaced", is part of its id in Activity.
+"""
 
 from collections.abc import Iterator
 
@@ -12,36 +18,44 @@ from lichen.sdk import Statement
 from lichen.words import N_, Phrase
 
 
-def change_news(tally: Tally, own: FeedId) -> Iterator[News]:
+def change_news(tally: Tally, own_id: FeedId) -> Iterator[News]:
     """Yield what others have changed about a poll, as far as it concerns the owner."""
-    for what, cause, sentence in _changes(tally, own):
-        if cause.author != own or tally.poll.origin:  # a steward's peer changes copies unasked
+    for what, cause, sentence in _changes(tally, own_id):
+        # A steward's peer repeats a wider circle's changes on the passed-down copy by itself. So
+        # these are news even to their author.
+        if cause.author != own_id or tally.poll.origin:
             yield since(what, cause, sentence)
 
 
-def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase]]:
+def _changes(tally: Tally, own_id: FeedId) -> Iterator[tuple[str, Statement, Phrase]]:
+    """Yield the key, the message and the sentence of each change. A withdrawal hides the others."""
     poll = tally.poll
     if not (tally.withdrawal or tally.correction or tally.extension or poll.replaces):
         return
-    answers = [each for each in tally.latest.answers if each.author == own]
+    own_answers = [answer for answer in tally.latest.answers if answer.author == own_id]
     if tally.withdrawal is not None:
-        if answers:
+        if own_answers:
             yield "withdrawn", tally.withdrawal, N_("A question that you answered was withdrawn")
         return
+    # A correction is news only to somebody who answered an earlier wording.
     is_outdated = any(
-        corrections.earlier_text(tally, each) or corrections.is_renamed(tally, each)
-        for each in answers
+        corrections.earlier_text(tally, answer) or corrections.is_renamed(tally, answer)
+        for answer in own_answers
     )
-    if tally.correction and is_outdated and not _has_version(tally.correction.statement, tally):
-        words = N_("A question that you answered was corrected")
-        yield "corrected", tally.correction.statement, words
+    if (
+        tally.correction
+        and is_outdated
+        and not _is_part_of_replacement(tally.correction.statement, tally)
+    ):
+        sentence = N_("A question that you answered was corrected")
+        yield "corrected", tally.correction.statement, sentence
     if tally.extension is not None:
         yield "extended", tally.extension, N_("{name} extended a deadline", name=NAME)
     if tally.predecessor is None:
         return
-    if has_lost_slot(tally, own):
-        words = N_("{name} changed or removed a slot that you had taken", name=NAME)
-        yield "replaced", poll.statement, words
+    if has_lost_slot(tally, own_id):
+        sentence = N_("{name} changed or removed a slot that you had taken", name=NAME)
+        yield "replaced", poll.statement, sentence
     elif tally.predecessor.asker != poll.asker:
         yield "replaced", poll.statement, N_("{name} took over a question", name=NAME)
     elif poll.kind.traits.has_slots:
@@ -50,35 +64,51 @@ def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase
         yield "replaced", poll.statement, N_("{name} changed the dates of a question", name=NAME)
 
 
-def _has_version(correction: Statement, tally: Tally) -> bool:
-    """Return whether a correction came right before a new version, so that they are one change."""
-    places = ((each.asker, each.statement.sequence) for each in tally.versions.values())
-    return (correction.author, correction.sequence + 1) in places
+def _is_part_of_replacement(correction: Statement, tally: Tally) -> bool:
+    """Return whether a new version is the very next message of a correction's author.
+
+    One request publishes both, and should make one item in Activity.
+    """
+    version_positions = (
+        (version.asker, version.statement.sequence) for version in tally.versions.values()
+    )
+    return (correction.author, correction.sequence + 1) in version_positions
 
 
-def free_shifts(tally: Tally, own: FeedId, now_ms: float) -> Iterator[tuple[News, str]]:
-    """Offer the shifts that were given up, with their labels, until they are taken or begin."""
-    if not tally.poll.starts or queries.why_not_answer(tally, own, now_ms) is not None:
+def free_shifts(tally: Tally, own_id: FeedId, now_ms: float) -> Iterator[tuple[News, str]]:
+    """Yield the news that shifts were given up, each with the labels of these shifts.
+
+    There is one event for each message that has freed shifts. A shift is offered until it is taken
+    or begins, and only if the owner can answer.
+    """
+    if not tally.poll.starts or queries.why_not_answer(tally, own_id, now_ms) is not None:
         return
-    free = queries.open_slots(tally, now_ms)
-    offered = shifts.shifts_of(tally.poll)
-    releases = sorted(rota.releases(tally), key=lambda each: each[0].received_no)
-    last = {slot: cause for cause, slots in releases for slot in slots & free}
-    for cause in {each.key: each for each in last.values()}.values():
-        if cause.author != own or cause.type != POSITION:
-            words = N_("A shift is free again")
-            labels = (
-                _local_label(offered[slot], tally) for slot in sorted(last) if last[slot] is cause
-            )
-            yield since(f"freed {tally.first_key}", cause, words), "; ".join(labels)
+    open_slots = queries.open_slots(tally, now_ms)
+    all_shifts = shifts.shifts_of(tally.poll)
+    # A release is a message with the slots that it has freed. Each slot is told by its latest one.
+    releases = sorted(rota.releases(tally), key=lambda release: release[0].received_no)
+    cause_by_slot = {slot: cause for cause, slots in releases for slot in slots & open_slots}
+    for cause in {cause.key: cause for cause in cause_by_slot.values()}.values():
+        # The owner's own answer is no news. A removal that the owner wrote as the steward is.
+        if cause.author == own_id and cause.type == POSITION:
+            continue
+        sentence = N_("A shift is free again")
+        freed = (slot for slot in sorted(cause_by_slot) if cause_by_slot[slot] is cause)
+        labels = "; ".join(_local_label(all_shifts[slot], tally) for slot in freed)
+        # One leave can free shifts in several rotas, so the key names the poll.
+        yield since(f"freed {tally.first_key}", cause, sentence), labels
 
 
 def taken_slot(tally: Tally, slot: int, cause: Statement) -> tuple[News, str]:
-    """Return the event that the owner's slot of an earlier circle is taken, with its label."""
+    """Return the news that the owner has lost a slot, with the poll's title and the slot's label.
+
+    The owner had the slot before the circle was continued as a new one, where the sign-up was asked
+    again. ``cause`` is the answer that filled it there.
+    """
     poll = tally.poll
-    words = N_("{name} took a slot that was yours before the circle was continued", name=NAME)
+    sentence = N_("{name} took a slot that was yours before the circle was continued", name=NAME)
     label = _local_label(shifts.shifts_of(poll)[slot], tally) if poll.starts else poll.options[slot]
-    return since(f"taken {slot}", cause, words), f"{tally.title}: {label}"
+    return since(f"taken {slot}", cause, sentence), f"{tally.title}: {label}"
 
 
 def _local_label(shift: shifts.Shift, tally: Tally) -> str:

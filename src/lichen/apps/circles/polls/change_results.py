@@ -1,4 +1,9 @@
-"""The parts of a poll's results that tell what was changed."""
+"""The parts of a poll's API results that tell what was changed after it was asked.
+
+A *correction* gives a poll a new wording, which is a title and a description. A new *version*
+replaces a poll to change its dates, its slots or its asker, and takes its answers over.
+``results.py``, ``notes.py`` and ``cards.py`` use this module.
+"""
 
 from collections.abc import Iterator
 
@@ -10,18 +15,22 @@ from lichen.feed.message import FeedId
 
 
 def text_row(text: Text) -> api.TextRow:
-    """Return a wording as a result."""
+    """Return a wording in the form in which the API returns it."""
     return api.TextRow(text.statement.key, text.title, text.body)
 
 
 def correction_row(tally: Tally) -> api.TextRow | None:
-    """Return the latest wording of a poll, unless it reads like the original."""
+    """Return the latest correction; None if there is none, or it reads like the original."""
     text = tally.correction
     return None if text is None or text.reads_like(tally.poll.text) else text_row(text)
 
 
 def seen_correction_row(tally: Tally) -> api.TextRow | None:
-    """Return the correction that is shown in place of the original wording, if there is one."""
+    """Return the correction that is shown in place of the original wording, or None.
+
+    In a proposal, a choice or a pledge, the original wording is what is decided. The correction is
+    shown instead only while every answer is known to have been given to it.
+    """
     if tally.correction is None or tally.shown_text.reads_like(tally.text):
         return None
     return text_row(tally.correction)
@@ -30,30 +39,46 @@ def seen_correction_row(tally: Tally) -> api.TextRow | None:
 def earlier_rows(tally: Tally) -> list[api.TextRow]:
     """Return the wordings to which answers were given before a correction."""
     answers = (*tally.count.answers, *tally.latest.answers)
-    seen = filter(None, (corrections.earlier_text(tally, each) for each in answers))
-    return [*dict.fromkeys(map(text_row, seen))]
+    earlier_texts = filter(None, (corrections.earlier_text(tally, answer) for answer in answers))
+    return [*dict.fromkeys(map(text_row, earlier_texts))]
 
 
-def has_lost_slot(tally: Tally, own: FeedId) -> bool:
-    """Return whether a sign-up has dropped a slot that the owner or their guest had taken."""
-    last = {e.guest.casefold(): e for e in tally.messages.answers if e.author == own}
-    return any(each.has_lost_slot for each in last.values())
+def has_lost_slot(tally: Tally, own_id: FeedId) -> bool:
+    """Return whether a new version has dropped a slot that the owner or their guest had taken.
+
+    Only the latest answers count, so answering again ends this.
+    """
+    # ``tally.latest`` would lack an answer that has lost all its slots. The owner's own has the
+    # guest "".
+    last_by_guest = {
+        answer.guest.casefold(): answer
+        for answer in tally.messages.answers
+        if answer.author == own_id
+    }
+    return any(answer.has_lost_slot for answer in last_by_guest.values())
 
 
-def change_notes(tally: Tally, own: FeedId) -> Iterator[Note]:
-    """Yield notes about the other versions of a poll, and about the owner's outdated answer."""
+def change_notes(tally: Tally, own_id: FeedId) -> Iterator[Note]:
+    """Yield notes about the other versions of a poll, and about the owner's outdated answer.
+
+    Of the notes about that answer there is at most one, and only while the poll is open.
+    """
     poll = tally.poll
+    # A steward can withdraw a former member's poll. The withdrawal of a passed-down copy
+    # (``origin``) only repeats that of the wider circle.
     if tally.withdrawal and tally.withdrawal.author != poll.asker and poll.origin is None:
         yield Note("steward-withdrew", [tally.withdrawal.author])
+    # The poll claims to replace one that is not stored here, or that it may not replace.
     if poll.replaces and tally.predecessor is None and tally.state == OPEN:
         yield Note("not-carried")
-    if others := [each.asker for each in tally.closed_versions if each.key != poll.key]:
-        yield Note("also-closed", [*dict.fromkeys(others)])
-    answers = [each for each in tally.latest.answers if each.author == own]
+    # A version can be closed by somebody who has not heard of its replacement. Both then stand.
+    if askers := [version.asker for version in tally.closed_versions if version.key != poll.key]:
+        yield Note("also-closed", [*dict.fromkeys(askers)])
+    own_answers = [answer for answer in tally.latest.answers if answer.author == own_id]
     if tally.state == OPEN and tally.withdrawal is None:
-        if poll.replaces and has_lost_slot(tally, own):
+        if poll.replaces and has_lost_slot(tally, own_id):
             yield Note("slot-lost")
-        elif any(each.unseen for each in answers):
+        elif any(answer.unseen for answer in own_answers):
             yield Note("new-dates")
-        elif any(corrections.earlier_text(tally, each) for each in answers):
+        elif any(corrections.earlier_text(tally, answer) for answer in own_answers):
             yield Note("corrected")

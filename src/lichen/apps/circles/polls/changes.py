@@ -1,4 +1,20 @@
-"""Changing an open poll: its wording, deadline, dates or slots, withdrawing and taking it over."""
+"""Changing an open poll: its wording, deadline, dates or slots, withdrawing and taking it over.
+
+These are the API methods ``change``, ``withdraw`` and ``take_over``, which act for the *owner*, the
+person whose peer this is. A signed poll cannot be edited, so there are two kinds of change:
+
+- A ``poll-change`` corrects the wording or the names of slots, or extends the deadline.
+- The check of a close depends on the options, and on who may close. So other dates or slots, or
+  another asker, take a new *version*: a poll that names the old one in ``replaces``. The answers
+  carry over to the options that stay (``versions.py``).
+
+A *sign-up* has slots to take; in a *rota* (``poll.starts``) they are shifts. ``poll.numbers`` has
+the start of each date, or how many people each slot needs. The *steward* of a circle keeps its
+*minutes*, the record of who is a member. A poll with ``counts_people`` is passed down to smaller
+circles as *copies*, which have an ``origin`` and depend on its dates and its deadline.
+
+``now`` is a Unix time in milliseconds. See "Changes to questions" in docs/reference/messages.md.
+"""
 
 import asyncio
 from collections.abc import Iterator, Sequence
@@ -49,62 +65,81 @@ SLOTS = "slots"
 WITHDRAW = "withdraw"
 
 FALLBACK_BYTES_MAX = 2000
-"""The longest description for Lichen 0.3.0, which fits a private message with any title."""
+"""The longest description that ``_with_fallback`` writes.
+
+It fits a private message with any title.
+"""
 
 
-def allowed(tally: Tally, own: FeedId) -> list[str]:
-    """Return the changes that the owner can make to a poll."""
+def allowed(tally: Tally, own_id: FeedId) -> list[str]:
+    """Return the changes that the owner can make to a poll, such as ``WORDING``."""
     changes = (WORDING, DEADLINE, DATES, SLOTS, WITHDRAW)
-    return [each for each in changes if _refusal(tally, own, each) is None]
+    return [what for what in changes if _refusal(tally, own_id, what) is None]
 
 
 async def change(peer: Peer, request: api.ChangePoll) -> api.Asked:
-    """Publish all changes of a request, or none."""
-    asked, deadline_ms = await _change(peer, request)
+    """Publish all changes of a request, or none. After new options, the result has a new id."""
+    result, deadline_ms = await _change(peer, request)
     if deadline_ms is None:
-        return asked
-    return await with_deadline_notices(asked, request.until, deadline_ms, _zone_for(request))
+        return result
+    return await with_deadline_notices(result, request.until, deadline_ms, _zone_for(request))
 
 
 async def _change(peer: Peer, request: api.ChangePoll) -> tuple[api.Asked, int | None]:
-    """Return the result without notices about the deadline, and the new deadline."""
+    """Publish the changes. Return the result, and the typed deadline if it is a new one."""
     async with peer.circles.lock:
-        tally, now = await _indexed_tally(peer, request.id), now_ms()
+        tally = await _indexed_tally(peer, request.id)
+        now = now_ms()
         old = tally.poll
         title, body = _new_wording(tally, peer.id, request)
         deadline_ms = _new_deadline(tally, peer.id, request, now)
-        new = _replacement(tally, peer.id, request, now)
+        new_version = _replacement(tally, peer.id, request, now)
         names = _new_names(tally, peer.id, request, now)
-        if names:  # Lichen 0.4.0 knows the correction that a take-over names only if it has words
+        if names:
+            # Lichen 0.4.0 ignores ``names``, and sees no correction in a change without a wording.
+            # A later take-over names the latest correction, so the title is repeated.
             title = title or tally.title
         contents = []
-        if title or body is not None or (deadline_ms and new is None):
-            contents.append(content.encode_change(old, title, body, deadline_ms, names))
-        if new is None:
+        # A new version has the deadline itself. An empty ``body`` removes the description.
+        if title or body is not None or (deadline_ms and new_version is None):
+            contents.append(
+                content.encode_change(
+                    old, title=title, body=body, deadline_ms=deadline_ms, names=names
+                )
+            )
+        if new_version is None:
             done = await _publish(peer, old, contents)
             return api.Asked(done.id, done.messages), deadline_ms
-        new = replace(new, deadline_ms=deadline_ms or new.deadline_ms)
-        # In this order, no reader sees the question as withdrawn without its replacement.
-        contents += [content.encode_poll(as_signed(new)), content.encode_withdrawal(old)]
+        new_version = replace(new_version, deadline_ms=deadline_ms or new_version.deadline_ms)
+        # In this order, no reader sees the question as withdrawn without its replacement. Answers
+        # carry over by the labels of slots, so the new version repeats them without corrections.
+        contents += [content.encode_poll(as_signed(new_version)), content.encode_withdrawal(old)]
         done = await _publish(peer, old, contents)
-        done = await _with_fallback(peer, replace(done, id=done.messages[-2]))
+        new_version_id = done.messages[-2]
+        done = await _with_fallback(peer, replace(done, id=new_version_id))
     added = request.add_dates if old.times else ()
     return await with_notices(done, old.kind, added, zone_of(old.zone)), deadline_ms
 
 
-def planned(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll:
-    """Return a poll with the options and the deadline that a request would give it."""
-    new = _replacement(tally, own, request, now) or renamed(tally, own, request, now)
-    return replace(new, deadline_ms=_new_deadline(tally, own, request, now) or new.deadline_ms)
+def planned(tally: Tally, own_id: FeedId, request: api.ChangePoll, now: float) -> Poll:
+    """Return a poll with the options and the deadline that a request would give it.
+
+    This is for the form's preview, and publishes nothing.
+    """
+    poll = _replacement(tally, own_id, request, now) or renamed(tally, own_id, request, now)
+    return replace(poll, deadline_ms=_new_deadline(tally, own_id, request, now) or poll.deadline_ms)
 
 
-def renamed(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll:
+def renamed(tally: Tally, own_id: FeedId, request: api.ChangePoll, now: float) -> Poll:
     """Return a poll with the names that a request would give its slots."""
-    return with_names(tally.poll, _new_names(tally, own, request, now))
+    return with_names(tally.poll, _new_names(tally, own_id, request, now))
 
 
 async def withdraw(peer: Peer, request: api.WithdrawPoll) -> api.Done:
-    """Withdraw the owner's poll or, as the steward, that of a former member."""
+    """Withdraw the owner's poll or, as the steward, that of a former member.
+
+    Withdrawing it again is no error, and publishes nothing.
+    """
     async with peer.circles.lock:
         tally = await _indexed_tally(peer, request.id)
         if tally.withdrawal is not None:
@@ -116,33 +151,44 @@ async def withdraw(peer: Peer, request: api.WithdrawPoll) -> api.Done:
 
 
 async def take_over(peer: Peer, request: api.TakeOver) -> api.Done:
-    """Replace a poll whose asker has left by the same one of the steward."""
+    """As the steward, replace the poll of somebody who has left by the same one of one's own."""
     async with peer.circles.lock:
         tally = await _indexed_tally(peer, request.id)
         old = tally.poll
+        # The request is repeated: its id leads to the version that the owner has published already.
         if old.asker == peer.id and old.key != request.id:
             return api.Done(old.key, [])
         if refusal := _why_ended(tally):
             raise ApiError("refused", refusal)
         if tally.circle is None or not _can_be_taken_over(tally):
-            words = N_(
+            problem = N_(
                 "Only dates, sign-ups and pledges of somebody who has left can be taken over."
             )
-            raise ApiError("refused", words)
+            raise ApiError("refused", problem)
         await _record_departure(peer, tally.circle.id, old.asker)
-        new = replace(old, replaces=old.key, saw=tally.correction_key)
-        done = await _publish(peer, old, [content.encode_poll(as_signed(new))])
+        # ``saw`` takes over the present wording, so that the former asker cannot change it later.
+        new_version = replace(old, replaces=old.key, saw=tally.correction_key)
+        done = await _publish(peer, old, [content.encode_poll(as_signed(new_version))])
         return await _with_fallback(peer, replace(done, id=done.messages[-1]))
 
 
 def _can_be_taken_over(tally: Tally) -> bool:
-    """Return whether a poll has lost its asker. A sign-up needs one only to be changed."""
+    """Return whether a poll needs a new asker, because its own has left the circle.
+
+    A date poll or a pledge is then *stranded*: nobody can close it. A sign-up is never closed, and
+    needs an asker only to be changed.
+    """
     poll = tally.poll
     return tally.is_stranded or (poll.kind.traits.has_slots and has_left(poll.asker, tally.circle))
 
 
 async def _with_fallback(peer: Peer, done: api.Done) -> api.Done:
-    """Tell Lichen 0.3.0 the wording and the taken slots of a sign-up's new version."""
+    """Tell Lichen 0.3.0 the wording and the taken slots of a sign-up's new version.
+
+    That release shows each version as a list of its own, which is empty at first. So it gets a
+    correction that later releases ignore. ``done.id`` is the new version. Returns ``done`` with the
+    further message, if one was needed.
+    """
     await folded(peer)
     tally = await asyncio.to_thread(queries.tally_of, peer, done.id)
     if tally is None or not tally.poll.kind.traits.has_slots:
@@ -154,12 +200,15 @@ async def _with_fallback(peer: Peer, done: api.Done) -> api.Done:
         return done
     if len(body.encode()) > FALLBACK_BYTES_MAX:
         body = body.encode()[:FALLBACK_BYTES_MAX].decode(errors="ignore") + "…"
-    told = await _publish(peer, poll, [content.encode_fallback(poll.key, title, body)])
-    return replace(done, messages=[*done.messages, *told.messages])
+    fallback = await _publish(peer, poll, [content.encode_fallback(poll.key, title, body)])
+    return replace(done, messages=[*done.messages, *fallback.messages])
 
 
 def _taken_slots(tally: Tally) -> str:
-    """Return the taken slots that are still to come, in English, or nothing if there are none."""
+    """Return a sentence on the taken slots that are still to come; "" if there are none.
+
+    It is signed as part of the description, and is in English for all readers.
+    """
     poll = tally.poll
     begun = rota.begun(poll, now_ms())
     totals = tally.latest.totals
@@ -168,51 +217,64 @@ def _taken_slots(tally: Tally) -> str:
         for slot, label in enumerate(poll.options)
         if totals[slot] and slot not in begun
     )
-    return taken and (
+    if not taken:
+        return ""
+    return (
         f"Already taken: {taken}. These answers to the earlier list still count. "
         "Update Lichen to see them here."
     )
 
 
-async def _record_departure(peer: Peer, key: MsgId, asker: FeedId) -> None:
-    """Record that an asker has left: only then do readers let the steward act for them."""
-    circle = await stewarded(peer, key)
+async def _record_departure(peer: Peer, circle_id: MsgId, asker: FeedId) -> None:
+    """Record in the minutes that an asker has left, unless they say so already.
+
+    Only then do readers let the steward act for the asker. Raises ApiError unless the owner is the
+    steward.
+    """
+    circle = await stewarded(peer, circle_id)
     if asker in circle.members:
         await record(peer, circle, removals([asker], have_left=True))
 
 
-async def _indexed_tally(peer: Peer, key: str) -> Tally:
-    """Return the state of a poll with all the owner's messages, since only one can replace it."""
+async def _indexed_tally(peer: Peer, poll_id: str) -> Tally:
+    """Return a poll's tally. Raises ApiError while some of the owner's messages are not indexed.
+
+    Only an author's first replacement of a poll counts, so an earlier one must not be overlooked.
+    """
     await folded(peer)
     if not await asyncio.to_thread(peer.statements(POLLS).has_feed, peer.id):
         raise ApiError("refused", STILL_INDEXING, TRY_LATER)
-    return await queries.open_tally(peer, key)
+    return await queries.open_tally(peer, poll_id)
 
 
 async def _publish(peer: Peer, poll: Poll, contents: Sequence[Content]) -> api.Done:
-    whole = [addressed(each, poll.statement.readers) for each in contents]
-    stored = await peer.publish(whole) if whole else []
-    return api.Done(poll.key, [each.key for each in stored])
+    """Publish messages for the readers of a poll, all or none. ``contents`` may be empty."""
+    addressed_contents = [addressed(message, poll.statement.readers) for message in contents]
+    stored = await peer.publish(addressed_contents) if addressed_contents else []
+    return api.Done(poll.key, [message.key for message in stored])
 
 
 def _new_wording(
-    tally: Tally, own: FeedId, request: api.ChangePoll
+    tally: Tally, own_id: FeedId, request: api.ChangePoll
 ) -> tuple[str | None, str | None]:
-    """Return the title and the body of a request; None for what stays."""
+    """Return the new title and the new description; None for one that stays as it is."""
     if request.title is None and request.body is None:
         return None, None
-    _check(tally, own, WORDING)
+    _check(tally, own_id, WORDING)
     title = None if request.title is None else parse_line(request.title)
     body = None if request.body is None else request.body.replace("\r\n", "\n").strip()
     if title == "":
         raise ApiError("usage", N_("A question needs a title."))
-    return None if title == tally.title else title, None if body == tally.body else body
+    new_title = None if title == tally.title else title
+    new_body = None if body == tally.body else body
+    return new_title, new_body
 
 
-def _new_names(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Names:
+def _new_names(tally: Tally, own_id: FeedId, request: api.ChangePoll, now: float) -> Names:
+    """Return the corrected names of slots that a request asks for, by their signed labels."""
     if not request.rename_slots:
         return {}
-    _check(tally, own, SLOTS)
+    _check(tally, own_id, SLOTS)
     check_numbering(tally, request.id, [*request.rename_slots])
     return parse_names(tally.poll, request.rename_slots, now)
 
@@ -221,10 +283,11 @@ def _zone_for(request: api.ChangePoll) -> Zone:
     return parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
 
 
-def _new_deadline(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> int | None:
+def _new_deadline(tally: Tally, own_id: FeedId, request: api.ChangePoll, now: float) -> int | None:
+    """Return the typed deadline; None if there is none, or it is the present one."""
     if not request.until.strip():
         return None
-    _check(tally, own, DEADLINE)
+    _check(tally, own_id, DEADLINE)
     old_ms = tally.poll.deadline_ms or 0
     new_ms = with_deadline(tally.poll, request.until, _zone_for(request), now).deadline_ms or 0
     if new_ms < old_ms:
@@ -232,32 +295,41 @@ def _new_deadline(tally: Tally, own: FeedId, request: api.ChangePoll, now: float
     return new_ms if new_ms > old_ms else None
 
 
-def _replacement(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll | None:
-    """Return the replacement that a request asks for, or None if the dates or slots stay."""
+def _replacement(tally: Tally, own_id: FeedId, request: api.ChangePoll, now: float) -> Poll | None:
+    """Return the new version that a request asks for; None if the dates or slots stay."""
     old = tally.poll
-    typed = [each for each in request.add_dates if each.strip()]
+    typed = [line for line in request.add_dates if line.strip()]
     if not typed and not request.drop_dates:
         return None
     is_sign_up = old.kind.traits.has_slots
-    _check(tally, own, SLOTS if is_sign_up else DATES)
+    _check(tally, own_id, SLOTS if is_sign_up else DATES)
     check_numbering(tally, request.id, request.drop_dates)
     if is_sign_up:
-        dropped = [*parse_choices(old, request.drop_dates, now)]  # by the names that they had
-        old = renamed(tally, own, request, now)
+        # The request drops slots by their present names, so it is read before they are renamed.
+        dropped = [*parse_choices(old, request.drop_dates, now)]
+        old = renamed(tally, own_id, request, now)
         new = with_slots(old, typed, dropped, now)
         check_added(tally, old, new)
     else:
         new = with_dates(old, typed, request.drop_dates, now)
-    kept = versions.shared_options(old, new)
-    is_same = len(kept) == len(old.options) == len(new.options)
-    if is_same and all(old.numbers[was] == new.numbers[index] for was, index in kept.items()):
+    new_indexes = versions.shared_options(old, new)
+    has_same_options = len(new_indexes) == len(old.options) == len(new.options)
+    # A slot that is typed again may still need another number of people.
+    if has_same_options and all(
+        old.numbers[old_index] == new.numbers[new_index]
+        for old_index, new_index in new_indexes.items()
+    ):
         return None
     deadline_ms = _slots_deadline(old, new, now) if is_sign_up else _dates_deadline(tally, new, now)
     return replace(new, replaces=old.key, saw=None, zone=old.zone, deadline_ms=deadline_ms)
 
 
 def _slots_deadline(old: Poll, new: Poll, now: float) -> int | None:
-    """Return the old deadline, unless it was the last shift, or an added slot would be too late."""
+    """Return the deadline of a sign-up's new version: the old one, with two exceptions.
+
+    A rota that was open until its last shift stays open until its new last shift. A slot that is
+    added after the deadline brings the default deadline, so that people can take it.
+    """
     if old.starts and old.deadline_ms == rota.last_deadline(old):
         return rota.last_deadline(new)
     has_added = len(versions.shared_options(old, new)) < len(new.options)
@@ -267,42 +339,59 @@ def _slots_deadline(old: Poll, new: Poll, now: float) -> int | None:
 
 
 def _dates_deadline(tally: Tally, new: Poll, now: float) -> int | None:
-    """Return the uncut deadline, unless an added date could not be answered or decided by it."""
+    """Return the deadline of a date poll's new version.
+
+    It is the old one, or a later one that a dropped date had cut short. If that has passed, or is
+    after an added date, that date could not be answered or decided in time. The default applies
+    then.
+    """
     old = tally.poll
     if old.deadline_ms is None:
         return None
-    deadline_ms = max([old.deadline_ms, *(e for e in _uncut_deadlines(tally, new) if e > now)])
-    kept = versions.shared_options(old, new).values()
-    added = tuple(start for index, start in enumerate(new.numbers) if index not in kept)
+    restored = (uncut_ms for uncut_ms in _uncut_deadlines(tally, new) if uncut_ms > now)
+    deadline_ms = max([old.deadline_ms, *restored])
+    kept_indexes = versions.shared_options(old, new).values()
+    added = tuple(start for index, start in enumerate(new.numbers) if index not in kept_indexes)
     if added and not now < deadline_ms <= min(added):
-        ahead = tuple(each for each in new.numbers if each > now) or added
-        return default_deadline(replace(new, numbers=ahead), zone_of(old.zone), now)
+        # The default depends on the earliest date, so those that have passed are left out.
+        coming = tuple(start for start in new.numbers if start > now) or added
+        return default_deadline(replace(new, numbers=coming), zone_of(old.zone), now)
     return deadline_ms
 
 
 def _uncut_deadlines(tally: Tally, new: Poll) -> Iterator[int]:
-    """Yield the deadlines that the owner's versions would have had without the dropped dates."""
+    """Yield the deadlines that the asker's versions would have had without the dropped dates.
+
+    An early date shortens the default deadline, and dropping that date restores the longer one. So
+    nothing is yielded unless the earliest date of ``new`` is later than before.
+    """
     first_ms = min(new.numbers)
     if first_ms <= min(tally.poll.numbers):
         return
     zone = zone_of(new.zone)
-    for each in tally.versions.values():
-        asked_ms = believable_ms(each.statement.claimed_ms, each.statement.received_ms)
-        if each.asker != new.asker or each.deadline_ms is None:
+    for version in tally.versions.values():
+        asked_ms = believable_ms(version.statement.claimed_ms, version.statement.received_ms)
+        if version.asker != new.asker or version.deadline_ms is None:
             continue
-        if each.deadline_ms == default_deadline(each, zone, asked_ms):
+        # A default deadline is worked out again for the new dates. A chosen one returns if it is
+        # not after the new first date, or if its version had a date that early too.
+        if version.deadline_ms == default_deadline(version, zone, asked_ms):
             yield default_deadline(new, zone, asked_ms)
-        elif each.deadline_ms <= first_ms or min(each.numbers) <= first_ms:
-            yield each.deadline_ms
+        elif version.deadline_ms <= first_ms or min(version.numbers) <= first_ms:
+            yield version.deadline_ms
 
 
-def _check(tally: Tally, own: FeedId, what: str) -> None:
-    if refusal := _refusal(tally, own, what):
+def _check(tally: Tally, own_id: FeedId, what: str) -> None:
+    """Raise ApiError unless the owner can make the change ``what``, such as ``WORDING``."""
+    if refusal := _refusal(tally, own_id, what):
         raise ApiError("refused", refusal)
 
 
-def _refusal(tally: Tally, own: FeedId, what: str) -> Phrase | None:
-    return _why_ended(tally) or _why_fixed(tally.poll, what) or _why_not_owner(tally, own, what)
+def _refusal(tally: Tally, own_id: FeedId, what: str) -> Phrase | None:
+    """Return why the owner cannot make the change ``what``; None if they can."""
+    return (
+        _why_ended(tally) or _why_fixed(tally.poll, what) or _why_not_entitled(tally, own_id, what)
+    )
 
 
 def _why_ended(tally: Tally) -> Phrase | None:
@@ -312,6 +401,7 @@ def _why_ended(tally: Tally) -> Phrase | None:
 
 
 def _why_fixed(poll: Poll, what: str) -> Phrase | None:
+    """Return why nobody can make the change ``what`` to a poll of this sort, or None."""
     if poll.origin is not None:
         return N_("This question comes from a wider circle, which adds up the totals and decides.")
     if what in (DEADLINE, DATES) and poll.counts_people:
@@ -329,11 +419,16 @@ def _why_fixed(poll: Poll, what: str) -> Phrase | None:
     return None
 
 
-def _why_not_owner(tally: Tally, own: FeedId, what: str) -> Phrase | None:
+def _why_not_entitled(tally: Tally, own_id: FeedId, what: str) -> Phrase | None:
+    """Return why the change ``what`` is not the owner's to make, or None.
+
+    Changes are the asker's. But the steward extends the polls that the steward closes, and
+    withdraws those of former members.
+    """
     if what == DEADLINE and rules.is_closed_by_steward(tally.poll):
-        return None if tally.closer == own else N_("Only the steward of the circle can do this.")
-    is_steward = tally.circle is not None and tally.circle.steward == own
-    if tally.poll.asker != own:
+        return None if tally.closer == own_id else N_("Only the steward of the circle can do this.")
+    is_steward = tally.circle is not None and tally.circle.steward == own_id
+    if tally.poll.asker != own_id:
         if what == WITHDRAW and has_left(tally.poll.asker, tally.circle):
             refusal = N_(
                 "The identity that asked is no longer a member, so only the steward can withdraw "
@@ -344,4 +439,4 @@ def _why_not_owner(tally: Tally, own: FeedId, what: str) -> Phrase | None:
             command = f"lichen poll take-over {tally.poll.key[:9]}"
             return N_("To change this question, take it over first: {command}", command=command)
         return N_("Only the person who asked can do this.")
-    return N_("Only members can ask in this circle.") if has_left(own, tally.circle) else None
+    return N_("Only members can ask in this circle.") if has_left(own_id, tally.circle) else None

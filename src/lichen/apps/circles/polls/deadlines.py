@@ -1,6 +1,12 @@
 """Whether others also see a deadline as past, so that one wrong clock cannot end a poll.
 
-A host and its members have one clock, so they confirm nothing to each other.
+The closer's peer closes a poll by itself after the deadline, and a close is final. So ``closes.py``
+wants a second clock: that of a phone which is signed in on this computer, that of another peer, or
+the date of a voter's message. A *reading* is the time that a phone or a peer last told. It does not
+advance in between.
+
+A *host* is a computer that runs the peers of other members. They all have one clock, so they
+confirm nothing to each other.
 """
 
 from collections.abc import Sequence
@@ -21,17 +27,23 @@ def is_confirmed(peer: Peer, tally: Tally) -> bool:
 
     Call it in the event loop.
     """
-    voters = queries.electors(tally) or [each.author for each in tally.count.answers]
-    written = (last_written_ms(peer, feed) for feed in _elsewhere(peer, voters))
-    return any(queries.is_overdue(tally.poll, each) for each in (*_clocks_ms(peer), *written))
+    # Outside circles and conversations there is no list of voters, so those who answered stand in.
+    voters = queries.electors(tally) or [answer.author for answer in tally.count.answers]
+    written_ms = (last_written_ms(peer, feed) for feed in _on_other_computers(peer, voters))
+    return any(
+        queries.is_overdue(tally.poll, time_ms) for time_ms in (*_clocks_ms(peer), *written_ms)
+    )
 
 
 def is_contradicted(peer: Peer, tally: Tally) -> bool:
-    """Return whether other clocks are known, and all are well before the deadline."""
-    clocks = _clocks_ms(peer)
-    if not clocks or is_confirmed(peer, tally):
+    """Return whether other clocks are known, and all are well before the deadline.
+
+    This stops even a close by hand. Call it in the event loop.
+    """
+    clocks_ms = _clocks_ms(peer)
+    if not clocks_ms or is_confirmed(peer, tally):
         return False
-    return not queries.is_overdue(tally.poll, max(clocks) + TOLERANCE_MS)
+    return not queries.is_overdue(tally.poll, max(clocks_ms) + TOLERANCE_MS)
 
 
 def check_ahead(peer: Peer, poll: Poll) -> None:
@@ -39,36 +51,44 @@ def check_ahead(peer: Peer, poll: Poll) -> None:
 
     If the own clock is behind, such a poll would close as soon as that is corrected.
     """
-    estimates = peer.replication.phone_estimates()
-    if estimates and queries.is_overdue(poll, 1000 * min(estimates) - TOLERANCE_MS):
-        words = N_("By the clocks of the phones, this deadline has already passed.")
-        raise ApiError("refused", words, N_("Check the date on the phones and on the computer."))
+    estimates_s = peer.replication.phone_estimates()
+    if estimates_s and queries.is_overdue(poll, 1000 * min(estimates_s) - TOLERANCE_MS):
+        problem = N_("By the clocks of the phones, this deadline has already passed.")
+        raise ApiError("refused", problem, N_("Check the date on the phones and on the computer."))
 
 
 def arrived_early(tally: Tally) -> bool:
-    """Return whether a close was received well before the deadline, whatever time it claims."""
+    """Return whether a close was received well before the deadline, whatever time it claims.
+
+    Its claimed time may be false, so readers are shown a note.
+    """
     if tally.close is None:
         return False
     return not queries.is_overdue(tally.poll, tally.close.statement.received_ms + TOLERANCE_MS)
 
 
 def _clocks_ms(peer: Peer) -> list[float]:
-    readings = (*peer.replication.clock_readings().values(), *peer.replication.phone_readings())
-    return [1000 * each for each in readings]
+    """Return the readings of other peers and of phones, as Unix times."""
+    readings_s = (*peer.replication.clock_readings().values(), *peer.replication.phone_readings())
+    return [1000 * reading_s for reading_s in readings_s]
 
 
-def _elsewhere(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
-    """Return those of the feeds whose newest message is from another computer.
+def _on_other_computers(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
+    """Return the feeds that are not signed on this computer, and so have another clock.
 
-    The circles still know the host of a member whose folder is deleted.
+    A member whose folder was deleted here is not in ``feeds_here``, although their messages were
+    dated by this clock. The circles still know their host.
     """
-    here = peer.replication.feeds_here()
+    feeds_here = peer.replication.feeds_here()
     hosts = peer.hosts()
-    return [feed for feed in feeds if feed not in here and hosts.get(feed) not in here]
+    return [feed for feed in feeds if feed not in feeds_here and hosts.get(feed) not in feeds_here]
 
 
 def last_written_ms(peer: Peer, feed: FeedId) -> float:
-    """Return the time of a feed's newest message; at most the time of its receipt."""
-    last = peer.log.received(feed)
-    newest = peer.log.run(feed, last, last, 1) if last else []
-    return min(decode_row(newest[0]).timestamp, newest[0].received_ms) if newest else 0
+    """Return the date of a feed's newest stored message; 0 if there is none.
+
+    It is at most the time of its receipt, so a date in the future proves nothing.
+    """
+    last_sequence = peer.log.received(feed)
+    rows = peer.log.run(feed, last_sequence, last_sequence, 1) if last_sequence else []
+    return min(decode_row(rows[0]).timestamp, rows[0].received_ms) if rows else 0

@@ -1,7 +1,8 @@
 """Whether a result rests on the answers that a host's computer has signed.
 
-A host has the keys of the people whom it hosts, so it could have answered in their place. That is
-worth a reader's attention only if the result would not stand without trusting the host.
+A *host* runs the peers of other members and has their keys, so it could have answered in their
+place. That is worth a reader's attention only if the result would not stand without trusting the
+host. The poll's page then names the host beside the result. Counting is not affected.
 """
 
 from collections.abc import Collection
@@ -14,10 +15,10 @@ from lichen.sdk import Peer
 
 
 def decide_result(tally: Tally, people: Collection[FeedId]) -> bool:
-    """Return whether the verdict could differ if some people had answered otherwise, or not at all.
+    """Return whether the verdict could differ if ``people`` had answered otherwise, or not at all.
 
-    A sign-up or a task has no verdict. A wider circle adds up the totals of a copy, so any answer
-    to a copy may decide. Pure.
+    A sign-up or a task has no verdict. A poll with an ``origin`` is a copy whose totals a wider
+    circle adds up, so any answer to it may decide. Pure.
     """
     if not people:
         return False
@@ -31,10 +32,15 @@ def decide_result(tally: Tally, people: Collection[FeedId]) -> bool:
 
 
 def deciding_shares(peer: Peer, tally: Tally, poll: api.PollSummary) -> list[api.HostShare]:
-    """Return the hosts whose answers decide the result, if one is shown. Thread-safe."""
+    """Return those of ``poll.hosts`` whose answers decide the result. Thread-safe.
+
+    The list is empty while the page shows no result, not even a provisional one.
+    """
     has_result = poll.verdict is not None or poll.is_reached or poll.has_result_so_far
     if not (has_result and poll.hosts):
         return []
+    # A host's share includes the host's own answer, which ``count_by_host`` omits if it is given
+    # alone.
     signed_by = {share.host: {share.host} for share in poll.hosts}
     for answer in tally.count.answers:
         for host in peer.circles.count_by_host([answer.statement]):

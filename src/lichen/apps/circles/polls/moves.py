@@ -1,8 +1,21 @@
-"""What becomes of the polls of a circle that is continued. Thread-safe.
+"""What becomes of the polls of a circle that is continued, or that replaces a key. Thread-safe.
 
-Votes, dates and sign-ups are asked again, so that newcomers can answer, and only one of the two
-polls is ever closed. Those who follow a deputy stay in the old circle, where pledges and tasks
-go on.
+A *continuation* is a new circle that carries on an old one. Usually the *deputy* starts it when the
+steward is gone, and the members follow by themselves. They see these circles as one, the *street*:
+``Community.before`` and ``after`` give its earlier and later circles. An ordinary member can also
+continue a circle, but that makes no street. Removing the deputy for good *undoes* a continuation.
+
+Proposals, choices, date polls and sign-ups are asked again, so that newcomers can answer. The new
+poll is the *repetition* of its *original*, and begins without answers; people sign theirs again
+with ``keep.py``. The same holds for the answers of a key that the steward has *replaced* by a new
+one. Only one of the two polls should get a verdict, which ``check_close`` enforces as far as this
+peer knows both.
+
+Those who follow a deputy stay members of the old circle, where pledges and tasks go on. So do
+*copies*, the polls that a wider circle has passed down (they have an ``origin``).
+
+The *owner* is the person whose peer this is. Pages, lists and closing use this module, but no count
+does. See "Continuations" in docs/reference/circle-rules.md.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -24,99 +37,124 @@ from lichen.words import N_
 def in_street(peer: Peer, circle: Circle, now_ms: float, old_count: int = 0) -> list[Tally]:
     """Return the polls of a circle and its earlier ones, except those that were asked again.
 
-    If both were closed while the stewards were apart, the continuation's result is the street's.
-    Of the polls that are old at ``now_ms``, each circle gives only its newest ``old_count``.
+    If both were closed while the stewards were apart, the continuation's result is the street's. Of
+    the polls that are old, that is, finished for about a month, each circle gives only its newest
+    ``old_count``.
     """
 
-    def polls_of(one: Circle) -> list[Tally]:
-        old = queries.latest_old(peer, one, now_ms, old_count)
-        return old + queries.in_circle(peer, one, now_ms)
+    def polls_of(listed_circle: Circle) -> list[Tally]:
+        old_polls = queries.latest_old(peer, listed_circle, now_ms, old_count)
+        return old_polls + queries.in_circle(peer, listed_circle, now_ms)
 
     earlier_circles = peer.circles.community(circle).before(circle)
-    earlier = [each for old in earlier_circles for each in polls_of(old)]
-    own = polls_of(circle)
-    return [*own, *not_repeated(peer, earlier, own + earlier)] if earlier else own
+    earlier_polls = [tally for old in earlier_circles for tally in polls_of(old)]
+    polls = polls_of(circle)
+    if not earlier_polls:
+        return polls
+    return [*polls, *not_repeated(peer, earlier_polls, polls + earlier_polls)]
 
 
 def not_repeated(peer: Peer, earlier: Iterable[Tally], others: Iterable[Tally]) -> Iterator[Tally]:
-    """Return the polls that were neither asked again, nor decided by one of some others."""
-    closed = (each for each in others if each.verdict)
-    decided = {old.poll.key for each in closed for old in queries.originals(peer, each)}
-    undecided = (each for each in earlier if each.poll.key not in decided)
-    return (each for each in undecided if not queries.asked_again(peer, each))
+    """Return the ``earlier`` polls without those whose place a repetition has taken.
+
+    That is an open poll that is asked again, or any poll whose repetition is among ``others`` and
+    has a verdict.
+    """
+    closed = (tally for tally in others if tally.verdict)
+    decided_ids = {old.poll.key for tally in closed for old in queries.originals(peer, tally)}
+    undecided = (tally for tally in earlier if tally.poll.key not in decided_ids)
+    return (tally for tally in undecided if not queries.asked_again(peer, tally))
 
 
 def is_filled_again(peer: Peer, tally: Tally, slot: int) -> bool:
-    """Return whether a slot has no place left in the repetition of its sign-up."""
-    again = queries.asked_again(peer, tally)
-    new = queries.tally_of(peer, again) if again else None
-    place = repeats.shared_slots(tally.poll, new.poll).get(slot) if new else None
-    return new is not None and place is not None and not queries.free_places(new)[place]
+    """Return whether a slot has no place left in the repetition of its sign-up.
+
+    Home and the calendar then stop showing the owner's shift of the old circle.
+    """
+    repetition_id = queries.asked_again(peer, tally)
+    repetition = queries.tally_of(peer, repetition_id) if repetition_id else None
+    if repetition is None:
+        return False
+    new_slot = repeats.shared_slots(tally.poll, repetition.poll).get(slot)
+    return new_slot is not None and not queries.free_places(repetition)[new_slot]
 
 
 def shown_in(peer: Peer, tally: Tally) -> MsgId | None:
-    """Return the circle under which a poll is shown: its own, or the owner's continuation of it."""
+    """Return the circle under which a poll is shown; None for a poll outside circles.
+
+    That is its own circle, or the latest continuation of it that the owner has joined.
+    """
     new = followed(peer, tally.circle) if tally.circle else None
     return new.id if new else tally.poll.circle
 
 
 def is_answered_again(peer: Peer, tally: Tally) -> bool:
     """Return whether the owner has answered the repetition of a poll, or one of that in turn."""
-    again = queries.asked_again(peer, tally)
-    new = queries.tally_of(peer, again) if again else None
-    if new is None:
+    repetition_id = queries.asked_again(peer, tally)
+    repetition = queries.tally_of(peer, repetition_id) if repetition_id else None
+    if repetition is None:
         return False
-    return queries.own_answer(new, peer.id) is not None or is_answered_again(peer, new)
+    has_answered = queries.own_answer(repetition, peer.id) is not None
+    return has_answered or is_answered_again(peer, repetition)
 
 
 def left_behind(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
-    """Return the open polls that a circle should ask again as a continuation, and has not."""
+    """Return the open polls that the continuation ``new`` should ask again, and has not."""
     if peer.circles.community(new).before(new):
-        return [each for each in _still_open(peer, new, now_ms) if not _stays(each)]
+        return [tally for tally in _still_open(peer, new, now_ms) if not _stays(tally)]
+    # An ordinary member's continuation makes no street with the old circle, so nothing goes on
+    # there for its members, and open pledges are listed too.
     old = next(iter(continued_circles(peer, new)), None)
     if old is None:
         return []
     still_open = queries.select(peer, queries.in_circle(peer, old, now_ms), "open", now_ms)
     return [
-        each
-        for each in still_open
-        if not repeats.repetition(each, queries.similar_in(peer, new, each))
+        tally
+        for tally in still_open
+        if not repeats.repetition(tally, queries.similar_in(peer, new, tally))
     ]
 
 
 def staying(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     """Return the open polls and tasks that go on in the circles that deputies have continued."""
-    polls = [each for each in _still_open(peer, new, now_ms) if _stays(each)]
-    tasks = queries.select(peer, _in_earlier(peer, new, now_ms), "board", now_ms)
-    wanted = (board.NEEDED, board.TAKEN)
-    return polls + [each for each in tasks if board.task_of(each, now_ms).status in wanted]
+    polls = [tally for tally in _still_open(peer, new, now_ms) if _stays(tally)]
+    tasks = queries.select(peer, _polls_of_earlier_circles(peer, new, now_ms), "board", now_ms)
+    unfinished = (board.NEEDED, board.TAKEN)
+    return polls + [tally for tally in tasks if board.task_of(tally, now_ms).status in unfinished]
 
 
 def repeated_by(peer: Peer, poll: Poll, circle: Circle, now_ms: float) -> MsgId | None:
-    """Return the open poll of an earlier circle that a new poll in a circle would repeat."""
-    alike = [each for each in _still_open(peer, circle, now_ms) if repeats.is_alike(each, poll)]
-    return min(alike, key=lambda e: repeats.distance(e, poll)).first_key if alike else None
+    """Return the id of the open original that ``poll``, about to be asked, would repeat.
+
+    None if no earlier circle has an open poll like it. Of several, the closest is taken.
+    """
+    alike = [tally for tally in _still_open(peer, circle, now_ms) if repeats.is_alike(tally, poll)]
+    return min(alike, key=lambda tally: repeats.distance(tally, poll)).first_key if alike else None
 
 
 def check_close(peer: Peer, tally: Tally) -> None:
     """Raise ApiError if a close could give one question a second verdict."""
     check_not_undone(peer, tally.circle)
+    # The close of a copy gives only totals, and no verdict.
     if tally.circle is None or tally.poll.origin is not None:
         return
-    key = tally.poll.key[:9]
-    if again := queries.asked_again(peer, tally):
-        hint = N_("It is decided there: {command}", command=f"lichen poll show {again[:9]}")
+    short_id = tally.poll.key[:9]
+    if repetition_id := queries.asked_again(peer, tally):
+        hint = N_("It is decided there: {command}", command=f"lichen poll show {repetition_id[:9]}")
         raise ApiError("refused", ASKED_AGAIN, hint)
-    hint = N_("To decide anew: {command}", command=f"lichen poll again {key}")
+    hint = N_("To decide anew: {command}", command=f"lichen poll again {short_id}")
     if queries.is_closed_before(peer, tally):
         raise ApiError("refused", CLOSED_BEFORE, hint)
     if _is_closed_by_former_deputy(peer, tally, tally.circle):
-        words = N_("This question already has a result in a former deputy's circle.")
-        raise ApiError("refused", words, hint)
+        problem = N_("This question already has a result in a former deputy's circle.")
+        raise ApiError("refused", problem, hint)
 
 
 def awaited(peer: Peer, tally: Tally) -> Sequence[FeedId]:
-    """Return who can answer a poll, without the keys that a continuation has replaced."""
+    """Return who can answer a poll, without the keys that a continuation has replaced.
+
+    The old circle's minutes still list such a key, but no answer is expected from it.
+    """
     replaced = peer.circles.community(tally.circle).replaced if tally.circle else {}
     return [feed for feed in queries.electors(tally) if feed not in replaced]
 
@@ -133,20 +171,27 @@ def pledged_but_gone(peer: Peer, tally: Tally) -> list[FeedId]:
     if not peer.circles.is_continued(circle):
         return []
     community = peer.circles.community(circle)
-    pledgers = (each.author for each in tally.latest.answers if each.vote and not each.is_done)
+    pledgers = (
+        answer.author for answer in tally.latest.answers if answer.vote and not answer.is_done
+    )
     return sorted({key for key in pledgers if not community.is_here(key)})
 
 
 def not_answered_again(peer: Peer, tally: Tally) -> list[FeedId]:
-    """Return who has answered only a poll's original, or only with a key that was replaced."""
+    """Return who has answered only a poll's original, or only with a key that was replaced.
+
+    The list has their newest keys, and leaves out those who have left or were removed.
+    """
     community = _community_after_a_move(peer, tally)
     if community is None:
         return []
-    in_originals = (each for old in queries.originals(peer, tally) for each in old.count.answers)
+    in_originals = (
+        answer for old in queries.originals(peer, tally) for answer in old.count.answers
+    )
     earlier = [*_of_replaced_keys(tally, community), *in_originals]
-    people = {_person(each, community)[0] for each in earlier if each.vote}
-    people -= {each.author for each in tally.messages.answers}
-    return sorted(feed for feed in people if _may_come(feed, community))
+    people = {_person(answer, community)[0] for answer in earlier if answer.vote}
+    people -= {answer.author for answer in tally.messages.answers}
+    return sorted(feed for feed in people if _is_here_or_may_join(feed, community))
 
 
 def not_back(peer: Peer, tally: Tally) -> list[FeedId]:
@@ -155,35 +200,38 @@ def not_back(peer: Peer, tally: Tally) -> list[FeedId]:
     if community is None:
         return []
     old_circles = (old.circle for old in queries.originals(peer, tally) if old.circle)
-    people = {community.replaced.get(f, f) for old in old_circles for f in old.remaining()}
+    people = {community.replaced.get(feed, feed) for old in old_circles for feed in old.remaining()}
     absent = people.difference(queries.electors(tally))
-    return sorted(feed for feed in absent if _may_come(feed, community))
+    return sorted(feed for feed in absent if _is_here_or_may_join(feed, community))
 
 
 def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
-    """Return who had each slot of a sign-up before it was asked again, and has not answered since.
+    """Return, by slot, the answers of those who had it and have not answered since.
 
-    A person whose key was replaced has answered if the new key has.
+    They had it before the sign-up was asked again, or with a key that was replaced. A person has
+    answered if their new key has. Each guest of a person counts separately.
     """
     community = _community_after_a_move(peer, tally) if tally.poll.kind.traits.has_slots else None
     if community is None:
         return {}
-    found: dict[int, list[SignedAnswer]] = {}
-    street = [tally, *queries.originals(peer, tally)]
+    holders: dict[int, list[SignedAnswer]] = {}
+    polls = [tally, *queries.originals(peer, tally)]
     answered: set[tuple[FeedId, str]] = set()
-    for each in _of_replaced_keys(tally, community):
-        answered.add(_person(each, community))
-        for slot in sorted(rota.slots_of(each)):
-            found.setdefault(slot, []).append(each)
-    for new, old in pairwise(street):
-        answered |= {_person(each, community) for each in new.messages.answers}
-        slots = repeats.shared_slots(old.poll, tally.poll)
-        for each in (*old.count.answers, *_of_replaced_keys(old, community)):
-            person = _person(each, community)
-            if person not in answered and _may_come(person[0], community):
-                for slot in sorted(rota.slots_of(each) & slots.keys()):
-                    found.setdefault(slots[slot], []).append(each)
-    return found
+    for answer in _of_replaced_keys(tally, community):
+        answered.add(_person(answer, community))
+        for slot in sorted(rota.slots_of(answer)):
+            holders.setdefault(slot, []).append(answer)
+    # Go back from this poll through its originals. An answer to a later poll overrides earlier
+    # ones.
+    for new, old in pairwise(polls):
+        answered |= {_person(answer, community) for answer in new.messages.answers}
+        new_indexes = repeats.shared_slots(old.poll, tally.poll)
+        for answer in (*old.count.answers, *_of_replaced_keys(old, community)):
+            person = _person(answer, community)
+            if person not in answered and _is_here_or_may_join(person[0], community):
+                for slot in sorted(rota.slots_of(answer) & new_indexes.keys()):
+                    holders.setdefault(new_indexes[slot], []).append(answer)
+    return holders
 
 
 def _of_replaced_keys(tally: Tally, community: Community) -> list[SignedAnswer]:
@@ -194,21 +242,25 @@ def _of_replaced_keys(tally: Tally, community: Community) -> list[SignedAnswer]:
     circle = tally.circle
     if circle is None or not circle.replaced:
         return []
-    answers = sorted(tally.messages.answers, key=lambda each: each.statement.claimed_ms)
-    last = {_person(each, community): each for each in answers}
+    answers = sorted(tally.messages.answers, key=lambda answer: answer.statement.claimed_ms)
+    last_by_person = {_person(answer, community): answer for answer in answers}
     return [
         answer
-        for (person, _), answer in last.items()
-        if answer.author in circle.replaced and _may_come(person, community)
+        for (person, _), answer in last_by_person.items()
+        if answer.author in circle.replaced and _is_here_or_may_join(person, community)
     ]
 
 
 def earlier_names(peer: Peer, tally: Tally) -> dict[int, list[str]]:
-    """Return the names of the ``earlier_holders``. A blocked person's stands for their guest's."""
+    """Return the names of the ``earlier_holders``, by slot.
+
+    A guest's name is a text that the answer's author has typed. So if the owner blocks the author,
+    the author's name is shown instead.
+    """
     holders = earlier_holders(peer, tally)
     if not holders:
         return {}
-    people = {each.author for slot in holders.values() for each in slot}
+    people = {answer.author for answers in holders.values() for answer in answers}
     names = member_names(peer, people, tally.circle)
     blocks = network_of(peer, peer.id).blocks
 
@@ -220,39 +272,60 @@ def earlier_names(peer: Peer, tally: Tally) -> dict[int, list[str]]:
 
 
 def place_again(peer: Peer, tally: Tally) -> MsgId | None:
-    """Return the circle in which a poll is asked again, unless one is chosen. Raises ApiError."""
+    """Return the circle in which a poll is asked again by default; None outside circles.
+
+    That is the latest circle of its street that the owner has joined. Raises ApiError for an open
+    copy in a continued circle, since the wider circle decides that question.
+    """
+    # The poll of an undone continuation goes back to the circle that holds again.
     old = peer.circles.reverted_to(tally.circle) if tally.circle else None
     if old is not None and tally.poll.origin is None:
         return (followed(peer, old) or old).id
     new = followed(peer, tally.circle) if tally.circle else None
     if new is None:
         return tally.poll.circle
-    if _is_stuck(peer, tally):
-        words = N_("This question comes from a wider circle, which adds up the totals and decides.")
-        raise ApiError("refused", words, N_("Ask for your circle's seat in the wider circle"))
+    if _is_copy_in_old_circle(peer, tally):
+        problem = N_(
+            "This question comes from a wider circle, which adds up the totals and decides."
+        )
+        raise ApiError("refused", problem, N_("Ask for your circle's seat in the wider circle"))
     return new.id
 
 
-def keeps_shifts(peer: Peer, tally: Tally, place: Circle | None) -> bool:
-    """Return whether the shifts of a rota need people again if it is asked again in a circle."""
+def keeps_shifts(peer: Peer, tally: Tally, circle: Circle | None) -> bool:
+    """Return whether a rota keeps its coming shifts if it is asked again in ``circle``.
+
+    A rota is a sign-up whose slots are shifts. They need people again if it was withdrawn, or moves
+    to another circle for the first time. Otherwise the new poll is its next round.
+    """
     if tally.withdrawal is not None:
         return True
-    if place is None or place.id == tally.poll.circle:
+    if circle is None or circle.id == tally.poll.circle:
         return False
     return not queries.asked_again(peer, tally)
 
 
-def kept_deadline_ms(tally: Tally, place: Circle | None, now_ms: float) -> int:
+def kept_deadline_ms(tally: Tally, circle: Circle | None, now_ms: float) -> int:
     """Return the deadline that an open poll takes along to another circle, or else 0."""
-    is_moved = place is not None and place.id != tally.poll.circle
+    is_moved = circle is not None and circle.id != tally.poll.circle
     return (tally.poll.deadline_ms or 0) if is_moved and queries.is_open(tally, now_ms) else 0
 
 
 def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
-    """Yield how a poll relates to its repetition or original, or that its copy has to wait."""
+    """Yield the notes on how a poll relates to those of its street's other circles.
+
+    The codes mean:
+
+        asked-again      it is open, and has a repetition
+        closed-before    its original has a verdict
+        decided-again    it has a verdict, and so has its repetition
+        had-slots        these people had slots that are still free, and have not answered since
+        old-copy         a copy is still open in the old circle, whose steward has to close it
+        two-copies       the same, and the continuation has a copy too
+    """
     if queries.asked_again(peer, tally):
         yield Note("asked-again")
-    if any(each.verdict for each in queries.originals(peer, tally)):
+    if any(original.verdict for original in queries.originals(peer, tally)):
         yield Note("closed-before")
     if _is_decided_again(peer, tally):
         yield Note("decided-again")
@@ -261,18 +334,20 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
     if tally.circle is None or tally.poll.origin is None:
         return
     earlier_circles = peer.circles.community(tally.circle).before(tally.circle)
-    places = {tally.circle.id, *(each.id for each in earlier_circles)}
+    circle_ids = {tally.circle.id, *(circle.id for circle in earlier_circles)}
     for copy in queries.copies_of(peer, tally.poll):
-        if copy.poll.circle in places and copy.closer and _is_stuck(peer, copy):
-            yield Note(
-                "two-copies" if queries.asked_again(peer, copy) else "old-copy", [copy.closer]
-            )
+        if copy.poll.circle in circle_ids and copy.closer and _is_copy_in_old_circle(peer, copy):
+            has_second_copy = queries.asked_again(peer, copy)
+            yield Note("two-copies" if has_second_copy else "old-copy", [copy.closer])
 
 
 def _could_keep_slots(peer: Peer, tally: Tally) -> list[FeedId]:
+    """Return the ``earlier_holders`` of the slots that still have a free place."""
     holders = earlier_holders(peer, tally)
-    free = queries.free_places(tally) if holders else []
-    return sorted({each.author for slot in holders if free[slot] for each in holders[slot]})
+    free_places = queries.free_places(tally) if holders else []
+    return sorted(
+        {answer.author for slot in holders if free_places[slot] for answer in holders[slot]}
+    )
 
 
 def _is_decided_again(peer: Peer, tally: Tally) -> bool:
@@ -280,22 +355,32 @@ def _is_decided_again(peer: Peer, tally: Tally) -> bool:
     if tally.circle is None or tally.verdict is None:
         return False
     later = peer.circles.community(tally.circle).after(tally.circle)
-    similar = (each for new in later for each in queries.similar_in(peer, new, tally))
-    return any(each.verdict and repeats.original_key(each) in tally.versions for each in similar)
+    similar = (candidate for new in later for candidate in queries.similar_in(peer, new, tally))
+    return any(_is_decided_repetition(candidate, tally) for candidate in similar)
 
 
-def _in_earlier(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
+def _is_decided_repetition(candidate: Tally, original: Tally) -> bool:
+    """Return whether ``candidate`` has a verdict, and names a version of ``original``."""
+    return bool(candidate.verdict) and repeats.original_key(candidate) in original.versions
+
+
+def _polls_of_earlier_circles(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     circles = peer.circles.community(new).before(new)
-    return [each for old in circles for each in queries.in_circle(peer, old, now_ms)]
+    return [tally for old in circles for tally in queries.in_circle(peer, old, now_ms)]
 
 
 def _still_open(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     """Return the open polls of a circle's earlier ones that were not asked again."""
-    found = queries.select(peer, _in_earlier(peer, new, now_ms), "open", now_ms)
-    return [each for each in found if not queries.asked_again(peer, each)]
+    open_polls = queries.select(peer, _polls_of_earlier_circles(peer, new, now_ms), "open", now_ms)
+    return [tally for tally in open_polls if not queries.asked_again(peer, tally)]
 
 
 def _stays(tally: Tally) -> bool:
+    """Return whether a poll goes on in the old circle, instead of being asked again.
+
+    Copies and tasks stay. So does a pledge, unless it has no closer, or its closer is the old
+    steward.
+    """
     poll = tally.poll
     if poll.origin is not None or poll.kind.traits.is_on_board:
         return True
@@ -306,9 +391,12 @@ def _stays(tally: Tally) -> bool:
 def _is_closed_by_former_deputy(peer: Peer, tally: Tally, circle: Circle) -> bool:
     """Return whether a poll has a verdict in a continuation that does not hold for the owner.
 
-    A poll from after the deputy's time does not count, or they could obstruct every later one.
+    A dismissed deputy may have continued the circle all the same, with members who had not heard of
+    the dismissal. A poll that was asked after the deputy's time does not count, or they could
+    obstruct every later one.
     """
     asked_ms = tally.poll.statement.claimed_ms
+    # These are the deputies whose office ended after the poll was asked.
     deputies = {
         before.state.deputy
         for before, entry in pairwise(circle.minutes)
@@ -316,14 +404,14 @@ def _is_closed_by_former_deputy(peer: Peer, tally: Tally, circle: Circle) -> boo
     } - {None}
     if not deputies:
         return False
-    others = (
+    candidate_circles = (
         peer.circles.in_group(circle.group) if circle.group else peer.circles.successors(circle)
     )
     return any(
-        each.verdict and repeats.original_key(each) in tally.versions
-        for new in others
+        _is_decided_repetition(candidate, tally)
+        for new in candidate_circles
         if (new.continues, new.group) == (circle.id, circle.group) and new.founder in deputies
-        for each in queries.similar_in(peer, new, tally)
+        for candidate in queries.similar_in(peer, new, tally)
     )
 
 
@@ -336,20 +424,21 @@ def _community_after_a_move(peer: Peer, tally: Tally) -> Community | None:
 
 
 def _person(answer: SignedAnswer, community: Community) -> tuple[FeedId, str]:
-    """Return the newest key of an answer's author, and its guest."""
+    """Return who an answer is for: its author's newest key, and its guest ("" for none)."""
     return community.replaced.get(answer.author, answer.author), answer.guest.casefold()
 
 
-def _may_come(feed: FeedId, community: Community) -> bool:
+def _is_here_or_may_join(feed: FeedId, community: Community) -> bool:
     """Return whether somebody who was in a continued circle is here, or may still join."""
     standing = community.member(feed).standing
-    # Those who have not joined an ordinary member's continuation are strangers to it.
+    # Those who have not joined an ordinary member's continuation are strangers to it. They may
+    # still join, unless its steward has declined or removed them.
     if standing == "stranger":
         return not any(feed in circle.refused for circle in community.line)
     return standing == "here"
 
 
-def _is_stuck(peer: Peer, tally: Tally) -> bool:
+def _is_copy_in_old_circle(peer: Peer, tally: Tally) -> bool:
     """Return whether a poll is an open copy in a circle that its deputy has continued."""
     if tally.poll.origin is None or tally.state != OPEN or tally.withdrawal:
         return False

@@ -1,11 +1,13 @@
 """What a peer may say about a poll whose close has not arrived. Thread-safe.
 
-Only the closer's list of answers is final, and the closer may be away for days. Meanwhile each peer
-shows what its own answers give. That can change, and can differ between peers, so it is never a
-``Tally.verdict``.
+Only the *close*, the closer's list of answers, is final, and the closer may be away for days.
+Meanwhile each peer shows what its own answers give. That can change, and can differ between peers,
+so it is never a ``Tally.verdict``. Summaries and Activity use this module.
 
-A pledge is *reached* while it has enough for its highest step. A passed-down copy has no result of
-its own: it is reached if the top poll is stored here, has the copy's totals, and has enough.
+A *pledge* is a promise to act if enough others do, and its options are rising totals, called steps.
+It is *reached* while it has enough for its highest step. A *copy*, which a wider circle has passed
+down, has no result of its own: it is reached if the top poll is stored here, has the copy's totals,
+and has enough. A *continuation* is a new circle that carries on an old one.
 """
 
 from lichen.apps.circles import copies, pledges, queries, rules
@@ -31,7 +33,10 @@ def is_reached(peer: Peer, tally: Tally) -> bool:
 
 
 def has_result_so_far(peer: Peer, tally: Tally, now_ms: float) -> bool:
-    """Return whether a poll takes no more answers, and lacks only its close for a verdict."""
+    """Return whether a poll takes no more answers, and lacks only its close for a verdict.
+
+    A pledge never does, since people can join it late. Sign-ups, tasks and copies count no verdict.
+    """
     poll = tally.poll
     if tally.state != OPEN or tally.count.verdict is None or poll.kind.traits.can_join_late:
         return False
@@ -45,6 +50,8 @@ def deciding_poll(peer: Peer, tally: Tally) -> Tally | None:
     """
     visited = set()  # circles can have seats in each other
     while tally.poll.origin is not None:
+        # A copy's totals go up only once it is closed, and they are relied on only once that is
+        # checked.
         if tally.state != rules.CHECKED or tally.poll.key in visited:
             return None
         visited.add(tally.poll.key)
@@ -56,7 +63,12 @@ def deciding_poll(peer: Peer, tally: Tally) -> Tally | None:
 
 
 def _still_holds(peer: Peer, tally: Tally) -> bool:
-    """Return whether a poll is neither withdrawn nor void, and no other one has taken its place."""
+    """Return whether a poll can still be decided.
+
+    It cannot if it is withdrawn, was asked by an outsider, or belongs to a continuation that was
+    undone. Nor can it if it was asked again in a continuation, or repeats a poll that has a
+    verdict.
+    """
     if tally.withdrawal is not None or not queries.is_valid(peer, tally):
         return False
     return not (queries.asked_again(peer, tally) or queries.is_closed_before(peer, tally))

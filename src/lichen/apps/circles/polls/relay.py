@@ -1,6 +1,8 @@
 """Brings the corrections and the withdrawal of a poll to its copy in the owner's circle.
 
-The members of that circle need not be able to read the wider one, so a steward repeats them.
+A wider circle's poll, the *parent*, is passed down as a *copy* to each circle with a seat in it.
+The members of that circle need not be able to read the wider one, so their steward's peer repeats
+the changes on the copy. ``duties.py`` calls ``due`` to find one, and then ``publish``.
 """
 
 import asyncio
@@ -14,36 +16,54 @@ from lichen.sdk import Peer
 
 
 def due(peer: Peer, copy: Tally) -> tuple[MsgId, Content] | None:
-    """Return a message above that a copy lacks, and the content that repeats it. Thread-safe."""
-    above = _source(peer, copy)
-    if above is None:
+    """Return the parent's change that a copy lacks, or None. Thread-safe.
+
+    The pair has the id of the parent's message, and the content that repeats it on the copy.
+    """
+    parent = _parent_to_relay(peer, copy)
+    if parent is None:
         return None
-    if above.withdrawal is not None:
-        return above.withdrawal.key, content.encode_withdrawal(copy.poll)
-    text = above.correction
-    if text is None or text.reads_like(copy.correction or copy.poll.text):
+    if parent.withdrawal is not None:
+        return parent.withdrawal.key, content.encode_withdrawal(copy.poll)
+    correction = parent.correction
+    if correction is None or correction.reads_like(copy.correction or copy.poll.text):
         return None
-    own = [each for each in copy.messages.changes if each.statement.author == peer.id]
-    if own and (own[-1].title, own[-1].body) == (text.title, text.body):
-        return None  # a later steward's wording overrides it
-    return text.statement.key, content.encode_change(copy.poll, text.title, text.body)
+    # If the owner has relayed this wording and the copy still differs, a later steward's wording
+    # overrides it. Publishing it again would have no effect.
+    own_changes = [change for change in copy.messages.changes if change.statement.author == peer.id]
+    if own_changes:
+        last_change = own_changes[-1]
+        if (last_change.title, last_change.body) == (correction.title, correction.body):
+            return None
+    return correction.statement.key, content.encode_change(
+        copy.poll, correction.title, correction.body
+    )
 
 
-async def publish(peer: Peer, key: MsgId) -> api.Done | None:
-    """Publish what is due for a copy."""
+async def publish(peer: Peer, copy_id: MsgId) -> api.Done | None:
+    """Publish the change that is due for a copy; None if none is due any more."""
     async with peer.circles.lock:
-        copy = await queries.open_tally(peer, key)
-        found = await asyncio.to_thread(due, peer, copy)
-        return await actions.publish_about(peer, copy.poll, found[1]) if found else None
+        copy = await queries.open_tally(peer, copy_id)
+        change = await asyncio.to_thread(due, peer, copy)
+        if change is None:
+            return None
+        _change_id, message = change
+        return await actions.publish_about(peer, copy.poll, message)
 
 
-def _source(peer: Peer, copy: Tally) -> Tally | None:
-    """Return the poll above an undecided copy, if the owner is the one who passes things on."""
-    own = peer.id
+def _parent_to_relay(peer: Peer, copy: Tally) -> Tally | None:
+    """Return the parent of an undecided copy, if the owner is to pass its changes on.
+
+    That is the steward of the copy's circle. A former steward who is a delegate does so too while
+    the new one is none, and so may be unable to read the wider circle. Readers accept these changes
+    only from present and former stewards.
+    """
+    own_id = peer.id
     child = copy.circle
-    if copy.verdict or copy.withdrawal or not queries.has_been_steward(copy, own):
+    if copy.verdict or copy.withdrawal or not queries.has_been_steward(copy, own_id):
         return None
-    above = queries.above(peer, copy)
-    if child is None or above is None or above.circle is None or not child.has_joined(own):
+    parent = queries.above(peer, copy)
+    if child is None or parent is None or parent.circle is None or not child.has_joined(own_id):
         return None
-    return above if child.steward == own or seats.speaks_for(own, child, above.circle) else None
+    relays = child.steward == own_id or seats.speaks_for(own_id, child, parent.circle)
+    return parent if relays else None

@@ -1,4 +1,9 @@
-"""Reading and checking a request to correct the names of slots."""
+"""Reading and checking a request to correct the names of a sign-up's slots, for ``changes.py``.
+
+A slot's *label* is its whole text. In a rota, the label of a shift is a *name* and a date, and many
+shifts can share the name. Answers pass from one version of a sign-up to the next by the labels as
+they were signed. So a correction leaves the signed label alone, and only says which name to show.
+"""
 
 from collections.abc import Mapping
 
@@ -12,31 +17,41 @@ from lichen.words import N_
 
 
 def parse_names(poll: Poll, typed: Mapping[str, str], now_ms: float) -> slot_names.Names:
-    """Return the names that change. A name stands for all its shifts. Raises ApiError."""
-    old = slot_names.names_of(poll)
-    new: dict[int, str] = {}
-    for given, text in typed.items():
+    """Return the names that change, by the signed labels of their slots. Raises ApiError.
+
+    ``typed`` maps a present name, or the number or text of one slot, to a new name. A name stands
+    for all the shifts that have it.
+    """
+    old_names = slot_names.names_of(poll)
+    new_names: dict[int, str] = {}
+    for selector, text in typed.items():
         if not (name := parse_line(text)):
             raise ApiError("usage", N_("A slot needs a name."))
-        slots = [slot for slot, each in enumerate(old) if each == given]
-        slots = slots or [slot for slot, each in enumerate(old) if _is_alike(each, given)]
-        new |= dict.fromkeys(slots or parse_choices(poll, [given], now_ms), name)
+        # The exact name is tried first, then other spellings of it, and then a single slot.
+        slots = [slot for slot, old in enumerate(old_names) if old == selector]
+        slots = slots or [slot for slot, old in enumerate(old_names) if _is_alike(old, selector)]
+        new_names |= dict.fromkeys(slots or parse_choices(poll, [selector], now_ms), name)
     signed = slot_names.signed_labels(poll)
-    names = {signed[slot]: name for slot, name in new.items() if name != old[slot]}
+    names = {signed[slot]: name for slot, name in new_names.items() if name != old_names[slot]}
     labels = slot_names.labels_with(poll, names)
-    if names and len({match_key(parse_line(each)) for each in labels}) < len(labels):
+    if names and len({match_key(parse_line(label)) for label in labels}) < len(labels):
         raise ApiError("usage", N_("Two options are the same."))
     return names
 
 
 def check_added(tally: Tally, renamed: Poll, new: Poll) -> None:
-    """Raise ApiError if an added slot would be signed like a renamed one, and get its people."""
-    taken = {*slot_names.signed_labels(renamed), *(tally.correction or tally.poll.text).names}
+    """Raise ApiError if an added slot would be signed like a renamed one, and get its people.
+
+    ``renamed`` is the poll with its corrected names, and ``new`` the next version, with the added
+    slots.
+    """
+    used_labels = {*slot_names.signed_labels(renamed), *(tally.correction or tally.poll.text).names}
     for label, name in zip(new.options, slot_names.names_of(new), strict=True):
-        if label in taken and label not in renamed.options:
-            words = N_("“{text}” was the name of another slot.", text=name or label)
-            raise ApiError("usage", words, N_("Add it with another name, and then correct that."))
+        if label in used_labels and label not in renamed.options:
+            problem = N_("“{text}” was the name of another slot.", text=name or label)
+            raise ApiError("usage", problem, N_("Add it with another name, and then correct that."))
 
 
 def _is_alike(name: str, typed: str) -> bool:
+    """Return whether a typed text is another spelling of a name. A shift may have no name."""
     return bool(name) and match_key(name) == match_key(typed)

@@ -1,4 +1,15 @@
-"""Builds the results of the ``polls.*`` methods from tallies. Pages and commands show these."""
+"""Builds the results of the ``polls.*`` methods from tallies. Pages and commands show these.
+
+A ``Tally`` is a poll with its answers and its state. This module adds what depends on the time and
+on the *owner*, the person whose peer this is. ``api/polls.py`` documents the fields. Thread-safe.
+
+``tally.count`` has the answers that the poll's close lists, or while it is open those that a close
+would list. ``tally.latest`` has everybody's latest answer, however late. A *dropped* answer was in
+time, but its author left the circle or was removed or replaced before the close. A *rota*
+(``poll.starts``) is a sign-up for shifts. A *pledge* (``has_steps``) is a promise to act if enough
+others do. A *copy* was passed down by a wider circle (it has an ``origin``), to which a delegate
+*reports* its totals for the circle's *seat*.
+"""
 
 from collections import Counter
 
@@ -16,17 +27,9 @@ from lichen.apps.circles import (
     rules,
 )
 from lichen.apps.circles.codes import Refusal
-from lichen.apps.circles.content import (
-    Outcome,
-    SignedAnswer,
-    Vote,
-)
+from lichen.apps.circles.content import Outcome, SignedAnswer, Vote
 from lichen.apps.circles.departures import new_people_after, unrecorded_leaves
-from lichen.apps.circles.membership.results import (
-    circle_summary,
-    name_of,
-    seat_name,
-)
+from lichen.apps.circles.membership.results import circle_summary, name_of, seat_name
 from lichen.apps.circles.polls import changes, provisional, seats
 from lichen.apps.circles.polls.change_results import (
     correction_row,
@@ -40,7 +43,7 @@ from lichen.sdk import Peer, Statement, believable_ms, network_of
 
 
 def shown_ms(statement: Statement) -> float:
-    """Return the time to show for a message."""
+    """Return the time to show for a message: the claimed one, but no later than its receipt."""
     return believable_ms(statement.claimed_ms, statement.received_ms)
 
 
@@ -48,12 +51,14 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
     """Return the summary of a poll."""
     poll = tally.poll
     totals = tally.count.totals
-    count = len(poll.options)
-    own = queries.own_answer(tally, peer.id)
+    option_count = len(poll.options)
+    own_answer = queries.own_answer(tally, peer.id)
     begun = rota.begun(poll, now_ms)
     ended = rota.ended(poll, now_ms)
-    unseen = Counter(index for each in tally.count.answers for index in each.unseen)
-    shares = peer.circles.count_by_host([each.statement for each in tally.count.answers])
+    unseen = Counter(index for answer in tally.count.answers for index in answer.unseen)
+    counts_by_host = peer.circles.count_by_host(
+        [answer.statement for answer in tally.count.answers]
+    )
     return api.PollSummary(
         id=poll.key,
         kind=poll.kind,
@@ -70,7 +75,8 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
                 label=label,
                 number=poll.numbers[index] if poll.numbers else None,
                 total=totals[index],
-                maybe=totals[count + index] if poll.kind.traits.takes_maybe else 0,
+                # A date poll's totals have "yes" for each date, and then "if need be" for each.
+                maybe=totals[option_count + index] if poll.kind.traits.takes_maybe else 0,
                 latest=tally.latest.totals[index],
                 start_ms=poll.times[index] if poll.times else None,
                 end_ms=poll.end_of(index),
@@ -90,14 +96,15 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         so_far=tally.count.verdict,
         settled=tally.settled,
         need=pledges.need_of(tally) if _takes_pledges(tally, now_ms) else None,
+        # A close may list answers that are not stored here.
         answer_count=len(tally.close.marks if tally.close else tally.count.answers),
         origin=poll.origin,
         task=board.task_of(tally, now_ms) if poll.kind.traits.is_on_board else None,
-        is_answered=own is not None and own.vote is not None,
+        is_answered=own_answer is not None and own_answer.vote is not None,
         duty=queries.duty_of(peer, tally, now_ms),
         is_withdrawn=tally.withdrawal is not None,
         next_shift=rota.next_shift(tally, peer.id, now_ms),
-        hosts=[api.HostShare(*each) for each in shares.items()],
+        hosts=[api.HostShare(host, count) for host, count in counts_by_host.items()],
         has_fallen_short=pledges.has_fallen_short(tally),
         is_cancelled=gatherings.is_cancelled(peer, tally),
         is_reached=provisional.is_reached(peer, tally),
@@ -110,34 +117,21 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
     """Return a poll with its answers."""
     poll = tally.poll
     electorate = tally.electorate
-    applied, quorum = rules.rules_of(poll, electorate)
-    given = (*tally.count.answers, *tally.latest.answers)
-    answered = {rules.voter_of(poll, electorate, each.author) for each in given}
+    pass_rules, quorum = rules.rules_of(poll, electorate)
     dropped = dropouts.dropped_answers(tally)
-    if tally.circle and tally.state != OPEN:  # until then, a new key should answer again
-        answered.update(tally.circle.newest_key(each.author) for each in dropped)
-    # A counted answer that is missing here could be anybody's.
-    knows_unanswered = not poll.kind.traits.is_on_board and tally.state != REPORTED
-    unasked = new_people_after(tally.circle, poll.deadline_ms)
-    if tally.state == OPEN:
-        unasked.update(unrecorded_leaves(tally.circle))
     child = queries.passes_to(peer, tally, now_ms)
     refusal = seats.refusal_of(peer, tally, now_ms)
     return api.PollDetails(
         **asdict(poll_summary(peer, tally, now_ms)),
         body=tally.text.body,
-        rules=sorted(applied),
+        rules=sorted(pass_rules),
         quorum=quorum,
         counts_people=poll.counts_people,
         has_seats=electorate is not None and bool(electorate.seats),
         electorate=len(rules.voters_of(poll, electorate)) if electorate else None,
         closed_ms=shown_ms(tally.close.statement) if tally.close else None,
         answers=_answer_rows(peer, tally, dropped),
-        unanswered=[
-            feed
-            for feed in (queries.electors(tally) if knows_unanswered else ())
-            if rules.voter_of(poll, electorate, feed) not in answered and feed not in unasked
-        ],
+        unanswered=_unanswered(tally, dropped),
         outcome=_outcome_row(tally.outcome) if tally.outcome else None,
         notes=notes_of(peer, tally, now_ms),
         cannot_answer=refusal,
@@ -153,10 +147,39 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
     )
 
 
+def _unanswered(tally: Tally, dropped: list[SignedAnswer]) -> list[FeedId]:
+    """Return the members who have not answered. A seat has answered if one of its delegates has."""
+    poll = tally.poll
+    # A task waits for nobody. While a poll is ``REPORTED``, its close lists answers that may be
+    # missing here, and these could be anybody's.
+    if poll.kind.traits.is_on_board or tally.state == REPORTED:
+        return []
+    electorate = tally.electorate
+    answers = (*tally.count.answers, *tally.latest.answers)
+    answered = {rules.voter_of(poll, electorate, answer.author) for answer in answers}
+    # After the close, an old key's dropped answer stands for its person. Until then, the new key
+    # should answer again.
+    if tally.circle and tally.state != OPEN:
+        answered.update(tally.circle.newest_key(answer.author) for answer in dropped)
+    # No answer is expected of those who came after the deadline, or who have left.
+    unasked = new_people_after(tally.circle, poll.deadline_ms)
+    if tally.state == OPEN:
+        unasked.update(unrecorded_leaves(tally.circle))
+    return [
+        feed
+        for feed in queries.electors(tally)
+        if rules.voter_of(poll, electorate, feed) not in answered and feed not in unasked
+    ]
+
+
 def _outcome_row(outcome: Outcome) -> api.OutcomeRow:
-    key = outcome.statement.key
-    author = outcome.statement.author
-    return api.OutcomeRow(key, author, [*outcome.choices], outcome.body, [*outcome.totals])
+    return api.OutcomeRow(
+        message=outcome.statement.key,
+        author=outcome.statement.author,
+        choices=[*outcome.choices],
+        body=outcome.body,
+        totals=[*outcome.totals],
+    )
 
 
 def _takes_pledges(tally: Tally, now_ms: float) -> bool:
@@ -167,69 +190,97 @@ def _takes_pledges(tally: Tally, now_ms: float) -> bool:
 
 
 def _if_chosen(
-    tally: Tally, own: FeedId, refusal: Refusal | None, now_ms: float
+    tally: Tally, own_id: FeedId, refusal: Refusal | None, now_ms: float
 ) -> list[int | None]:
+    """Return, for each step of a pledge, the step that is met if the owner picks it.
+
+    None stands for no step. The list is empty for a pledge of amounts, and for other kinds of poll.
+    """
     if not tally.poll.kind.traits.has_steps or tally.poll.unit:
         return []
     would_count = refusal is None and _takes_pledges(tally, now_ms)
-    return pledges.if_chosen(tally, own, would_count=would_count)
+    return pledges.if_chosen(tally, own_id, would_count=would_count)
 
 
 def _answer_rows(peer: Peer, tally: Tally, dropped: list[SignedAnswer]) -> list[api.AnswerRow]:
     """Return the latest answers of members and the owner, and counted ones that they replaced.
 
-    The dropped answers of former members come without their reasons.
+    So somebody who has changed their vote too late has two rows. The rows are in the order of time.
+    The dropped answers of former members come without their reasons, as do those of hidden people.
     """
     poll = tally.poll
     circle = tally.circle
+    # If the wider circle has closed without this copy's totals, none of its answers was counted.
     counted = set() if seats.is_left_out(peer, tally) else {*map(essence_of, tally.count.answers)}
     acting = {*map(essence_of, queries.acting(tally))}
-    voters = {each.author for each in (*tally.count.answers, *tally.latest.answers)}
-    if poll.starts and circle:
-        voters.intersection_update(circle.members)
-    voters |= {peer.id, *queries.electors(tally)}
-    last = {(e.author, e.guest.casefold()): e for e in tally.messages.answers if e.author in voters}
-    if poll.starts:  # former members have only their past shifts
-        last |= {(e.author, e.guest.casefold()): e for e in tally.latest.answers}
-    for each in dropped:
-        last.setdefault((each.author, each.guest.casefold()), replace(each, reason=""))
-    replaced = {
-        place: each
-        for each in tally.count.answers
-        if last[place := (each.author, each.guest.casefold())].vote != each.vote
+    last_by_person = _last_answers(tally, peer.id, dropped)
+    superseded = {
+        _person_of(answer): answer
+        for answer in tally.count.answers
+        if last_by_person[_person_of(answer)].vote != answer.vote
     }
-    latest = [each for place, each in last.items() if each.vote or place in replaced]
+    # A withdrawal is listed only beside the counted answer that it withdraws.
+    latest = [
+        answer for person, answer in last_by_person.items() if answer.vote or person in superseded
+    ]
     hidden = network_of(peer, peer.id).hidden
     copies = queries.copies_of(peer, poll) if poll.counts_people else []
+    answers = [*superseded.values(), *latest]
+    answers.sort(key=lambda answer: shown_ms(answer.statement))
     rows = []
-    for each in sorted([*replaced.values(), *latest], key=lambda e: shown_ms(e.statement)):
-        vote = each.vote or Vote()
-        said = essence_of(each)
-        seat = rules.voter_of(poll, tally.electorate, each.author)
-        earlier = corrections.earlier_text(tally, each)
+    for answer in answers:
+        vote = answer.vote or Vote()
+        essence = essence_of(answer)
+        # The voter is the author, or the id of the circle whose seat the author answers for.
+        voter = rules.voter_of(poll, tally.electorate, answer.author)
+        seat_id = MsgId(voter) if voter and voter != answer.author else None
+        earlier_text = corrections.earlier_text(tally, answer)
         rows.append(
             api.AnswerRow(
-                message=each.statement.key,
-                author=each.author,
-                guest=each.guest,
-                at_ms=shown_ms(each.statement),
+                message=answer.statement.key,
+                author=answer.author,
+                guest=answer.guest,
+                at_ms=shown_ms(answer.statement),
                 choices=[*vote.choices],
                 maybe=[*vote.maybe],
                 amount=vote.amount if poll.unit and vote.choices else None,
                 companions=[*vote.companions],
-                reason="" if each.author in hidden else each.reason,
-                is_counted=said in counted,
-                is_latest=last[each.author, each.guest.casefold()] is each,
-                is_withdrawn=each.vote is None,
-                is_acting=said in acting,
-                is_done=each.is_done,
-                seat=seat_name(peer, circle, MsgId(seat))
-                if circle and seat not in (None, each.author) and seat
-                else None,
+                reason="" if answer.author in hidden else answer.reason,
+                is_counted=essence in counted,
+                is_latest=last_by_person[_person_of(answer)] is answer,
+                is_withdrawn=answer.vote is None,
+                is_acting=essence in acting,
+                is_done=answer.is_done,
+                seat=seat_name(peer, circle, seat_id) if circle and seat_id else None,
                 totals=[*vote.report.totals] if vote.report and vote.report.totals else None,
                 report=compare_report(vote.report, copies) if vote.report else None,
-                earlier_text=earlier.statement.key if earlier else None,
-                unseen=[*each.unseen],
+                earlier_text=earlier_text.statement.key if earlier_text else None,
+                unseen=[*answer.unseen],
             )
         )
     return rows
+
+
+def _last_answers(
+    tally: Tally, own_id: FeedId, dropped: list[SignedAnswer]
+) -> dict[tuple[FeedId, str], SignedAnswer]:
+    """Return the last answer, even a withdrawal, of each person who may get a row."""
+    voters = {answer.author for answer in (*tally.count.answers, *tally.latest.answers)}
+    if tally.poll.starts and tally.circle:
+        voters.intersection_update(tally.circle.members)
+    voters |= {own_id, *queries.electors(tally)}
+    last_by_person = {
+        _person_of(answer): answer for answer in tally.messages.answers if answer.author in voters
+    }
+    if tally.poll.starts:
+        # Former members keep only their past shifts, so their answers come from the count, where
+        # they are cut down to these, and not as they were signed.
+        last_by_person |= {_person_of(answer): answer for answer in tally.latest.answers}
+    for answer in dropped:
+        last_by_person.setdefault(_person_of(answer), replace(answer, reason=""))
+    return last_by_person
+
+
+def _person_of(answer: SignedAnswer) -> tuple[FeedId, str]:
+    """Return who an answer is for: its author, and the author's guest ("" for none)."""
+    return answer.author, answer.guest.casefold()

@@ -1,4 +1,16 @@
-"""How far a poll that counts people has got between a circle and its seats. Thread-safe."""
+"""How far a poll that counts people has got between a circle and its seats. Thread-safe.
+
+A *child* circle has a *seat* in a wider one, the *parent*. Up to two *delegates* hold it, and
+``parent.seats`` maps each delegate to their child's id. A parent's poll with ``counts_people`` asks
+everybody in the children. The child's steward, who must be a delegate, passes down a *copy* (it has
+an ``origin``), which ends ``HEAD_START_MS`` earlier. A delegate then *reports* the copy's totals to
+the parent. Totals can give answers away, so no poll passes between a public circle and a private
+one, which has a ``group``.
+
+This module also has ``refusal_of``, the whole reason why the *owner* of this peer cannot answer any
+poll. That involves *continuations*, the new circles with which a deputy carries on an old one and
+asks its open polls again. Removing that deputy for good *undoes* a continuation.
+"""
 
 from collections.abc import Iterator
 
@@ -15,7 +27,11 @@ from lichen.sdk import Circle, Peer
 
 
 def refusal_of(peer: Peer, tally: Tally, now_ms: float) -> Refusal | None:
-    """Return why the owner cannot answer a poll, considering its copies too."""
+    """Return why the owner cannot answer a poll; None if they can.
+
+    ``queries.why_not_answer`` reads only the poll's own circle. This adds what follows from other
+    circles and copies. "excluded" means that the owner was removed for good.
+    """
     if tally.circle is not None and is_excluded(peer, tally.circle):
         return "excluded"
     if queries.is_void(peer, tally):
@@ -23,13 +39,19 @@ def refusal_of(peer: Peer, tally: Tally, now_ms: float) -> Refusal | None:
     refusal = queries.why_not_answer(tally, peer.id, now_ms)
     if refusal == "delegate" and tally.circle is not None:
         return _delegate_refusal(peer, tally, tally.circle, now_ms)
+    # A newcomer to a continuation is no member of the old circle, but can answer the poll in the
+    # new.
     if refusal == "not-a-member" and queries.asked_again(peer, tally):
         return "asked-again"
     return refusal or street_refusal(peer, tally) or queries.answered_elsewhere(peer, tally)
 
 
 def street_refusal(peer: Peer, tally: Tally) -> Refusal | None:
-    """Return why a continuation, or the circle of the owner's seat, rules out an answer."""
+    """Return why a continuation, or the circle of the owner's seat, rules out an answer.
+
+    "seat-left" means that the owner would answer for a child in which they no longer are.
+    "closed-before" means that the poll repeats one of the old circle that has a verdict.
+    """
     if tally.circle is None:
         return None
     if is_undone(peer, tally.circle):
@@ -44,57 +66,73 @@ def street_refusal(peer: Peer, tally: Tally) -> Refusal | None:
 
 
 def unreachable(peer: Peer, parent: Circle) -> list[FeedId]:
-    """Return the delegates of the public circles in a private one."""
+    """Return the delegates of the public children of a private circle, who can get no copy."""
     children = {feed: peer.circles.get(child) for feed, child in parent.seats.items()}
     return [feed for feed, child in children.items() if parent.group and child and not child.group]
 
 
 def unreported(peer: Peer, tally: Tally, now_ms: float) -> list[FeedId]:
-    """Return the delegates whose totals are missing, unless it is known that none will come."""
+    """Return the delegates whose totals are missing, unless it is known that none will come.
+
+    The last delegate of a child that lost its seat while the poll was open is among them. The close
+    then waits, so that there is time to seat another.
+    """
     if tally.circle is None or not tally.poll.counts_people:
         return []
     seats = tally.circle.seats
-    reported = {child for feed, child in seats.items() if copies.has_reported(tally, feed, child)}
-    asked = {each.poll.circle for each in queries.copies_of(peer, tally.poll)}
+    reported_ids = {
+        child_id for feed, child_id in seats.items() if copies.has_reported(tally, feed, child_id)
+    }
+    asked_ids = {copy.poll.circle for copy in queries.copies_of(peer, tally.poll)}
     return copies.unseated(tally) + [
         feed
-        for feed, child in seats.items()
-        if child not in reported and (child in asked or _may_be_asked(peer, tally, child, now_ms))
+        for feed, child_id in seats.items()
+        if child_id not in reported_ids
+        and (child_id in asked_ids or _may_have_copy(peer, tally, child_id, now_ms))
     ]
 
 
-def _may_be_asked(peer: Peer, tally: Tally, key: MsgId, now_ms: float) -> bool:
+def _may_have_copy(peer: Peer, tally: Tally, child_id: MsgId, now_ms: float) -> bool:
     """Return whether a circle may have a copy that is not here, or may still get one."""
-    child = peer.circles.get(key)
+    child = peer.circles.get(child_id)
     if child is None:
         return True
     if bool(child.group) != bool(tally.poll.statement.readers):
         return False
+    # A feed arrives in order. So there is no copy if the steward's stored messages reach beyond the
+    # last moment for passing the poll down.
     is_own = child.steward == peer.id
     known_to_ms = now_ms if is_own else last_written_ms(peer, child.steward)
     return not queries.is_overdue(tally.poll, known_to_ms + HEAD_START_MS)
 
 
-def speaks_for(own: FeedId, child: Circle, parent: Circle) -> bool:
-    """Return whether somebody reports for a circle: its steward, or else any of its delegates."""
-    delegates = [feed for feed, seat in parent.seats.items() if seat == child.id]
-    return own in delegates and (own == child.steward or child.steward not in delegates)
+def speaks_for(own_id: FeedId, child: Circle, parent: Circle) -> bool:
+    """Return whether ``own_id`` is the one to report a child's totals to its parent.
+
+    That is the child's steward if they are a delegate, and otherwise each of its delegates.
+    """
+    delegates = [feed for feed, child_id in parent.seats.items() if child_id == child.id]
+    return own_id in delegates and (own_id == child.steward or child.steward not in delegates)
 
 
 def is_left_out(peer: Peer, copy: Tally) -> bool:
     """Return whether a wider circle is known to have closed without the totals of a copy."""
     if copy.poll.origin is None or not copy.count.answers:
         return False
-    above = queries.above(peer, copy)
-    if above is not None and above.state == CHECKED and is_missing_in(above, copy):
+    parent = queries.above(peer, copy)
+    if parent is not None and parent.state == CHECKED and is_missing_in(parent, copy):
         return True
+    # The parent need not be stored here. The steward who relayed its verdict says so too.
     return copy.outcome is not None and copy.outcome.is_left_out
 
 
-def is_missing_in(above: Tally, copy: Tally) -> bool:
-    """Return whether the result of a poll lacks the totals of a copy."""
-    is_lost = above.poll.origin is not None and above.outcome and above.outcome.is_left_out
-    return bool(is_lost) or not copies.has_totals_of(above, copy.poll.circle)
+def is_missing_in(parent: Tally, copy: Tally) -> bool:
+    """Return whether the result of ``parent`` lacks the totals of a copy.
+
+    It also does if the parent is itself a copy, whose totals were left out further up.
+    """
+    is_lost = parent.poll.origin is not None and parent.outcome and parent.outcome.is_left_out
+    return bool(is_lost) or not copies.has_totals_of(parent, copy.poll.circle)
 
 
 def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
@@ -110,19 +148,25 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
     if is_left_out(peer, tally):
         yield Note("left-out")
     if poll.origin is not None and tally.verdict is None and circle.steward == peer.id:
-        above = queries.above(peer, tally)
-        # Whoever holds another seat would lose it by asking.
-        if above is None or above.circle is None or peer.id not in above.circle.seats:
+        parent = queries.above(peer, tally)
+        # The note advises the steward to ask for the seat. A person can hold only one in a circle,
+        # so whoever holds another would lose it by asking.
+        if parent is None or parent.circle is None or peer.id not in parent.circle.seats:
             yield Note("no-seat")
 
 
 def _delegate_refusal(peer: Peer, tally: Tally, parent: Circle, now_ms: float) -> Refusal:
-    """Return "delegate" if the poll is in the owner's own circle or can go there, else why not."""
+    """Return why a delegate cannot answer a parent's poll that counts people.
+
+    "delegate" tells them to answer in their own circle, which has a copy or may get one. The other
+    codes say why it will not: they have left it, the poll is closed, it is public and the parent
+    private, too little time is left, or its steward is no delegate.
+    """
     child = peer.circles.get(parent.seats[peer.id])
-    asked = {each.poll.circle for each in queries.copies_of(peer, tally.poll)}
+    asked_ids = {copy.poll.circle for copy in queries.copies_of(peer, tally.poll)}
     if child is not None and not peer.circles.community(child).is_here(peer.id):
         return "seat-left"
-    if child is None or child.id in asked:
+    if child is None or child.id in asked_ids:
         return "delegate"
     if tally.state != OPEN:
         return "closed"

@@ -1,4 +1,8 @@
-"""The ``polls.*`` methods of the local API. ``api/polls.py`` documents them."""
+"""The ``polls.*`` methods of the local API. ``api/polls.py`` documents them.
+
+``method_table`` finds each method's name by the type of its function's request. The two methods
+that read are here, and those that publish are in the modules beside this one.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -13,7 +17,7 @@ from lichen.sdk import Peer, check_limit, method_table
 
 
 async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.PollSummary]:
-    which = one_of(request.list, queries.LISTS)
+    list_name = one_of(request.list, queries.LISTS)
     now_ms = actions.now_ms()
     start = check_limit(request.offset, 2**31, 0)
     end = start + check_limit(request.limit, api.PAGE_MAX)
@@ -22,16 +26,18 @@ async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.P
 
     def read() -> list[api.PollSummary]:
         if circle is None:
-            found = lists.concerning_owner(peer, which, now_ms)
+            tallies = lists.concerning_owner(peer, list_name, now_ms)
         else:
-            found = lists.in_circle(peer, circle, which, now_ms)
-        chosen = lists.page(found, start, end)
-        wanted = {each.poll.key for each in (chosen if circle else queries.wanted(peer, chosen))}
-        summaries = (results.poll_summary(peer, each, now_ms) for each in chosen)
-        return [replace(each, is_request=each.id not in wanted) for each in summaries]
+            tallies = lists.in_circle(peer, circle, list_name, now_ms)
+        page = lists.page(tallies, start, end)
+        # A request is a stranger's poll outside the owner's circles. It is listed, but marked.
+        wanted = page if circle else queries.wanted(peer, page)
+        wanted_ids = {tally.poll.key for tally in wanted}
+        summaries = (results.poll_summary(peer, tally, now_ms) for tally in page)
+        return [replace(summary, is_request=summary.id not in wanted_ids) for summary in summaries]
 
-    for each in await asyncio.to_thread(read):
-        yield each
+    for summary in await asyncio.to_thread(read):
+        yield summary
 
 
 async def _get_poll(peer: Peer, request: api.GetPoll) -> api.PollDetails:
@@ -40,8 +46,10 @@ async def _get_poll(peer: Peer, request: api.GetPoll) -> api.PollDetails:
     details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
     if details.duty != queries.CLOSE:
         return details
-    absent = await asyncio.to_thread(absences.missing, peer, tally, now_ms)
-    missing = [feed for each in absent for feed in each.people]
+    # The owner has to close the poll, and so learns whose answers may be missing.
+    # ``awaited_people`` must run in the event loop, so ``poll_details`` cannot fill that in.
+    absence_notes = await asyncio.to_thread(absences.missing, peer, tally, now_ms)
+    missing = [feed for note in absence_notes for feed in note.people]
     unheard = [feed for feed in closes.awaited_people(peer, tally, now_ms) if feed not in missing]
     return replace(details, missing=missing, unheard=unheard)
 

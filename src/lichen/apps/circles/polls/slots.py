@@ -1,4 +1,8 @@
-"""Giving up some slots of a sign-up."""
+"""Giving up some slots of a sign-up: the method ``polls.giveUp``, which cards use too.
+
+Only the latest answer of a person, or of one of their guests, counts. So a slot is given up by a
+new answer that lists the remaining ones, or by a withdrawal if none remains.
+"""
 
 from lichen.apps.circles import api, queries, rota
 from lichen.apps.circles.content import SignedAnswer
@@ -16,9 +20,13 @@ from lichen.words import N_
 
 
 async def give_up(peer: Peer, request: api.GiveUp) -> api.Done:
-    """Publish the owner's answer without some slots. This also works after the deadline."""
+    """Publish the owner's answer without some slots. This also works after the deadline.
+
+    A slot that the owner does not have is ignored. A shift that has begun is refused.
+    """
     async with peer.circles.lock:
-        tally, now = await queries.open_tally(peer, request.id), now_ms()
+        tally = await queries.open_tally(peer, request.id)
+        now = now_ms()
         poll = tally.poll
         if not poll.kind.traits.has_slots:
             raise ApiError("usage", N_("This question is not a sign-up."))
@@ -26,18 +34,25 @@ async def give_up(peer: Peer, request: api.GiveUp) -> api.Done:
             raise ApiError("usage", N_("Choose one of the options."))
         check_numbering(tally, request.id, request.choices)
         chosen = {*parse_choices(poll, request.choices, now)}
-        # An earlier slot is offered until the owner has had it, so it is kept before it is freed.
-        kept = [] if request.guest else await keep_slots(peer, tally, chosen, now)
-        if kept:
+        # A slot that the owner had with an old key, or in an earlier circle, is offered under "Keep
+        # my answers" until they have had it here. So it is taken first, and then freed.
+        kept_ids = [] if request.guest else await keep_slots(peer, tally, chosen, now)
+        if kept_ids:
             tally = await queries.open_tally(peer, request.id)
         guest = own_guest(tally, peer.id, request.guest)
-        last = queries.own_answer(tally, peer.id, guest)
-        held = rota.slots_of(last)
+        last_answer = queries.own_answer(tally, peer.id, guest)
+        held = rota.slots_of(last_answer)
         freed = held & chosen
-        if last is None or not freed:
-            return api.Done(poll.key, kept)
+        if last_answer is None or not freed:
+            return api.Done(poll.key, kept_ids)
         check_not_begun(poll, freed)
-        vote = rota.vote_for(poll, held - freed, last, now)
-        new = SignedAnswer(poll.statement, vote, last.guest, last.reason, saw=last.saw)
-        done = await publish_answer(peer, tally, new, last)
-        return api.Done(done.id, [*kept, *done.messages])
+        vote = rota.vote_for(poll, held - freed, last_answer, now)
+        new_answer = SignedAnswer(
+            poll.statement,
+            vote,
+            guest=last_answer.guest,
+            reason=last_answer.reason,
+            saw=last_answer.saw,
+        )
+        done = await publish_answer(peer, tally, new_answer, last_answer)
+        return api.Done(done.id, [*kept_ids, *done.messages])

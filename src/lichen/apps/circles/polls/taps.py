@@ -1,4 +1,9 @@
-"""A tap on a card: it changes one option of the owner's answer, and keeps the rest."""
+"""A tap on a card: it changes one option of the owner's answer, and keeps the rest.
+
+A *card* is the form that shows a poll's options as buttons; ``pages/card.py`` reads it into a
+``Tap``. A published answer always replaces the whole earlier one. So the tap is merged with the
+last answer of the *owner*, the person whose peer this is, and given to ``actions.answer``.
+"""
 
 from collections.abc import Sequence
 from typing import assert_never
@@ -16,22 +21,37 @@ from lichen.words import N_
 
 
 class Tap(Hidden, frozen=True, kw_only=True):
-    """What the owner wants of a poll in the version ``key``. What is None stays as it is."""
+    """What the owner wants to change about their answer. What is None stays as it is."""
 
     key: MsgId
+    """The poll that the card showed.
+
+    A version with other dates or slots may have replaced it since.
+    """
     saw: str
+    """The id of the correction whose wording the card showed; "" for the original wording."""
     choices: Sequence[int] | None = None
+    """The indexes that replace all earlier ones. An empty list says that no date suits."""
     add: int | None = None
+    """A date or a slot to accept besides the others."""
     drop: int | None = None
+    """A date or a slot to give up. In a pledge, any value withdraws the answer."""
     amount: str = ""
+    """For a pledge of amounts, how much the owner gives, as typed."""
     reason: str | None = None
     companions: Sequence[FeedId] | None = None
+    """For a pledge, the people without whom the owner does not take part."""
     ask_back: bool = False
+    """Raise ``actions.CompletingError`` if the amount would complete the pledge, so that the page
+    can ask whether it is meant.
+    """
 
 
 async def perform(peer: Peer, tap: Tap) -> api.Done:
     """Publish the answer that results from a tap, unless nothing changes. Raises ApiError."""
-    async with peer.lock("circles.tap"):  # each tap builds on the one before
+    # Each tap builds on the one before. The actions take ``peer.circles.lock`` themselves, so this
+    # has to be another lock.
+    async with peer.lock("circles.tap"):
         tally = await queries.open_tally(peer, tap.key)
         poll = tally.poll
         if tally.withdrawal is not None:
@@ -48,6 +68,7 @@ async def perform(peer: Peer, tap: Tap) -> api.Done:
                     raise ApiError("usage", N_("This question is not a sign-up."))
                 case _:
                     assert_never(poll.kind)
+        # Nothing is signed for options or a wording that the owner has not seen.
         seen = tally.versions.get(tap.key, poll)
         if not seen.has_options_of(poll) or tap.saw != (tally.correction_key or ""):
             raise ApiError("refused", CHANGED)
@@ -55,29 +76,32 @@ async def perform(peer: Peer, tap: Tap) -> api.Done:
 
 
 def _request(tally: Tally, tap: Tap, last: SignedAnswer | None) -> api.AnswerPoll:
-    old = last.vote if last and last.vote else Vote()
-    choices = {*old.choices}
-    maybe = {*old.maybe}
+    """Return the whole answer that results from applying a tap to the owner's ``last`` one."""
+    old_vote = last.vote if last and last.vote else Vote()
+    choices = {*old_vote.choices}
+    maybe = {*old_vote.maybe}
     if tap.choices is not None:
         choices = {*tap.choices}
         maybe = set()
     if tap.add is not None:
-        if last is not None and tally.is_omitted(last):  # the card shows none of its options
+        # The closer has promised not to count an omitted answer, so the card shows none of its
+        # options, and they must not come back unseen.
+        if last is not None and tally.is_omitted(last):
             choices = set()
             maybe = set()
         choices.add(tap.add)
-    is_same = choices == {*old.choices}
-    # The reason for a vote argues for its option. Any other is a remark on taking part.
-    still_fits = is_same or (
-        tally.poll.kind.traits.keeps_reason and bool(choices) == bool(old.choices)
-    )
+    is_same = choices == {*old_vote.choices}
+    # The reason for a vote argues for its option, and goes with it. In the kinds that keep it, it
+    # is a remark on taking part, and stays unless the tap turns "none" into "some" or the reverse.
+    takes_part_as_before = bool(choices) == bool(old_vote.choices)
+    still_fits = is_same or (tally.poll.kind.traits.keeps_reason and takes_part_as_before)
     reason = last.reason if last and still_fits else ""
     return api.AnswerPoll(
         tap.key,
-        choices=[each for each in choices if each != tap.drop],
-        maybe=[each for each in maybe if each != tap.drop],
+        choices=[index for index in choices if index != tap.drop],
+        maybe=[index for index in maybe if index != tap.drop],
         amount=tap.amount,
-        companions=[*(old.companions if tap.companions is None else tap.companions)],
+        companions=[*(old_vote.companions if tap.companions is None else tap.companions)],
         reason=reason if tap.reason is None else tap.reason,
         done=last is not None and last.is_done and is_same,
         saw=tap.saw,
