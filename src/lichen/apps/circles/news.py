@@ -5,9 +5,9 @@ lists an item for as long as that returns it. ``membership/`` and ``polls/`` fin
 ``News``. This module adds a title and a link to each, and leaves out what is too old or comes from
 people whom the owner hides.
 
-To *hide* somebody is to mute or to block them. That must not hide what a circle needs from its
-members, so ``_left_out_authors`` spares some people, and a blocked person's text is left out
-instead.
+The owner *hides* somebody by a mute or a block, or by relying on the blocks of others. That must
+not hide what a circle needs from its members, so ``_left_out_authors`` spares some people, and a
+blocked person's text is left out instead.
 
 A *steward* keeps a circle's minutes, and can replace a member's key by a new one. A *continuation*
 is a new circle with which the deputy carries on; removing the deputy for good *undoes* it. A
@@ -212,9 +212,9 @@ def _replacement_rows(peer: Peer) -> Iterator[_Row]:
 def _left_out_authors(peer: Peer, network: SocialNetwork) -> frozenset[FeedId]:
     """Return the hidden people whose news is left out.
 
-    A muted member or applicant of the owner's circles is spared, so that polls and requests still
-    show. A present or former steward is spared even if blocked, since results and admissions are
-    their messages.
+    A member or applicant of the owner's circles is spared unless the owner blocks them, so that
+    polls and requests still show. A present or former steward is spared even then, since results
+    and admissions are their messages.
     """
     if not network.hidden:
         return frozenset()

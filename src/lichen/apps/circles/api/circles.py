@@ -12,8 +12,7 @@ good* also changes that key. A *child* circle has a *seat* in a wider one, its *
 peers of other members, and has their keys. A person's *key* is their identity, the id of their
 feed.
 
-Pages return ``CircleDetails`` as JSON too, but without the fields that only ``circles.get`` fills
-in.
+Pages return ``CircleDetails`` as JSON too, with null in the fields that only ``circles.get`` sets.
 """
 
 from typing import ClassVar

@@ -1,8 +1,8 @@
 """Asking and answering polls as the *owner*, the person whose peer this is.
 
-``service.py`` offers ``ask``, ``ask_again``, ``pass_down`` and ``answer`` as API methods, and pages
-call them too. ``changes.py`` and ``closes.py`` have the other actions. Every message about a poll
-gets the poll's *readers*: everybody (empty), a private group, or the people of a conversation.
+``service.py`` offers ``ask``, ``ask_again``, ``pass_down`` and ``answer`` as API methods.
+``changes.py`` and ``closes.py`` change and end polls. Every message about a poll gets the poll's
+*readers*: everybody (empty), a private group, or the people of a conversation.
 ``peer.circles.lock`` is held from reading a tally to publishing an answer, so that no other action
 publishes in between. A ``Tally`` is a poll with its answers and its state.
 
@@ -393,8 +393,7 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
         raise ApiError("refused", N_("Only members can ask in this circle."))
     if poll.counts_people and (not circle.seats or not poll.kind.traits.can_pass_down):
         raise ApiError("usage", _NO_SEATS)
-    # No copy could be made if this circle is private, and all its seats are those of public
-    # circles.
+    # No copy could be made if this circle is private, and only public circles have seats in it.
     if poll.counts_people and [*circle.seats] == seats.unreachable(peer, circle):
         raise ApiError("refused", CANNOT_ANSWER["seat-public"])
     # A copy ends ``HEAD_START_MS`` earlier, and that must leave a day.

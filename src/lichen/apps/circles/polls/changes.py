@@ -341,9 +341,9 @@ def _slots_deadline(old: Poll, new: Poll, now: float) -> int | None:
 def _dates_deadline(tally: Tally, new: Poll, now: float) -> int | None:
     """Return the deadline of a date poll's new version.
 
-    It is the old one, or a later one that a dropped date had cut short. If that has passed, or is
-    after an added date, that date could not be answered or decided in time. The default applies
-    then.
+    It is the old one, or a later one that a dropped date had cut short. An added date could not
+    be answered or decided in time if that deadline has passed, or comes after the date. Only then
+    does the default apply.
     """
     old = tally.poll
     if old.deadline_ms is None:

@@ -2,8 +2,8 @@
 
 Peers have different answers at any moment, so one person decides which count. This *closer* is the
 steward for a circle's proposals, choices and copies, and otherwise the asker. Their *close* lists
-the counted answers and the totals. Only the first close counts, so an answer that it misses is
-lost. That is why there are reasons to wait, each a ``Note`` with a code:
+the counted answers and the totals. Only the first close counts, so an answer that it misses has no
+part in the verdict. That is why there are reasons to wait, each a ``Note`` with a code:
 
 - ``cautions`` make ``close`` refuse, unless the request says ``anyway``.
 - ``reasons_to_wait`` has these and more, and holds back the automatic close (``duties.py``).
@@ -121,12 +121,12 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
 
         closer-blocks       the owner's block keeps some members' answers from arriving
         unheard             some feeds may not be up to date
-        deputy-unheard one is the deputy's, who may have started a new circle and asked again there
+        deputy-unheard      one of these is the deputy's, who may have asked again in a new circle
         unreported          some smaller circles have not reported the totals of their copies
         asked-again         the poll is asked again in the deputy's new circle
         rule-changed        the circle's rules at the time of asking would give another verdict
         members-changed     so would counting those who left after the deadline, or have a new key
-        leave-unrecorded the quorum is missed only because the minutes still list somebody who left
+        leave-unrecorded    the quorum is missed only because a leave is not in the minutes yet
         not-due             the deadline has not passed
         clock               it has passed here, but by other clocks it has not
     """
@@ -165,8 +165,7 @@ def unheard_from(peer: Peer, tally: Tally, now: float) -> Note:
     ``people`` are empty if all are heard, and its ``count`` is how many were checked.
     """
     poll = tally.poll
-    # Outside circles and conversations there is no list of voters, so those who answered are
-    # checked.
+    # Outside circles and conversations there is no list of voters, so those who answered stand in.
     people = moves.awaited(peer, tally) or [*{answer.author for answer in tally.count.answers}]
     # A feed arrives in order, so all answers before a notice of leaving are here.
     people = [feed for feed in people if not has_left(feed, tally.circle)]

@@ -5,8 +5,8 @@ wants a second clock: that of a phone which is signed in on this computer, that 
 the date of a voter's message. A *reading* is the time that a phone or a peer last told. It does not
 advance in between.
 
-A *host* is a computer that runs the peers of other members. They all have one clock, so they
-confirm nothing to each other.
+A *host* runs the peers of other members on one computer. They all have one clock, so they confirm
+nothing to each other.
 """
 
 from collections.abc import Sequence
@@ -38,7 +38,7 @@ def is_confirmed(peer: Peer, tally: Tally) -> bool:
 def is_contradicted(peer: Peer, tally: Tally) -> bool:
     """Return whether other clocks are known, and all are well before the deadline.
 
-    This stops even a close by hand. Call it in the event loop.
+    This stops even a close by hand, unless that says ``anyway``. Call it in the event loop.
     """
     clocks_ms = _clocks_ms(peer)
     if not clocks_ms or is_confirmed(peer, tally):

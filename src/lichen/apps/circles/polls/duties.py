@@ -41,7 +41,7 @@ The rest follow in a later step.
 
 def steps(peer: Peer, now_ms: float, running: set[FeedId]) -> Iterator[Step]:
     """Yield the steps that are due. ``running`` are the peers on this computer. Thread-safe."""
-    # The polls of strangers are left out, so that they cannot make this peer publish.
+    # Anybody can name a circle as ``origin``, so polls that strangers send unasked give no duties.
     for tally in queries.without_requests(peer, now_ms):
         if tally.closer == peer.id and queries.is_open(tally, now_ms):
             is_due = queries.is_overdue(tally.poll, now_ms - _grace_ms(tally, running))

@@ -102,8 +102,8 @@ def left_behind(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     """Return the open polls that the continuation ``new`` should ask again, and has not."""
     if peer.circles.community(new).before(new):
         return [tally for tally in _still_open(peer, new, now_ms) if not _stays(tally)]
-    # An ordinary member's continuation makes no street with the old circle, so nothing goes on
-    # there for its members, and open pledges are listed too.
+    # An ordinary member's continuation makes no street with the old circle, and so does not show
+    # that circle's polls. All open ones are listed, including pledges.
     old = next(iter(continued_circles(peer, new)), None)
     if old is None:
         return []
@@ -275,7 +275,7 @@ def place_again(peer: Peer, tally: Tally) -> MsgId | None:
     """Return the circle in which a poll is asked again by default; None outside circles.
 
     That is the latest circle of its street that the owner has joined. Raises ApiError for an open
-    copy in a continued circle, since the wider circle decides that question.
+    copy in a circle whose continuation the owner has joined, since the wider circle decides it.
     """
     # The poll of an undone continuation goes back to the circle that holds again.
     old = peer.circles.reverted_to(tally.circle) if tally.circle else None

@@ -32,8 +32,9 @@ from lichen.sdk import Peer, Statement
 
 def notes_of(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
     """Return all notes on a poll."""
-    # The notes on feeds say why somebody's messages may not arrive. A checked poll needs no more of
-    # the voters'. ``not_back`` have yet to join the new circle in which the poll was asked again.
+    # The notes on feeds say why somebody's messages may not arrive. A checked poll has all its
+    # counted answers, so it gets none on its voters. ``not_back`` has those who have yet to join
+    # the new circle in which the poll was asked again.
     electors = queries.electors(tally) if tally.state != CHECKED else ()
     not_back = moves.not_back(peer, tally) if tally.state == OPEN else ()
     return [

@@ -39,8 +39,7 @@ def refusal_of(peer: Peer, tally: Tally, now_ms: float) -> Refusal | None:
     refusal = queries.why_not_answer(tally, peer.id, now_ms)
     if refusal == "delegate" and tally.circle is not None:
         return _delegate_refusal(peer, tally, tally.circle, now_ms)
-    # A newcomer to a continuation is no member of the old circle, but can answer the poll in the
-    # new.
+    # A newcomer to a continuation is no member of the old circle, but can answer the new poll.
     if refusal == "not-a-member" and queries.asked_again(peer, tally):
         return "asked-again"
     return refusal or street_refusal(peer, tally) or queries.answered_elsewhere(peer, tally)

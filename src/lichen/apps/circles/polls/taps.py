@@ -68,7 +68,8 @@ async def perform(peer: Peer, tap: Tap) -> api.Done:
                     raise ApiError("usage", N_("This question is not a sign-up."))
                 case _:
                     assert_never(poll.kind)
-        # Nothing is signed for options or a wording that the owner has not seen.
+        # The tap must be on the present options and wording. Giving up a pledge or a slot, above,
+        # is spared this check.
         seen = tally.versions.get(tap.key, poll)
         if not seen.has_options_of(poll) or tap.saw != (tally.correction_key or ""):
             raise ApiError("refused", CHANGED)
