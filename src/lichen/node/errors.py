@@ -1,6 +1,12 @@
 """``ApiError``: an error that the user or a local program can act on.
 
-Its slug also sets the exit code of a command, as documented in ``lichen help exit-codes``.
+Its *slug* is a fixed word for programs, and also sets the exit code of a command, as documented in
+``lichen help exit-codes``. Its texts are usually *phrases*: English marked with ``N_``, which is
+translated only when it is shown, since the peer does not know its reader's language.
+
+A running peer sends an error to a command as a name, an English text (``words``) and the phrases
+(``details``). ``parse_error`` puts it together again. The other functions convert the errors of the
+store, and word the errors that several packages raise.
 """
 
 import json
@@ -30,6 +36,7 @@ EXIT_CODES: dict[str, int] = {
     "not-installed": 13,
     "damaged": 14,
 }
+"""The exit code for each slug."""
 
 
 class ApiError(Exception):
@@ -68,14 +75,16 @@ class ApiError(Exception):
 
     @property
     def words(self) -> str:
-        """Return the message and the hint as one text, the hint on its own line."""
+        """Return the message and the hint as one English text, the hint on its own line."""
         return f"{self.message}\n{self.hint}" if self.hint else self.message
 
 
 class ServerError(ApiError):
     """An error that is sent with the ``name`` and ``text`` that ssb-server uses for it.
 
-    ``parse_error`` restores slug, message and hint from its details.
+    ssb-server is the JavaScript peer whose methods Lichen also offers, and whose callers expect
+    these errors. For Lichen's own commands, ``parse_error`` restores slug, message and hint from
+    the details.
     """
 
     def __init__(self, error: ApiError, name: str, text: str = "") -> None:
@@ -108,6 +117,7 @@ _STORE_SLUGS: dict[type[errors.StoreError], str] = {
     errors.NotWritable: "refused",
     errors.Unreadable: "damaged",
 }
+"""The slug for each exact class of a store's error. Any other is ``failed``."""
 
 
 _REASON_SLUGS: dict[str, str] = {
@@ -115,19 +125,21 @@ _REASON_SLUGS: dict[str, str] = {
     errors.READ_ONLY: "refused",
     **dict.fromkeys(errors.DAMAGES, "damaged"),
 }
+"""The slug for a failed read or write, by its ``reason``."""
 
 
 def too_long(excess: int, hint: str) -> ApiError:
     """Return the error for a text that has about ``excess`` characters too many."""
-    words = N_many(
+    message = N_many(
         "This is about {n} character too long.", "This is about {n} characters too long.", excess
     )
-    return ApiError("invalid", words, hint)
+    return ApiError("invalid", message, hint)
 
 
 def from_store_error(error: errors.StoreError) -> ApiError:
     """Convert a ``StoreError`` to an ApiError."""
-    # Whoever fills in a form knows nothing of the batch of contents that it becomes.
+    # The store's message names a content in a batch, of which whoever fills in a form knows
+    # nothing. ``excess`` is set if the content was too long.
     if isinstance(error, errors.ContentRefused) and error.excess:
         return too_long(error.excess, N_("Shorten the text, and try again."))
     slug = _STORE_SLUGS.get(type(error), "failed")
@@ -152,37 +164,47 @@ def no_file(path: Path, hint: str = "") -> ApiError:
 
 def no_data(directory: Path) -> ApiError:
     """Return the error for a folder that is not a data folder."""
-    words = N_("There is no data in {path}.", path=directory)
-    return ApiError("no-identity", words, N_("Choose the folder with --home."))
+    message = N_("There is no data in {path}.", path=directory)
+    return ApiError("no-identity", message, N_("Choose the folder with --home."))
 
 
 def cannot_read(path: Path, error: OSError, hint: str = "") -> ApiError:
     """Return the error for a file that cannot be read."""
-    words = N_("{path} cannot be read: {words}.", path=path, words=error.strerror)
-    return ApiError("not-found" if isinstance(error, FileNotFoundError) else "failed", words, hint)
+    message = N_("{path} cannot be read: {words}.", path=path, words=error.strerror)
+    return ApiError(
+        "not-found" if isinstance(error, FileNotFoundError) else "failed", message, hint
+    )
 
 
 def refuse_reserved_name(path: Path) -> None:
-    """Raise ApiError for a new file that would be a device, or a hidden part of another file."""
+    """Raise ApiError on Windows for a file name that means something special there.
+
+    A new file of that name would be a device, or a hidden part of another file.
+    """
     allowed = portable_name(path.name)
     if features.RESERVES_NAMES and allowed != path.name:
-        words = N_("Windows does not allow the file name {name}.", name=path.name)
-        raise ApiError("usage", words, N_("Choose another, such as {name}.", name=allowed))
+        message = N_("Windows does not allow the file name {name}.", name=path.name)
+        raise ApiError("usage", message, N_("Choose another, such as {name}.", name=allowed))
 
 
 def cannot_write(path: Path, error: OSError, slug: str = "failed") -> ApiError:
     """Return the error for a path that cannot be written."""
-    words = N_("{path} cannot be written: {words}.", path=path, words=error.strerror)
-    return ApiError(slug, words, N_("Choose another place, or free up disk space."))
+    message = N_("{path} cannot be written: {words}.", path=path, words=error.strerror)
+    return ApiError(slug, message, N_("Choose another place, or free up disk space."))
 
 
 def parse_error(name: str, words: str, details: bytes = b"") -> ApiError:
-    """Rebuild an ApiError from the error object that a running peer sent."""
+    """Rebuild an ApiError from the error object that a running peer sent.
+
+    ``name`` is the slug, unless ``details`` have one, as those of a ``ServerError`` do. An unknown
+    slug becomes ``failed``. Without readable ``details``, the texts are the English ones in
+    ``words``.
+    """
     message, _, hint = words.partition("\n")
-    texts = None
+    decoded = None
     with suppress(orjson.JSONDecodeError):
-        texts = orjson.loads(details or b"{}")
-    phrases = texts if isinstance(texts, dict) else {}
+        decoded = orjson.loads(details or b"{}")
+    phrases = decoded if isinstance(decoded, dict) else {}
     slug = str(phrases.get("slug", name))
     return ApiError(
         slug if slug in EXIT_CODES else "failed",
@@ -193,6 +215,7 @@ def parse_error(name: str, words: str, details: bytes = b"") -> ApiError:
 
 def is_missing_method(error: ApiError) -> bool:
     """Return whether a running peer has answered that it does not have the called method."""
+    # This is muxrpc's standard text, which has no slug of its own.
     return error.message.endswith("is not in list of allowed methods")
 
 

@@ -1,8 +1,14 @@
 """The rule that a person is warned before their first message after a return.
 
-While background work waits for the owner (``runtime/automatic.py``), a form or a command on a
-terminal runs within ``unwarned``, and is refused where it would sign. It is repeated once the
-person has accepted the warning, or at once if there is nothing to warn of. Scripts are not refused.
+A *return* is a restore, an import or a copy of an identity. The peer may then lack the newest own
+messages, and signing another one would *fork* the feed: give it two messages with one sequence.
+Only the person knows what they published last. So background work waits until they have published
+or confirmed (``runtime/automatic.py``), and they get a warning before that first message.
+
+A form (``web/questions.py``) or a command on a terminal (``api/attended.py``) runs within
+``unwarned``. Signing calls ``require_warning``, which refuses it, so no page or method can omit the
+check. It is repeated once the person has accepted the warning, or at once if there is nothing to
+warn of. Scripts are not refused, since they do not run within ``unwarned``.
 """
 
 from collections.abc import Callable, Iterator
@@ -17,14 +23,21 @@ if TYPE_CHECKING:
     from lichen.store.store import Store
 
 IsFirst = Callable[["Store"], bool]
-"""Returns whether a store's next own message is the first after a return."""
+"""Returns whether a store's next own message is the first after a return.
+
+It takes the store because a host runs the peers of several people in one process.
+"""
 ATTENDED = "attended."
-"""Precedes the name of a method if the caller can show the warning to a person."""
+"""A command puts this before the name of a method if it can show the warning to a person."""
 UNWARNED = N_("Nothing was published. First check your newest message on the page Publishing.")
+"""The message of the refusal, by which a command recognises it."""
 
 
 class UnwarnedError(ApiError):
-    """The first message would be signed for somebody who has not accepted the warning."""
+    """The first message would be signed for somebody who has not accepted the warning.
+
+    The error's hint is the text of the warning, if the caller gives one.
+    """
 
     def __init__(self, warning: str = "") -> None:
         super().__init__("refused", UNWARNED, warning)
@@ -36,6 +49,7 @@ class Attempt:
     def __init__(self, is_first: IsFirst | None) -> None:
         self.is_first = is_first
         self.is_refused = False
+        """Signing was refused. This tells even if the page or method has caught the error."""
 
 
 _ATTEMPT: ContextVar[Attempt | None] = ContextVar("attempt", default=None)
@@ -43,13 +57,16 @@ _ATTEMPT: ContextVar[Attempt | None] = ContextVar("attempt", default=None)
 
 @contextmanager
 def unwarned(is_first: IsFirst | None) -> Iterator[Attempt]:
-    """Restrict a block, and its tasks until it ends; None lets them sign."""
+    """Keep a block, and the tasks that it starts, from signing a first message.
+
+    With None, they may sign, even inside another ``unwarned``.
+    """
     attempt = Attempt(is_first)
     token = _ATTEMPT.set(attempt)
     try:
         yield attempt
     finally:
-        attempt.is_first = None
+        attempt.is_first = None  # tasks that outlive the block still have this object
         _ATTEMPT.reset(token)
 
 

@@ -1,7 +1,12 @@
 """How an item, a form from a browser's outbox, reaches the signing of its messages.
 
-The web app runs the form within ``sent_item``. Its first publication then leaves a receipt, so no
-page has to recognise a repeat. A form that has several messages must publish them together.
+A browser keeps unsent messages and answers in its *outbox*, and sends each *item* again until it
+gets a result. An item must still be published only once. So its messages are stored in one
+transaction with a *receipt*, by which ``web/items.py`` recognises a repeat.
+
+The web app runs the form within ``sent_item``, and signing finds the item with ``pending_item``.
+The form's first publication then leaves the receipt, so no page has to recognise a repeat. A form
+that has several messages must publish them together, since a repeat does not run the form again.
 What the peer adds by itself runs within ``sent_item(None)``, and leaves no receipt.
 """
 
@@ -27,23 +32,34 @@ class Item(msgspec.Struct):
 
     author: FeedId
     label: ItemLabel
+    """The item's id, the id of its outbox, and its number in that outbox."""
     receipts: Mapping[str, ItemReceipt]
-    """Those of earlier items."""
+    """The receipts of earlier items, by item id."""
     replaces: str | None = None
-    """For a tap, the id of the own answer that its card showed; empty if there was none."""
+    """For an answer to a poll, the id of the own answer that the browser showed at the tap.
+
+    Empty if it showed none. None if the form did not say, which allows replacing any answer.
+    """
     is_running: bool = True
+    """False once the block of ``sent_item`` has ended."""
     is_published: bool = False
     obstacle: ApiError | None = None
-    """Why the peer could not sign, through no fault of the item."""
+    """Why the peer could not sign, through no fault of the item. The outbox then tries later."""
 
     def may_replace(self, latest: MsgId | None) -> bool:
-        """Return whether its sender had seen an answer, or gave it earlier in the same outbox."""
+        """Return whether this item may replace ``latest``, the sender's newest answer, if any.
+
+        It may if the sender had seen that answer, or gave it earlier in the same outbox. Otherwise
+        a tap that has waited in an outbox would replace a newer answer from elsewhere.
+        """
         if self.replaces is None or latest is None or self.replaces == latest:
             return True
         label = self.label
         return any(
-            each.key == latest and each.outbox == label.outbox and each.number < label.number
-            for each in self.receipts.values()
+            receipt.key == latest
+            and receipt.outbox == label.outbox
+            and receipt.number < label.number
+            for receipt in self.receipts.values()
         )
 
 
@@ -63,7 +79,10 @@ def sent_item(item: Item | None) -> Iterator[None]:
 
 
 def pending_item(author: FeedId) -> Item | None:
-    """Return the running task's item, until it is published. A host runs several authors."""
+    """Return the running task's item; None if there is none, or it is published already.
+
+    A host runs the peers of several authors in one process, so the item must be that of ``author``.
+    """
     item = _ITEM.get()
     is_pending = item and item.author == author and item.is_running and not item.is_published
     return item if is_pending else None
@@ -75,8 +94,9 @@ def noting_obstacle(item: Item | None) -> Iterator[None]:
     try:
         yield
     except UnwarnedError:
-        raise  # waiting does not end it
+        raise  # the sender has to accept a warning, so trying later would not help
     except ApiError as error:
+        # A refused content, such as one that is too long, is the item's own fault.
         if item is not None and not isinstance(error.__cause__, ContentRefused):
             item.obstacle = error
         raise

@@ -1,7 +1,8 @@
 """Tables and functions that are imported when they are first used.
 
 A peer needs the views of every app at its start, but no page before the web app runs and no method
-before it is called.
+before it is called. So an app declares, for example, ``pages=later("myapp.pages:PAGES")``, and the
+peer starts without importing that module. An error in it then shows only at the first use.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -10,6 +11,12 @@ from typing import Any
 
 
 class _Later:
+    """Stands for a value that is made once, on first use: a function, a sequence or a mapping.
+
+    Python looks up special methods on the class and not through ``__getattr__``, so each one that
+    is needed is passed on separately. ``isinstance`` does not see through the proxy.
+    """
+
     def __init__(self, make: Callable[[], Any]) -> None:
         self._value = cache(make)
 
@@ -34,7 +41,7 @@ class _Later:
 
 
 def _import(source: str) -> object:
-    from pkgutil import resolve_name  # noqa: PLC0415 (not for --help)
+    from pkgutil import resolve_name  # noqa: PLC0415 (``lichen --help`` should not load it)
 
     return resolve_name(source)
 

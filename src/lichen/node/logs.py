@@ -1,4 +1,12 @@
-"""The process log. structlog is imported for the first entry, and most runs have none."""
+"""The process log: the program's diagnostics, not the log of stored messages.
+
+Code writes ``log.warning("event-name", key=value)``, or ``debug``, ``info``, ``error``,
+``exception`` or ``record``. structlog formats the entries. It is slow to import, so that happens
+only for the first entry, and most runs have none.
+
+A command calls ``to_stderr``. Where Lichen is a library in another program, the *embedding* one, it
+calls ``to_logging``. Private text must not reach the log, so tracebacks lose their messages.
+"""
 
 import json
 import sys
@@ -14,17 +22,18 @@ class _Log:
         self.reset()
 
     def reset(self) -> None:
-        """Pass every entry to structlog, as the embedding program has configured it."""
+        """Pass every entry to structlog as it is configured. This is the initial state."""
         self._is_verbose = True
         self._is_embedded = False
         self._prepare: Callable[[], None] = lambda: None
+        """Configures structlog before an entry is written. It does so only once."""
 
     def to_logging(self) -> None:
         """Use the standard logger ``lichen``, unless the embedding program configures structlog."""
         self._is_embedded = True
 
     def to_stderr(self, level: str, *, is_json: bool = False) -> None:
-        """Write entries to standard error, because standard output is for data."""
+        """Write entries from a ``level`` up to standard error; standard output is for data."""
         self._is_verbose = level != "warning"
         self._prepare = cache(partial(_configure, level, sys.stderr, is_json=is_json))
         if "structlog" in sys.modules:  # an installed app may use it directly
@@ -35,13 +44,16 @@ class _Log:
         self._write("record", event, **values)
 
     def __getattr__(self, level: str) -> Callable[..., None]:
+        """Return the function that writes an entry of a level, as for ``log.warning``."""
         return partial(self._write, level)
 
     def _write(self, level: str, event: str, /, **values: object) -> None:
+        # Dropped here, so that such entries do not cause the import of structlog.
         if level in {"debug", "info"} and not self._is_verbose:
             return
         if level == "exception":
             level, values = "error", {"exc_info": True, **values}
+        # structlog would format the exception with its message.
         if error := values.pop("exc_info", None):
             values["exception"] = _traceback(error)
         try:
@@ -51,20 +63,24 @@ class _Log:
         else:
             self._prepare()
             logger = structlog.get_logger()
-            if self._is_embedded and not structlog.is_configured():  # it would use standard output
+            # Without a configuration, structlog would write to the program's standard output.
+            if self._is_embedded and not structlog.is_configured():
                 import logging  # noqa: PLC0415
 
                 logger = structlog.wrap_logger(
                     logging.getLogger("lichen"), [structlog.processors.LogfmtRenderer()]
                 )
-            elif level == "record":
+            elif level == "record":  # it has to pass a filter that is set to "warning"
                 unfiltered = structlog.make_filtering_bound_logger("info")
                 logger = structlog.wrap_logger(None, wrapper_class=unfiltered)
             getattr(logger, "info" if level == "record" else level)(event, **values)
 
 
 def _traceback(exc_info: object) -> str:
-    """Return a traceback without exception messages, which may quote private text."""
+    """Return a traceback without exception messages, which may quote private text.
+
+    ``exc_info`` is an exception, or any other true value for the one that is being handled.
+    """
     error = exc_info if isinstance(exc_info, BaseException) else sys.exception()
     return "" if error is None else "\n".join(traceback_of(error))
 

@@ -1,4 +1,10 @@
-"""JSON values of structs and phrases, and work that outlives its caller."""
+"""JSON values of structs and phrases, and work that outlives its caller.
+
+The local API sends plain JSON values, so the results of methods pass through ``to_json``. A
+``Phrase`` is an English text that also keeps its template and values, so that it can be translated
+later. ``finish`` is for steps that must not stop halfway, such as publishing, if the caller goes
+away.
+"""
 
 import asyncio
 import json
@@ -12,13 +18,17 @@ from lichen.words import Phrase
 
 
 def to_json(value: object) -> JsonValue:
-    """Return a struct, or anything made of structs, as a plain JSON value."""
+    """Return a struct, or anything made of structs, as a plain JSON value.
+
+    A ``Phrase`` becomes its English text, and a number that is not finite becomes None.
+    """
     try:
         return cast(
             "JsonValue", msgspec.json.decode(msgspec.json.encode(value, enc_hook=_plain_text))
         )
     except UnicodeEncodeError:  # a message can have a lone surrogate, which msgspec refuses
         text = json.dumps(msgspec.to_builtins(value, enc_hook=_plain_text))
+        # JSON has no NaN or infinity. msgspec writes null for them, so do the same here.
         return cast("JsonValue", json.loads(text, parse_constant=lambda _not_finite: None))
 
 
@@ -33,12 +43,16 @@ def phrase_json(text: str) -> JsonValue:
 
 
 async def finish[Got](work: Coroutine[None, None, Got]) -> Got:
-    """Await a coroutine, which runs to completion even if the caller is cancelled."""
+    """Await a coroutine, which runs to completion even if the caller is cancelled.
+
+    The caller still gets its ``CancelledError`` at once. A later result or error is then dropped.
+    """
     task = asyncio.get_running_loop().create_task(work)
     task.add_done_callback(_retrieve_exception)
     return await asyncio.shield(task)
 
 
 def _retrieve_exception[Got](task: asyncio.Task[Got]) -> None:
+    """Keep asyncio from logging an error as never retrieved if the caller was cancelled."""
     if not task.cancelled():
         task.exception()

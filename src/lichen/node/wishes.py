@@ -1,9 +1,18 @@
 """The rule that a call signs nothing against a wish that its method ignores.
 
-A *wish* asks for privacy, for certain readers, or for another call, such as a dry run. For whom a
-method encrypts often depends on its subject, so the call runs within ``heeding``, and is refused
-where it would sign or store something against the wish.
-``api/wishes.py`` finds the wishes, and words the refusals.
+Methods of the local API ignore arguments that they do not know. A caller who guesses ``private``
+or ``dryRun`` would then publish by mistake, which cannot be taken back. Such an ignored
+argument is a *wish*. It asks
+
+- for *privacy*: the call must publish nothing unencrypted;
+- for certain *readers*: what it encrypts must have these ``recps`` (recipients);
+- for *another call*, such as a dry run: it must sign nothing at all.
+
+For whom a method encrypts often depends on its subject, so a wish may be met although it is
+ignored. The call therefore runs within ``heeding``, and is refused only where it would sign or
+store something against the wish: publishing calls ``admit_contents`` and ``heed_signing``, and
+whatever is about to become public ``heed_privacy``. ``api/wishes.py`` finds the wishes, and words
+the refusals.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -24,16 +33,22 @@ class Readers(NamedTuple):
 
 
 class Wishes:
-    """The refusal for each ignored wish of one call. ``raised`` is the one that it has met."""
+    """The ignored wishes of one call, each as the error that refuses a step against it."""
 
     def __init__(self, *, allows_marks: bool) -> None:
         self.privacy: ApiError | None = None
+        """None if the call has no such wish; likewise ``other_call``."""
         self.other_call: ApiError | None = None
         self.readers: list[Readers] = []
         self.has_met_readers = False
+        """An encrypted content has passed ``admit``."""
         self.allows_marks = allows_marks
-        """Public messages may accompany an encrypted one: they have none of the caller's text."""
+        """Public messages may accompany an encrypted one: they have none of the caller's text.
+
+        An example is the update of a public offer beside a private step of its deal.
+        """
         self.raised: ApiError | None = None
+        """The refusal that was raised, if any."""
 
     def refuse(self, error: ApiError) -> NoReturn:
         """Raise an error, and keep it in case the method suppresses it."""
@@ -41,24 +56,31 @@ class Wishes:
         raise error
 
     def end(self) -> None:
-        """Release the tasks that the call has started and that outlive it."""
+        """Drop all wishes, so that the call's tasks can publish once the call has ended."""
         self.privacy = None
         self.other_call = None
         self.readers = []
 
     def admit(self, contents: Sequence[object]) -> None:
-        """Raise ApiError if an encrypted content has other readers than those wished for."""
-        for each in contents:
-            if isinstance(each, dict) and is_private(each):
+        """Raise ApiError if an encrypted content has other readers than those wished for.
+
+        Public contents are not checked here. With ``allows_marks``, an encrypted content that
+        passes ends the wish for privacy.
+        """
+        for content in contents:
+            if isinstance(content, dict) and is_private(content):
                 for wish in self.readers:
-                    if not wish.is_met(each["recps"]):
+                    if not wish.is_met(content["recps"]):
                         self.refuse(wish.refusal)
                 self.has_met_readers = True
                 if self.allows_marks:
                     self.privacy = None
 
     def judge(self, contents: Sequence[JsonValue]) -> None:
-        """Raise the ApiError that signing these contents would."""
+        """Raise the ApiError that signing these contents would.
+
+        It is for the result of a dry run.
+        """
         self.admit(contents)
         if self.privacy and not all(map(is_private, contents)):
             self.refuse(self.privacy)
@@ -71,7 +93,7 @@ _WISHES: ContextVar[Wishes | None] = ContextVar("wishes", default=None)
 
 @contextmanager
 def heeding(wishes: Wishes | None) -> Iterator[None]:
-    """Restrict a block and the tasks that it starts; None lets them publish."""
+    """Apply wishes to a block and the tasks that it starts; None lifts any that apply."""
     token = _WISHES.set(wishes)
     try:
         yield
@@ -94,8 +116,8 @@ def heed_privacy() -> None:
 def heed_signing() -> None:
     """Raise ApiError if the running task must sign nothing.
 
-    A wish for readers forbids it until a content has met it: the letters that make or extend a
-    group have no ``recps`` that could be checked.
+    A wish for readers forbids signing until a content has met it: the messages that make or extend
+    a group are sealed with explicit keys, and have no ``recps`` that could be checked.
     """
     wishes = _WISHES.get()
     if wishes and wishes.other_call:

@@ -1,4 +1,21 @@
-"""The declaration of an app: its views, API methods, pages and hooks."""
+"""The declaration of an app: its views, API methods, pages and hooks.
+
+An *app* is a Python package that extends Lichen, and its module ``app`` has one ``App``. The peer
+opens the app's *views* (database tables built from the log of messages), serves its methods on the
+local API and its pages in the web app, and gives them a ``Peer``. A *built-in* app comes with
+Lichen, and any other is *installed*. The *owner* is the person whose key the peer holds.
+
+Apps do not import each other. Most fields of ``App`` are *hooks*: optional functions that the peer
+and other apps call on every app that has them, for example to put a section on Home.
+
+A method is *typed* if a request class declares its arguments and result; ``methods.py`` makes
+those. ``answer``, ``source``, ``duplex`` and ``sink`` make untyped ones, whose handlers get the raw
+``Call``. ``answer`` and ``source`` run the handler within a ``ReaderCheck``, which keeps a built-in
+app from encrypting for the old key of somebody who has moved to a new identity; see ``readers.py``.
+
+A ``received_no`` is a message's position in this peer's log. A ``Watch`` is a query that an open
+page runs again to learn of changes, and a *twin* is the JSON form of a page.
+"""
 
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
@@ -48,7 +65,7 @@ Item = JsonValue | Encoded | Binary
 """A value that a method sends or receives."""
 
 
-async def _nothing() -> AsyncIterator[Item]:
+async def _no_items() -> AsyncIterator[Item]:
     nothing: tuple[Item, ...] = ()
     for item in nothing:
         yield item
@@ -68,7 +85,7 @@ class Call:
     ) -> None:
         self.peer = peer
         self.args = args
-        self.items = _nothing() if items is None else items
+        self.items = _no_items() if items is None else items
 
     def options(self) -> dict[str, JsonValue]:
         """Return the first argument if it is an object, else an empty one."""
@@ -77,6 +94,7 @@ class Call:
 
 
 Reads = Literal["never", "always", "without arguments"]
+"""When a method only reads, that is, changes nothing. With ``never``, any call may write."""
 
 
 class Method(msgspec.Struct, frozen=True):
@@ -87,6 +105,7 @@ class Method(msgspec.Struct, frozen=True):
     """
 
     kind: str
+    """The kind of muxrpc call: ``async`` for one answer, ``source``, ``sink`` or ``duplex``."""
     run: Callable[[Any], AsyncGenerator[Item]]
     reads: Reads = "never"
     request: type | None = None
@@ -108,9 +127,9 @@ def answer[AnyCall: Call](
 ) -> Method:
     """Return an untyped method that answers with the handler's result.
 
-    Methods with the same ``lock`` run one at a time; ``alone`` is its released name. The answer
-    waits until changed notes and settings are saved. A read mark that cannot be saved fails only
-    a call that has no other answer.
+    Methods with the same ``lock`` run one at a time. ``alone`` is the name that an earlier release
+    gave that parameter. The answer waits until changed notes and settings are saved. A draft or
+    read mark that cannot be saved fails the call only if the handler returns None.
     """
     lock = lock or alone
 
@@ -118,10 +137,11 @@ def answer[AnyCall: Call](
         check = ReaderCheck.for_call(call.peer, call.args)
         async with call.peer.lock(lock) if lock else nullcontext():
             with track_writes() as writes, checking(check):
-                answered = await handler(call)
+                result = await handler(call)
             with store_errors():
-                await writes.done(with_drafts=answered is None)
-        yield answered if isinstance(answered, bytes) else check.with_warning(answered)
+                await writes.done(with_drafts=result is None)
+        # ``Encoded`` and ``Binary`` are sent unchanged, so they cannot get a warning.
+        yield result if isinstance(result, bytes) else check.with_warning(result)
 
     return Method("async", run, reads, doc=handler.__doc__)
 
@@ -138,7 +158,7 @@ def source[AnyCall: Call](
         items = handler(call)
         check = ReaderCheck.for_call(call.peer, call.args)
         try:
-            async for item in _checked(items, check) if check.is_needed else items:
+            async for item in _items_within_check(items, check) if check.is_needed else items:
                 yield item
         finally:
             if isinstance(items, AsyncGenerator):
@@ -147,7 +167,10 @@ def source[AnyCall: Call](
     return Method(kind, run, reads, doc=handler.__doc__)
 
 
-async def _checked(items: AsyncIterator[Item], check: ReaderCheck) -> AsyncIterator[Item]:
+async def _items_within_check(
+    items: AsyncIterator[Item], check: ReaderCheck
+) -> AsyncIterator[Item]:
+    """Yield the items of a handler, which runs within a check, and add the check's warning."""
     while True:
         with checking(check):  # for each step, since the caller runs in between
             try:
@@ -167,7 +190,8 @@ def sink[AnyCall: Call](handler: Callable[[AnyCall], Awaitable[None]]) -> Method
 
     async def run(call: AnyCall) -> AsyncGenerator[Item]:
         await handler(call)
-        async for item in _nothing():
+        # It yields nothing, but ``Method.run`` has to be an asynchronous generator.
+        async for item in _no_items():
             yield item
 
     return Method("sink", run, doc=handler.__doc__)
@@ -179,10 +203,14 @@ def views_of(apps: Sequence[App]) -> list[View]:
     return [*base, *(view for app in apps for view in app.views)]
 
 
-def private_views_of(owners: Sequence[App | Feature]) -> list[View]:
+def private_views_of(declarers: Sequence[App | Feature]) -> list[View]:
     """Return all views of decrypted messages: the base views, then those of features and apps."""
     base = [*private_base_views(), PrivateFilesView(), PrivateNamesView(), ReferencesView()]
-    return [*base, CIRCLES.private, *(view for owner in owners for view in owner.private_views)]
+    return [
+        *base,
+        CIRCLES.private,
+        *(view for declarer in declarers for view in declarer.private_views),
+    ]
 
 
 class NavItem(msgspec.Struct, frozen=True):
@@ -192,20 +220,20 @@ class NavItem(msgspec.Struct, frozen=True):
     label: Phrase
     icon: str
     rank: int = 50
-    """Entries are sorted by this."""
+    """Entries are sorted by this, the lowest first."""
     watch: str = ""
     """The name of a ``Watch`` whose answer is shown as a count beside the label, unless it is 0."""
     within: str = ""
-    """The path of an entry that stands for this one, if an app declares it.
+    """The path of a parent entry that stands for this one in the menu, if an app declares it.
 
-    That entry is current on this one's pages, and shows the sum of both counts. Within ``/``
-    and ``/network`` this one is a tab, which its own page shows with ``web/places.html``.
+    The parent is marked as current on this entry's pages, and shows the sum of both counts. Within
+    ``/`` and ``/network`` this entry is a tab, which its own page shows with ``web/places.html``.
     """
     used: str = ""
-    """The name of a ``Watch`` that answers 1 once the owner uses this place, else 0.
+    """The name of a ``Watch`` that answers 1 once the owner uses the entry's pages, else 0.
 
-    With it the entry is optional: hidden until then, unless it is switched on in Settings. Every
-    page asks the watch, so it must be cheap.
+    With a name here the entry is optional: hidden until then, unless it is switched on in Settings.
+    Every page asks the watch, so it must be cheap.
     """
 
 
@@ -228,18 +256,23 @@ class Kind(msgspec.Struct, frozen=True):
     on_home: bool = False
     """Such a message starts a card on Home and on profiles, unless it has a ``root``."""
     in_groups: bool = False
-    """A private one starts a thread in its group or conversation, unless it has a ``root``.
+    """A private message of this type starts a thread in its group or conversation.
 
-    In a group it is unread until its own page marks ``peer.private.mark_of(key.encode())`` as read.
+    That is unless it has a ``root``. In a group it is unread until its own page marks
+    ``peer.private.mark_of(key.encode())`` as read.
     """
     read: Callable[[Peer, MsgId], object] | None = None
     """Returns a message's current state, which ``template`` gets as ``state``. Runs in a thread."""
     withheld: Callable[[Peer], Sequence[int]] | None = None
-    """Returns the ``received_no`` of private ones that search leaves out. Runs in a thread."""
+    """Returns the ``received_no`` of the private messages that search leaves out.
+
+    Runs in a thread.
+    """
     caption: Callable[[Mapping[str, JsonValue], Mapping[str, JsonValue]], str] | None = None
     """Returns a phrase to show as the text of a post that has such a message as its ``card``.
 
-    It gets the contents of the message and of the post. If it is empty, the post keeps its text.
+    It gets the contents of the message and of the post. If the phrase is empty, the post keeps its
+    text.
     """
     label_of: Callable[[Mapping[str, JsonValue]], str] | None = None
     """Returns a phrase that names one content better than ``label`` does, or an empty text."""
@@ -251,9 +284,9 @@ class ChatSource(msgspec.Struct, frozen=True):
     """What an app adds to the list under Chats."""
 
     items: Callable[[Visit], Awaitable[Sequence[ChatItem]]]
-    """Returns all its chats, in any order."""
+    """Returns all the app's chats, in any order."""
     mark_read: Callable[[Visit, int], Awaitable[None]]
-    """Marks them all as read up to a ``received_no``."""
+    """Marks all the app's chats as read up to a ``received_no``."""
     part: Callable[[Visit], Awaitable[Shown | None]] | None = None
     """Returns a section above the list. An open page renews it when ``data["version"]`` changes."""
     menu: tuple[NavItem, ...] = ()
@@ -302,14 +335,15 @@ class App(msgspec.Struct, frozen=True):
     on_sync: Callable[[Peer], Awaitable[object]] | None = None
     """Requests data or publishes what is due during ``lichen sync``, which starts no ``work``.
 
-    It is called first, and again once the feeds are caught up, until its result repeats. What it
-    publishes is delivered. An ``ApiError`` fails the sync.
+    It is called at the start, and again once the feeds are caught up, until it returns the same
+    result as before. What it publishes is delivered. An ``ApiError`` fails the sync.
     """
     ties: Callable[[Peer, FeedId], Sequence[Tie]] | None = None
     """Returns what would lack messages without a feed, even a blocked one. Called in a thread.
 
-    For the owner's own feed it returns what is still in use. That is listed before a move to a new
-    identity, which does not take it over.
+    An example is an account or a repository. For the owner's own feed it returns what is still in
+    use. That is listed before a move to a new identity, since the new one does not take these
+    things over.
     """
     open_in_group: Callable[[Peer, str], Awaitable[Sequence[Phrase]]] | None = None
     """Returns a sentence for each thing that the owner has not settled in a group, such as a debt.
@@ -329,7 +363,10 @@ class App(msgspec.Struct, frozen=True):
     activity: Callable[[Peer, float], Awaitable[Sequence[ActivityItem]]] | None = None
     """Returns the app's items for Activity at a time in milliseconds. It is called often."""
     duties: Callable[[Peer], Awaitable[Sequence[Duty]]] | None = None
-    """Returns what ``work`` would publish now. Home lists that while it waits for the owner."""
+    """Returns what ``work`` would publish now.
+
+    Home lists that while background work waits for the owner, as it does after a restore.
+    """
     date_poll: Callable[[Peer, MsgId], DatePoll | None] | None = None
     """Returns the app's date poll with an id, or None. Called in a thread."""
     open_with_member: Callable[[Peer, str, FeedId], Awaitable[Sequence[Phrase]]] | None = None
@@ -346,13 +383,17 @@ class App(msgspec.Struct, frozen=True):
     move_event: Callable[[Peer, MsgId, DatePoll], Awaitable[None]] | None = None
     """Moves an event that was made of a date poll, whose asker chooses another of its dates."""
     home_page: Callable[[Visit], Awaitable[Shown | None]] | None = None
-    """Returns the page that is Home while the public network is off. The first one counts."""
+    """Returns the page that is Home while the public network is off.
+
+    The first app's page counts.
+    """
     is_event_cancelled: Callable[[Peer, MsgId], bool] | None = None
     """Returns whether an event that was made of a date poll is cancelled. Runs in a thread."""
     purpose_of: Callable[[Mapping[str, JsonValue]], Purpose] | None = None
     """Says which contents of a built-in app may go to the old key of somebody who has moved.
 
-    Only a ``continuation`` may. The contents of an installed app are sealed as they are given.
+    Only a content for which it returns ``continuation`` may: one that carries on something that
+    exists already. The contents of an installed app are encrypted for their readers unchecked.
     """
     kept_pages: Callable[[Visit], Awaitable[Sequence[str]]] | None = None
     """Returns the paths of pages that a phone may keep for when it cannot reach its peer.
@@ -360,7 +401,10 @@ class App(msgspec.Struct, frozen=True):
     They are fetched with a ``Peer`` that changes no read marks or notes, and has no drafts.
     """
     organised: Callable[[Visit, Circle], Awaitable[Sequence[AgendaItem]]] | None = None
-    """Returns what the owner has yet to hold in a circle, to remind them before they move away."""
+    """Returns the events that the owner has yet to hold in a circle.
+
+    The owner is reminded of them before they move away from the circle.
+    """
     on_moving_away: Callable[[Peer, Circle], Awaitable[None]] | None = None
     """Withdraws what the owner has in a private circle, just before they move away from it.
 
@@ -376,7 +420,7 @@ class App(msgspec.Struct, frozen=True):
         return page.path in self.private_pages
 
 
-Place = NavItem  # its released name
+Place = NavItem  # the name that an earlier release gave it
 
 
 def is_built_in(app: App) -> bool:

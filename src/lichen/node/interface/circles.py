@@ -1,6 +1,23 @@
 """Circles for apps (``peer.circles``): who is a member, and the owner's requests to join.
 
+A *circle* is people who decide together, in public or in a private *group*, whose members share a
+key. Its *steward* admits and removes members, and records that in the *minutes*. Anybody can found
+a circle and list anybody there, so a circle is the owner's only if the owner has founded it or
+asked to join. The *owner* is the person whose key this peer holds.
+
+- A *continuation* is a new circle that carries on an earlier one. That of the *deputy*, whom the
+  steward has named, takes the earlier one's place; that of another member stands beside it.
+- A *removal for good* also shuts somebody out of the group, whose key is then changed.
+- A *community* is a circle with its deputies' continuations: what members see as one circle.
+- A *poster* is a reusable link for asking to join. A *helper* is a member whose computer takes
+  these requests, and forwards them to the steward. An *open invitation* lets the computers on a
+  Wi-Fi ask in the same way.
+- A *host* runs the peers of *hosted* people, and keeps their keys. With an *introduction*, a
+  member tells a private circle their host and their name there.
+- ``reads`` is a number with which a member tells a private circle what their peer understands.
+
 The rules are in ``feed/circles.py``. The app ``circles`` has the pages and the steward's actions.
+Methods that are not ``async`` may read the database, so callers usually run them in a thread.
 """
 
 import asyncio
@@ -52,31 +69,40 @@ from lichen.words import N_
 CIRCLES: Final = StatementIndex(
     "circles", N_("Circles"), (CIRCLE, MEMBER, CLOSE, REQUEST), circles.subjects_of
 )
-CIRCLES.private.version = 2  # requests are private, so the public view need not be rebuilt
+"""The index of the messages of circles, by circle, author, group and continued circle."""
+# Version 2 has the requests of posters. They are private, so the public view need not be rebuilt.
+CIRCLES.private.version = 2
 MATCHES_MAX: Final = 20
-"""The circles that are considered for the beginning of an id, and of one followed person."""
+"""How many circles are considered for an id prefix, and of each person in ``Circles.others``."""
 INVITATIONS_MAX: Final = 20
-"""The newest invitations of one person to a group that are read."""
+"""How many of a person's newest invitations to a group ``Circles.was_invited`` reads."""
 PREDECESSORS_MAX: Final = 10
-"""The earlier circles from which a continuation inherits profiles."""
+"""From how many earlier circles a continuation inherits profiles."""
 LOCK: Final = "circles"
-"""Serialises the steps that read the minutes and then publish."""
+"""The name of the lock that serialises the steps that read the minutes and then publish."""
 DECLINED: Final = "declined-requests"
 """The setting that lists the requests of posters that the owner has declined, as keyed hashes."""
 
 
 class _ShortForm(Hidden, frozen=True):
+    """The ``https`` form of a friend link, whose users send requests that the owner confirms."""
+
     requests: tuple[object, ...] = ()
 
 
-class _Link(Hidden, frozen=True):
+class _FriendLink(Hidden, frozen=True):
+    """The fields needed here of a link that ``features/invites/friend_links.py`` has saved."""
+
     link: str
+    """Empty once the link is used or revoked."""
     expires_s: float
     circle: str | None = None
     short: _ShortForm | None = None
     used_by: FeedId | None = None
     awaits: str | None = None
+    """What must still arrive from the link's user; None if nothing is awaited."""
     in_place_of: FeedId | None = None
+    """The member whose place the link's user is to take."""
 
     def is_unused(self, now_s: float) -> bool:
         has_requests = self.short and self.short.requests
@@ -84,7 +110,10 @@ class _Link(Hidden, frozen=True):
 
 
 class PosterRequest(Hidden, frozen=True, kw_only=True):
-    """A request that was made with a poster. Only ``code`` tells who has made it."""
+    """A request to join that was made with a poster.
+
+    Anybody can give any name, so only ``code`` tells the steward who has made the request.
+    """
 
     feed: FeedId
     name: str
@@ -92,22 +121,23 @@ class PosterRequest(Hidden, frozen=True, kw_only=True):
     code: str
     """Six digits, which the newcomer sees too."""
     asked_s: float
-    """When it arrived here."""
+    """When the request arrived here, as a Unix time."""
     poster: FeedId
     helper: FeedId
     message: MsgId
-    """The helper's private message."""
+    """The private message in which ``helper`` has forwarded the request."""
     received_no: int
     has_namesake: bool
-    """Somebody else has asked with a name that looks the same."""
+    """Another listed request, or a member, has a name that looks the same."""
     was_removed: bool
+    """The person was a member, and a steward has removed, declined or unseated them."""
     is_declined: bool
     host: FeedId | None = None
-    """Who keeps their key, and so can read all that they can."""
+    """Who keeps the person's key, and so can read all that the person can."""
     was_here: bool = False
-    """They say that they were in the circle with another key."""
+    """The person says that they were in the circle with another key."""
     is_nearby: bool = False
-    """It was made with an open invitation, whose key is then ``poster``."""
+    """The request was made with an open invitation, whose key is then ``poster``."""
 
 
 class Circles:
@@ -119,13 +149,14 @@ class Circles:
         self, context: Context, groups: Groups, statements: Statements, *, as_given: bool = False
     ) -> None:
         self._as_given = as_given
+        """The app is an installed one, so ``publish`` keeps the empty objects of its contents."""
         self._context = context
         self._groups = groups
         self._statements = statements
         self._of_people: tuple[object, list[Circle]] = None, []
-        """The circles of the owner and of followed people, with what they depend on."""
+        """The cache of ``others``: its basis, and the circles of the owner and followed people."""
         self._continuations: dict[MsgId, tuple[Circle, Circle]] = {}
-        """Each circle that inherits profiles, as it was read and with them."""
+        """The cache of ``_with_inherited``: each circle as it was read, and as it was returned."""
 
     @property
     def lock(self) -> asyncio.Lock:
@@ -145,12 +176,16 @@ class Circles:
     def is_catching_up(self) -> bool:
         """Return whether much of the owner's circles has yet to be stored or indexed.
 
-        Counts would then be too low, and closed polls look open. Its end sets ``peer.growth``.
+        Counts would then be too low, and closed polls look open. When the peer has caught up, it
+        sets the event of ``peer.growth``.
         """
         return self._context.catch_up.check()
 
     async def require_caught_up(self) -> None:
-        """Wait while the peer is catching up; in a form, briefly. Raises ApiError if in vain."""
+        """Wait while the peer is catching up. Raises ApiError if it still is afterwards.
+
+        A form waits only briefly, and background work not at all.
+        """
         await self._context.catch_up.require()
 
     def has_feed(self, feed: FeedId) -> bool:
@@ -162,75 +197,83 @@ class Circles:
         return self._statements.version(), self._context.store.local.setting(DECLINED)
 
     def get(self, circle: str) -> Circle | None:
-        """Return a circle; None if its first message is missing or unreadable."""
-        found = self._read(circle)
-        return (
-            self._with_inherited(found) if found and (found.continues or found.replaced) else found
-        )
+        """Return the circle with an id; None if its first message is missing or unreadable."""
+        as_read = self._read(circle)
+        if as_read and (as_read.continues or as_read.replaced):
+            return self._with_inherited(as_read)
+        return as_read
 
-    def _read(self, circle: str) -> Circle | None:
+    def _read(self, circle_id: str) -> Circle | None:
         """Return a circle as its own messages describe it, without anything inherited."""
-        return self._statements.read(circle, circles.read_circle)
+        return self._statements.read(circle_id, circles.read_circle)
 
     def _with_inherited(self, circle: Circle) -> Circle:
         """Return a circle with the profiles of earlier circles in its group, and of replaced keys.
 
-        A message that was hidden there already keeps the steward who hid it.
+        The latest circle's profile of a person wins. If an earlier circle had hidden a message that
+        this one hides too, ``hidden`` names the steward who hid it there.
         """
         profiles = circle.profiles
         replaced = circle.replaced
         hidden = circle.hidden
         for old in islice(circles_before(circle, self._read), PREDECESSORS_MAX):
+            # A profile was written for the readers of one group. A public circle has no profiles.
             if circle.group is None or old.group != circle.group:
                 break
             profiles = {**old.profiles, **profiles}
             replaced = {**old.replaced, **replaced}
             hidden = {key: old.hidden.get(key, steward) for key, steward in hidden.items()}
-        profiles = _passed_on(profiles, replaced.items())
-        read, whole = self._continuations.get(circle.id, (circle, circle))
-        if read is not circle or (whole.profiles, whole.hidden) != (profiles, hidden):
-            whole = msgspec.structs.replace(circle, profiles=profiles, hidden=hidden)
-            self._continuations[circle.id] = circle, whole
-        return whole
+        profiles = _with_new_keys(profiles, replaced.items())
+        # Return the same object while nothing has changed, as ``Statements.read`` does.
+        last_read, extended = self._continuations.get(circle.id, (circle, circle))
+        if last_read is not circle or (extended.profiles, extended.hidden) != (profiles, hidden):
+            extended = msgspec.structs.replace(circle, profiles=profiles, hidden=hidden)
+            self._continuations[circle.id] = circle, extended
+        return extended
 
     async def find(self, circle: str) -> Circle:
         """Return the circle with an id or a name, or the beginning of one. Raises ApiError.
 
-        It waits for the newest messages. Names ignore case. The owner's circles come first, and
-        a circle before the one that it continues. An undone continuation has no name.
+        It waits for the newest messages. Names ignore case. The owner's circles come first, and a
+        circle before the one that it continues. An undone continuation is found only by its id.
         Except in background work, it also waits like ``require_caught_up``.
         """
         await self._context.catch_up.before_lookup()
         await self.folded()
-        found = await asyncio.to_thread(self._matches, circle.strip())
-        if not found:
+        matches = await asyncio.to_thread(self._circles_matching, circle.strip())
+        if not matches:
             hint = N_("Ask a member for an invitation.")
             raise ApiError("not-found", N_("There is no such circle here."), hint)
-        if len(found) > 1:
-            hint = N_("Choose one of: {choices}", choices=", ".join(c.id[:9] for c in found[:9]))
+        if len(matches) > 1:
+            choices = ", ".join(match.id[:9] for match in matches[:9])
+            hint = N_("Choose one of: {choices}", choices=choices)
             raise ApiError("usage", N_("Several circles have this name."), hint)
-        return found[0]
+        return matches[0]
 
-    def _matches(self, text: str) -> list[Circle]:
+    def _circles_matching(self, text: str) -> list[Circle]:
+        """Return the circles that ``find`` considers for an id or a name."""
         if text.startswith("%"):
+            # Commands print a shortened id with a final "…", which may be pasted too.
             keys = self._context.store.log.ids_with_prefix(text.removesuffix("…"), MATCHES_MAX)
             return [*filter(None, map(self.get, [text] if is_msg_id(text) else keys))]
-        for listing in (self.joined, self.others) if text else ():
-            live = (each for each in listing() if self.reverted_to(each) is None)
-            named = [(each.name.strip(), each) for each in live]
-            if found := named_as(text, named, takes_prefix=True):
-                continued = {each.continues for each in found}
-                return [each for each in found if each.id not in continued]
+        if not text:
+            return []
+        for list_circles in (self.joined, self.others):
+            in_force = (circle for circle in list_circles() if self.reverted_to(circle) is None)
+            by_name = [(circle.name.strip(), circle) for circle in in_force]
+            if matches := named_as(text, by_name, takes_prefix=True):
+                continued_ids = {circle.continues for circle in matches}
+                return [circle for circle in matches if circle.id not in continued_ids]
         return []
 
     def of(self, feed: FeedId) -> list[Circle]:
         """Return the circles that somebody has founded or ever asked to join, oldest first."""
-        return [*filter(None, map(self.get, self._statements.read(feed, _asked)))]
+        return [*filter(None, map(self.get, self._statements.read(feed, _circles_of_feed)))]
 
     def _ever_joined(self) -> list[Circle]:
         """Return the circles that any key of the owner has founded or asked to join."""
         keyring = self._context.keyring
-        return [each for feed in (keyring.id, *keyring.earlier) for each in self.of(feed)]
+        return [circle for feed in (keyring.id, *keyring.earlier) for circle in self.of(feed)]
 
     def joined(self) -> list[Circle]:
         """Return the circles that the owner has founded, is in, or waits to be admitted to.
@@ -238,47 +281,58 @@ class Circles:
         Only the owner's own messages decide this: anybody can list anybody as a member.
         """
         own = self._context.keyring.id
-        return [each for each in self.of(own) if each.has_joined(own) and self.is_open(each)]
+        return [
+            circle for circle in self.of(own) if circle.has_joined(own) and self.is_open(circle)
+        ]
 
     def unfinished(self) -> list[Circle]:
         """Return the circles that the owner is no longer in, but may still have a part in.
 
-        While the minutes list the owner, a close can count their answer and the steward can hand
-        over to them. A delegate reports for a circle for as long as they hold its seat.
+        While the minutes list the owner, a close of a poll can count their answer and the steward
+        can hand over to them. A delegate reports for a circle for as long as they hold its seat in
+        a wider circle. A circle that everybody has left is not listed.
         """
         own = self._context.keyring.id
-        seats = {each.seats.get(own) for each in self.joined()}
-        left = (each for each in self.of(own) if not each.has_joined(own) and self.is_open(each))
-        listed = (
-            e for e in left if e.id in seats or (own in e.members and not self.is_continued(e))
-        )
-        return [each for each in listed if each.remaining()]
+        seated_ids = {circle.seats.get(own) for circle in self.joined()}
+        unfinished = []
+        for circle in self.of(own):
+            if circle.has_joined(own) or not self.is_open(circle):
+                continue
+            has_part = circle.id in seated_ids or (
+                own in circle.members and not self.is_continued(circle)
+            )
+            if has_part and circle.remaining():
+                unfinished.append(circle)
+        return unfinished
 
     def community(self, circle: Circle) -> Community:
         """Return a circle with its continuations, and its people with their keys.
 
-        Use it to show, list and warn. No count, balance or key may depend on it.
+        Use it to show, list and warn. No count, balance or key may depend on it, since it rests on
+        a steward's word, and differs between readers while messages travel.
         """
         owner = self._context.keyring.id
         return read_community(self, circle, owner, self._removed_for_good(circle))
 
     def current(self) -> list[Circle]:
-        """Return those of ``joined`` that stand for their community, oldest first.
+        """Return the circles of ``joined`` that stand for their community, oldest first.
 
-        That is the latest one that the owner has joined, even while they wait to be admitted. An
-        undone continuation is listed only if the owner has joined nothing else of its community.
+        Of each community, that is the latest circle that the owner has joined, even while they wait
+        to be admitted. An undone continuation is listed only if the owner has joined nothing else
+        of its community.
         """
         own = self._context.keyring.id
         current = []
         for circle in self.joined():
-            line = self.community(circle).line if circle.continues or circle.ever_deputies else ()
-            latest = next((other for other in line if other.has_joined(own)), circle)
-            if latest.id == circle.id:
+            may_be_in_line = circle.continues or circle.ever_deputies
+            line = self.community(circle).line if may_be_in_line else ()  # the latest first
+            latest_joined = next((other for other in line if other.has_joined(own)), circle)
+            if latest_joined.id == circle.id:
                 current.append(circle)
         return current
 
     def latest(self) -> list[Circle]:
-        """Return those of ``current`` that are not undone, and that no other of them continues.
+        """Return the circles of ``current`` that are neither undone nor continued by another one.
 
         A member's continuation thus stands for the original, whose profiles it inherits.
         """
@@ -288,9 +342,11 @@ class Circles:
         return [circle for circle in in_force if circle.id not in origin_ids]
 
     def homes(self) -> list[Circle]:
-        """Return the circle in which the owner writes, for each community in which they are here.
+        """Return the circle in which the owner writes, for each community that they are in.
 
-        A member's continuation is a community of its own, and is listed beside the original.
+        Unlike in ``current``, the owner must have been admitted: until a deputy's continuation
+        lists them, they write in the earlier circle. A member's continuation is a community of its
+        own, and is listed beside the original.
         """
         own = self._context.keyring.id
         homes = []
@@ -301,7 +357,7 @@ class Circles:
         return homes
 
     def continuation(self, circle: Circle) -> Circle | None:
-        """Return the deputy's continuation that has taken the place of a circle for the owner."""
+        """Return the deputy's continuation that replaces a circle for the owner; None if none."""
         later = self.successors(circle) if circle.ever_deputies else []
         in_force = (successor for successor in later if self.reverted_to(successor) is None)
         return circle.continuation(in_force, self._context.keyring.id)
@@ -311,57 +367,69 @@ class Circles:
         return self.continuation(circle) is not None
 
     def _removed_for_good(self, circle: Circle) -> frozenset[FeedId]:
+        """Return who was removed for good from a circle's group; nobody for a public circle."""
         if circle.group is None:
             return frozenset()
         return self._groups.keys._removed(circle.group)
 
     def reverted_to(self, circle: Circle) -> Circle | None:
-        """Return the circle that holds again if this one is an undone continuation.
+        """Return the circle that holds again if this one is an undone continuation; else None.
 
         Removing a deputy for good undoes their continuation, and those that have followed it.
         """
         if circle.group is None or circle.continues is None:
             return None
         removed = self._removed_for_good(circle)
-        found = None
+        holding = None
         new = circle
+        # Walk back through the continuations by deputies. The earliest whose founder was removed
+        # decides.
         while removed and (old := self.get(new.continues or "")):
             if old.group != new.group or new.founder not in old.ever_deputies:
                 break
             if new.founder in removed:
-                found = old
+                holding = old
             new = old
-        return found
+        return holding
 
     def others(self) -> list[Circle]:
-        """Return the circles of the owner's groups and of followed people, and those left."""
+        """Return known circles that are not in ``joined``.
+
+        These are the circles of the owner's groups, and the latest ones that the owner or a
+        followed person has founded or asked to join.
+        """
         own = self._context.keyring.id
         edges = self._context.shell.core.graph.edges(own)
         basis = (edges, self.version())
-        (kept_for, of_people) = self._of_people
-        if kept_for != basis:
-            people = [own, *(feed for feed, value in edges.items() if value == FOLLOW)]
-            of_people = [each for feed in people for each in self.of(feed)[-MATCHES_MAX:]]
+        cached_basis, of_people = self._of_people
+        if cached_basis != basis:
+            people = [own, *(feed for feed, relation in edges.items() if relation == FOLLOW)]
+            of_people = [circle for feed in people for circle in self.of(feed)[-MATCHES_MAX:]]
             self._of_people = basis, of_people
+        # Groups are read from the views of private.db, which are the store's ``extra_views``.
         groups = self._groups.all() if self._context.store.extra_views else []
-        found = [each for info in groups for each in self.in_group(info.id)] + of_people
-        joined = {each.id for each in self.joined()}
-        return [*{each.id: each for each in found if each.id not in joined}.values()]
+        known = [circle for group in groups for circle in self.in_group(group.id)] + of_people
+        joined_ids = {circle.id for circle in self.joined()}
+        return [*{circle.id: circle for circle in known if circle.id not in joined_ids}.values()]
 
     def names(self) -> dict[FeedId, str]:
-        """Return the untrusted names that people have in the owner's circles. Never publish one."""
+        """Return the untrusted names that people have in the owner's circles. Never publish one.
+
+        The name in somebody's newest introduction wins over the one with which they were admitted
+        by poster.
+        """
         own = self._context.keyring.id
-        terms = self._terms()
+        terms = self._hosting_terms()
         known = self._with_predecessors(self.of(own))
-        found = {terms.host: terms.host_name} if terms else {}
+        names = {terms.host: terms.host_name} if terms else {}
         for circle in reversed(known):  # the oldest circle wins
-            found |= circle.names
+            names |= circle.names
         if self._context.unsigned_name and self._statements.has_private():
-            found[own] = self._context.unsigned_name
+            names[own] = self._context.unsigned_name
         if terms and terms.name:
-            found[own] = terms.name
-        said = latest(each.introductions for each in known)
-        return found | {feed: each.name for feed, each in said.items() if each.name}
+            names[own] = terms.name
+        introductions = latest(circle.introductions for circle in known)
+        return names | {feed: newest.name for feed, newest in introductions.items() if newest.name}
 
     def names_in(self, circle: Circle) -> dict[FeedId, str]:
         """Return the untrusted names that people gave in a private circle. Never publish one.
@@ -372,35 +440,39 @@ class Circles:
         if circle.group is None:
             return {}
         keyring = self._context.keyring
-        of_group = (each for each in self.of(keyring.id) if each.group == circle.group)
+        of_group = (other for other in self.of(keyring.id) if other.group == circle.group)
         known = self._with_predecessors([*of_group, circle])
-        found = {feed: name for each in reversed(known) for feed, name in each.names.items()}
-        said = latest(each.introductions for each in known)
-        found |= {feed: each.name for feed, each in said.items() if each.name}
+        # As in ``names``: the oldest circle wins, and an introduction wins over that.
+        names = {feed: name for other in reversed(known) for feed, name in other.names.items()}
+        introductions = latest(other.introductions for other in known)
+        names |= {feed: newest.name for feed, newest in introductions.items() if newest.name}
         moves = [(old, keyring.id) for old in keyring.earlier]
         moves += reversed([*self.community(circle).replaced.items()])  # the latest name wins
-        lines = {
+        cleaned = {
             feed: clean_line(name, circles.ASKED_NAME_CHARACTERS_MAX)
-            for feed, name in _passed_on(found, moves).items()
+            for feed, name in _with_new_keys(names, moves).items()
         }
-        return {feed: line for feed, line in lines.items() if line}
+        return {feed: name for feed, name in cleaned.items() if name}
 
     def hosts(self) -> dict[FeedId, FeedId]:
         """Return the host of each hosted person in the owner's circles. Never publish one."""
         own = self._context.keyring.id
-        terms = self._terms()
+        terms = self._hosting_terms()
         known = self._with_predecessors(self.of(own))
-        admitted = {feed: host for each in known for feed, host in each.hosted.items()}
-        said = {feed: e.host for feed, e in latest(each.introductions for each in known).items()}
-        found = {**admitted, **said, own: terms.host if terms else None}
-        return {feed: host for feed, host in found.items() if host}
+        admitted = {feed: host for circle in known for feed, host in circle.hosted.items()}
+        introductions = latest(circle.introductions for circle in known)
+        introduced = {feed: newest.host for feed, newest in introductions.items()}
+        # A None overrides an earlier host: that person is not hosted any more.
+        hosts = {**admitted, **introduced, own: terms.host if terms else None}
+        return {feed: host for feed, host in hosts.items() if host}
 
     def computers(self, circles: Iterable[Circle]) -> dict[FeedId, list[FeedId]]:
-        """Return ``Circle.computers`` for some circles together, with what the owner's others add.
+        """Return each computer of some circles, with the remaining members whose keys it runs.
 
-        A person runs on one computer, but tells each private circle only with their next message
-        there, and a public one never. So the host that they have named last holds everywhere, if
-        it counts in any of the owner's circles.
+        This is ``Circle.computers`` for these circles together, with what the owner's other circles
+        add. A person runs on one computer, but tells each private circle only with their next
+        message there, and a public one never. So the host that they have named last holds
+        everywhere, if it counts in any of the owner's circles.
         """
         latest_hosts = self.hosts()
         host_of = {
@@ -416,48 +488,65 @@ class Circles:
         return members_by_computer
 
     def _with_predecessors(self, circles: Iterable[Circle]) -> list[Circle]:
-        """Return circles, each after those that it continues, which a newcomer has never joined.
+        """Return circles, each preceded by the circles whose place it has taken, once each.
 
-        It goes by the minutes and not by ``community``, since it decides which hosts are let in.
+        A newcomer has never joined those, so ``of`` lacks them. This goes by the minutes and not by
+        ``community``, since it decides which hosts are let in.
         """
         own = self._context.keyring.id
-        chains = ([*reversed(each.predecessors(self.get, own)), each] for each in circles)
-        return [*{each.id: each for chain in chains for each in chain}.values()]
+        chains = ([*reversed(circle.predecessors(self.get, own)), circle] for circle in circles)
+        return [*{circle.id: circle for chain in chains for circle in chain}.values()]
 
     def count_by_host(self, statements: Sequence[Statement]) -> dict[FeedId, int]:
-        """Return how many statements each host's computer has signed, the most first.
+        """Return how many of the statements each host's computer has signed, the most first.
 
-        A host's own are counted if there is one of somebody else.
+        A statement counts for the host that its author had last named by then. A host's own
+        statements count too, but only if one of a person whom it hosts is among them.
         """
-        said = [e.introductions for e in self.of(self._context.keyring.id) if e.introductions]
-        hosts = [host_at(said, each) for each in statements] if said else []
-        signers = Counter(host or e.author for host, e in zip(hosts, statements, strict=False))
+        introductions = [
+            circle.introductions
+            for circle in self.of(self._context.keyring.id)
+            if circle.introductions
+        ]
+        if not introductions:
+            return {}
+        hosts = [host_at(introductions, statement) for statement in statements]
+        signers = Counter(
+            host or statement.author for host, statement in zip(hosts, statements, strict=True)
+        )
         return {feed: count for feed, count in signers.most_common() if feed in hosts}
 
-    def _terms(self) -> Hosted | None:
+    def _hosting_terms(self) -> Hosted | None:
+        """Return who hosts the owner; None if nobody does, or the caller reads only public data."""
         terms = self._context.settings.hosted
         return terms if terms and self._statements.has_private() else None
 
     def due_introduction(self, circle: Circle, name: str = "") -> dict[str, JsonValue]:
-        """Return the fields that tell a private circle the owner's host and name, unless it knows.
+        """Return the fields that tell a private circle the owner's host and name.
 
-        Somebody who has never been hosted says nothing, except to give a new ``name``, or that of
-        their earlier key. A name from another circle is told only for lack of a public one.
+        The result is empty if the circle knows both already, or is public. Somebody who has never
+        been hosted, and has no name for circles only, says nothing, except to give a new ``name``
+        or that of their earlier key. A name from another circle is told only for lack of a public
+        one.
         """
         own = self._context.keyring.id
-        terms = self._terms()
+        terms = self._hosting_terms()
+        # The owner has moved to a new identity, which takes over the name of the earlier one.
         if self._context.keyring.earlier:
             name = name or self.names_in(circle).get(own, "")
         if circle.group is None or not (name or self._needs_introductions(self.of(own))):
             return {}
         host = terms.host if terms else None
-        said = circle.introductions.get(own)
+        own_introductions = circle.introductions.get(own)
         name = name or self.names_in(circle).get(own, "")
-        if not (name or own_name_for(self._context.store, own, own)):
+        if not (name or own_name_for(self._context.store, own, own)):  # no public name either
             name = self.names().get(own, "")
         name = clean_line(name, circles.ASKED_NAME_CHARACTERS_MAX)
-        is_known = said is not None and (said[-1].host, said[-1].name) == (host, name)
-        return {} if is_known else encode_introduction(host, name)
+        if own_introductions is not None:
+            newest = own_introductions[-1]
+            if (newest.host, newest.name) == (host, name):
+                return {}
+        return encode_introduction(host, name)
 
     async def introduce(self, circle: Circle, name: str = "") -> Stored | None:
         """Publish the ``due_introduction``, if any. The caller holds ``lock``. Raises ApiError."""
@@ -473,6 +562,7 @@ class Circles:
         return self._due_reads(self.of(self._context.keyring.id))
 
     def _due_reads(self, own_circles: Iterable[Circle]) -> list[Circle]:
+        """Return what ``due_reads`` would, considering only some of the owner's circles."""
         own = self._context.keyring.id
         due_by_original = {}
         for circle in own_circles:
@@ -481,6 +571,8 @@ class Circles:
             has_part = own in circle.ever_members or circle.has_joined(own)
             if not (has_part and self.is_open(circle)):
                 continue
+            # A circle and its deputies' continuations share their expenses, so telling one of them
+            # is enough. The first in the list is the original.
             sharing = sharing_circles(circle, self.in_group(circle.group))
             if not any(own in other.reading_bills for other in sharing):
                 due_by_original[sharing[0].id] = circle
@@ -491,28 +583,34 @@ class Circles:
     ) -> list[dict[str, JsonValue]]:
         """Return the introductions and the ``reads`` that precede the next messages to a group.
 
-        ``sent_fields`` are those of any ``circle-member`` among these messages. They are not due.
+        ``Groups`` calls this, and signs this *preface* together with those messages. Signed alone,
+        it could be the newest own message without the owner knowing, who could then not tell after
+        a restore whether the own feed is complete.
+
+        ``sent_fields`` are the fields of any ``circle-member`` among those messages. What they say
+        already is not due.
         """
         if not await asyncio.to_thread(self._may_have_preface, group):
             return []
         await self.folded()
-        return await asyncio.to_thread(self._introductions_in, group, sent_fields)
+        return await asyncio.to_thread(self._preface_for, group, sent_fields)
 
     def _may_have_preface(self, group: str) -> bool:
+        """Return whether anything may be due, without first waiting for the newest messages."""
         own_circles = self.of(self._context.keyring.id)
         in_group = (circle for circle in own_circles if circle.group == group)
         return self._needs_introductions(own_circles) or bool(self._due_reads(in_group))
 
-    def _needs_introductions(self, known: Iterable[Circle]) -> bool:
+    def _needs_introductions(self, own_circles: Iterable[Circle]) -> bool:
         """Return whether the owner is or was hosted, or has a name for circles only."""
         if self._context.unsigned_name:
             return True
         own = self._context.keyring.id
-        return bool(self._terms()) or any(own in e.introductions or own in e.hosted for e in known)
+        return bool(self._hosting_terms()) or any(
+            own in circle.introductions or own in circle.hosted for circle in own_circles
+        )
 
-    def _introductions_in(
-        self, group: str, sent_fields: Collection[str]
-    ) -> list[dict[str, JsonValue]]:
+    def _preface_for(self, group: str, sent_fields: Collection[str]) -> list[dict[str, JsonValue]]:
         # A newer name or ``reads`` may not be indexed yet.
         if not self.has_feed(self._context.keyring.id):
             return []
@@ -526,32 +624,50 @@ class Circles:
         return [{"type": MEMBER, "circle": circle.id, **fields} for circle, fields in due if fields]
 
     def awaited(self) -> dict[MsgId, FeedId]:
-        """Return the founder of each circle that the owner has joined, but that is missing here."""
-        asked = self._statements.read(self._context.keyring.id, _asked)
-        return {key: feed for key, feed in asked.items() if feed and self.get(key) is None}
+        """Return the founder of each circle that the owner has joined, but that is missing here.
+
+        The own feed names the founder, so that a restored peer can fetch the circle again.
+        """
+        founders = self._statements.read(self._context.keyring.id, _circles_of_feed)
+        return {
+            circle_id: founder
+            for circle_id, founder in founders.items()
+            if founder and self.get(circle_id) is None
+        }
 
     def pending(self) -> list[PendingCircle]:
         """Return the circles of links and posters that the owner has used, and still waits for."""
-        waiting = (each.circle for each in applications(self._context) if not each.has_joined)
-        asked = (with_removal(self._context, circle) for circle in waiting)
-        admitted = (each.circle for each in admissions(self._context))
-        return [*pending_circles(self._context), *asked, *admitted]
+        waiting = (
+            application.circle
+            for application in applications(self._context)
+            if not application.has_joined
+        )
+        by_poster = (with_removal(self._context, circle) for circle in waiting)
+        through_host = (admission.circle for admission in admissions(self._context))
+        return [*pending_circles(self._context), *by_poster, *through_host]
 
     def unused_links(self, circle: str) -> int:
         """Return how many of the owner's friend links to a circle wait for somebody to use them."""
-        return sum(each.is_unused(time.time()) for each in self._links(circle))
+        return sum(link.is_unused(time.time()) for link in self._friend_links(circle))
 
     def linked_replacements(self, circle: Circle) -> dict[FeedId, FeedId]:
-        """Return who has used a link that the owner made in place of somebody, with that person."""
-        used = (each for each in self._links(circle.id) if each.awaits)
-        return {e.used_by: e.in_place_of for e in used if e.used_by and e.in_place_of}
+        """Return who has used an own link that was made to replace a member, with that member.
 
-    def _links(self, circle: str) -> list[_Link]:
+        A link counts only while the owner's peer still waits for a message of its user.
+        """
+        in_use = (link for link in self._friend_links(circle.id) if link.awaits)
+        return {
+            link.used_by: link.in_place_of for link in in_use if link.used_by and link.in_place_of
+        }
+
+    def _friend_links(self, circle_id: str) -> list[_FriendLink]:
         saved = self._context.store.local.setting(FRIEND_LINKS) or []
-        return [each for each in msgspec.convert(saved, list[_Link]) if each.circle == circle]
+        return [
+            link for link in msgspec.convert(saved, list[_FriendLink]) if link.circle == circle_id
+        ]
 
     def replaceable(self, circle: Circle) -> list[FeedId]:
-        """Return in whose place the steward can admit somebody.
+        """Return the people in whose place the steward can admit a new key, as after a lost phone.
 
         These are the present and former members of a circle and of those that it continues, except
         the steward and those whose place is taken already.
@@ -566,8 +682,8 @@ class Circles:
         if circle.steward != self._context.keyring.id:
             raise ApiError("refused", N_("Only the steward of the circle can do this."))
         if feed == circle.steward:
-            words = N_("You are the steward of this circle.")
-            raise ApiError("refused", words, N_("Hand it over to another member first."))
+            message = N_("You are the steward of this circle.")
+            raise ApiError("refused", message, N_("Hand it over to another member first."))
         if feed in circle.replaced:
             hint = N_("Choose their newest identity: {id}", id=circle.newest_key(feed))
             raise ApiError("refused", N_("Somebody has taken this place already."), hint)
@@ -577,92 +693,109 @@ class Circles:
     def poster_requests(
         self, circle: Circle, *, with_declined: bool = False
     ) -> list[PosterRequest]:
-        """Return who has asked by poster, oldest first; nobody unless the owner is the steward."""
+        """Return who has asked by poster, oldest first; nobody unless the owner is the steward.
+
+        Left out are people who are barred (see ``is_barred``), and keys that their host has
+        deleted.
+        """
         # A private circle can have open invitations, which its minutes do not name.
         if not (circle.posters or circle.group) or circle.steward != self._context.keyring.id:
             return []
-        found = posters.open_requests(circle, self.forwarded(circle), time.time() * 1000)
-        declined = self.declined(each.request for each in found.values())
+        requests = posters.open_requests(circle, self.forwarded(circle), time.time() * 1000)
+        declined = self.declined(forwarded.request for forwarded in requests.values())
         names = {
-            feed: clean_line(each.request.name, circles.ASKED_NAME_CHARACTERS_MAX) or "?"
-            for feed, each in found.items()
+            feed: clean_line(forwarded.request.name, circles.ASKED_NAME_CHARACTERS_MAX) or "?"
+            for feed, forwarded in requests.items()
             if (with_declined or feed not in declined)
-            and not (each.is_deleted or self.is_barred(circle, feed))
+            and not (forwarded.is_deleted or self.is_barred(circle, feed))
         }
-        called = self.names() if circle.continues and names else circle.names
-        taken = [*names.values(), *map(called.get, circle.members)]
-        uses = Counter(shape for name in taken for shape in shapes_of(name)) if names else Counter()
+        # The members of a continuation may have given their names in an earlier circle.
+        member_names = self.names() if circle.continues and names else circle.names
+        all_names = [*names.values(), *map(member_names.get, circle.members)]
+        # Names that look the same have a shape in common.
+        shapes = (shape for name in all_names for shape in shapes_of(name))
+        shape_counts = Counter(shapes) if names else Counter()
         return [
             PosterRequest(
                 feed=feed,
                 name=names[feed],
-                note=clean_line(each.request.note, posters.NOTE_CHARACTERS_MAX),
-                code=each.request.code,
-                asked_s=each.statement.received_ms / 1000,
-                poster=each.request.poster,
-                helper=each.statement.author,
-                message=each.statement.key,
-                received_no=each.statement.received_no,
-                has_namesake=any(uses[shape] > 1 for shape in shapes_of(names[feed])),
+                note=clean_line(forwarded.request.note, posters.NOTE_CHARACTERS_MAX),
+                code=forwarded.request.code,
+                asked_s=forwarded.statement.received_ms / 1000,
+                poster=forwarded.request.poster,
+                helper=forwarded.statement.author,
+                message=forwarded.statement.key,
+                received_no=forwarded.statement.received_no,
+                has_namesake=any(shape_counts[shape] > 1 for shape in shapes_of(names[feed])),
                 was_removed=feed in circle.refused and feed in circle.ever_members,
                 is_declined=feed in declined,
-                host=each.host,
-                was_here=each.request.was_here,
-                is_nearby=bool(each.request.agreed_code),
+                host=forwarded.host,
+                was_here=forwarded.request.was_here,
+                is_nearby=bool(forwarded.request.agreed_code),
             )
-            for feed, each in found.items()
+            for feed, forwarded in requests.items()
             if feed in names
         ]
 
     def choose_requests(self, circle: Circle, people: Iterable[str]) -> list[PosterRequest]:
-        """Return the poster's requests with some feed ids or codes, also declined ones.
+        """Return the poster requests, also declined ones, that ``people`` name by id or code.
 
-        Members are skipped. Raises ApiError.
+        The id of somebody who is a member already is skipped. Raises ApiError for any other text
+        that matches no request, or several.
         """
         waiting = self.poster_requests(circle, with_declined=True)
         chosen: list[PosterRequest] = []
         for text in people:
             wanted = text if is_feed_id(text) else parse_code(text)
-            found = [each for each in waiting if wanted in (each.feed, each.code)]
-            if len(found) > 1:
+            matches = [request for request in waiting if wanted in (request.feed, request.code)]
+            if len(matches) > 1:
                 raise ApiError("usage", N_("Several requests have this number."))
-            if not found and text not in circle.members:
-                raise self._no_request(circle, wanted)
-            chosen += found
+            if not matches and text not in circle.members:
+                raise self._no_request_error(circle, wanted)
+            chosen += matches
         return [*dict.fromkeys(chosen)]
 
-    def _no_request(self, circle: Circle, wanted: str) -> ApiError:
-        found = posters.open_requests(circle, self.forwarded(circle), time.time() * 1000)
-        deleted = (each.request for each in found.values() if each.is_deleted)
-        if any(wanted in (each.feed, each.code) for each in deleted):
-            words = N_("The host has deleted the identity that made this request.")
-            return ApiError("refused", words, N_("The person has to scan the poster again."))
+    def _no_request_error(self, circle: Circle, wanted: str) -> ApiError:
+        """Return the error that says why no request has the feed id or code ``wanted``."""
+        requests = posters.open_requests(circle, self.forwarded(circle), time.time() * 1000)
+        deleted = (forwarded.request for forwarded in requests.values() if forwarded.is_deleted)
+        if any(wanted in (request.feed, request.code) for request in deleted):
+            message = N_("The host has deleted the identity that made this request.")
+            return ApiError("refused", message, N_("The person has to scan the poster again."))
         if is_feed_id(wanted):
             return ApiError("not-found", N_("This person has not asked to join."))
         return ApiError("not-found", N_("No request has this number."))
 
     def check_poster_keys(self, circle: Circle) -> None:
-        """Raise ApiError if only the members of another circle in the group get its newest key."""
+        """Raise ApiError if a newcomer to a circle would not get the newest key of its group.
+
+        A group can hold several circles. Once its key has changed, the new key goes to the members
+        of the group's own circle and of its continuations, so joining another circle is not enough.
+        """
         if circle.group is None:
             return
         access = self._groups.memberships.access.restrictions(circle.group)
-        if access.keys and all(each.id != circle.id for each in access.circles):
-            words = N_("Newcomers must first join the circle that this one is in.")
-            raise ApiError("refused", words)
+        if access.keys and all(keyed_circle.id != circle.id for keyed_circle in access.circles):
+            message = N_("Newcomers must first join the circle that this one is in.")
+            raise ApiError("refused", message)
 
     def forwarded(self, circle: Circle) -> Sequence[Statement]:
         """Return the unchecked ``circle-request`` messages that the owner has sent or received."""
         return self._statements.read(circles.requests_subject(circle.id), _unparsed)
 
     def declined(self, requests: Iterable[posters.SignedRequest]) -> set[FeedId]:
-        """Return whose requests, among some, the owner has declined."""
+        """Return the authors of those of some requests that the owner has declined."""
         context = self._context
         if not (marks := set(declined_marks(context))):
             return set()
-        return {e.feed for e in requests if request_mark(context, e) in marks}
+        return {request.feed for request in requests if request_mark(context, request) in marks}
 
     def is_barred(self, circle: Circle, feed: FeedId) -> bool:
-        """Return whether somebody is blocked, or can never be given the key of a circle."""
+        """Return whether somebody is blocked, or can never be given the key of a circle.
+
+        The latter holds for an earlier key of the owner, and for whoever has left the circle's
+        group or was removed from it.
+        """
         if self._context.relation(feed) == BLOCK or feed in self._context.keyring.earlier:
             return True
         group = circle.group
@@ -670,28 +803,43 @@ class Circles:
 
     def in_group(self, group: str) -> list[Circle]:
         """Return the circles of a private group, in order of receipt."""
-        found = map(self.get, self._statements.read(group, _founded))
-        return [each for each in found if each is not None and each.group == group]
+        founded = map(self.get, self._statements.read(group, _founded_circle_ids))
+        return [circle for circle in founded if circle is not None and circle.group == group]
 
     def successors(self, circle: Circle) -> list[Circle]:
-        """Return the circles that continue one, if somebody who was in it has founded them."""
-        found = filter(None, map(self.get, self._statements.read(circle.id, _founded)))
+        """Return the circles that continue one, if somebody who was in it has founded them.
+
+        A founder who was removed for good does not count.
+        """
+        candidates = filter(
+            None, map(self.get, self._statements.read(circle.id, _founded_circle_ids))
+        )
         founders = circle.ever_members - circle.removals.excluded
-        return [each for each in found if each.continues == circle.id and each.founder in founders]
+        return [
+            later
+            for later in candidates
+            if later.continues == circle.id and later.founder in founders
+        ]
 
     def can_admit(self, circle: Circle, feed: FeedId) -> bool:
         """Return whether somebody is not removed for good, and can use the group's newest key.
 
-        A peer without it would close questions on the answers that it can see.
+        Once the key has changed, their peer must be known to follow such a change
+        (``Circle.updated``). A peer without the newest key would close questions on the answers
+        that it can see.
         """
         if circle.group is None:
             return True
         status = self._groups.keys.status(circle.group)
-        has_updated = any(feed in each.updated for each in self.in_group(circle.group))
+        has_updated = any(feed in other.updated for other in self.in_group(circle.group))
         return feed not in status.removed and (has_updated or not status.has_changed)
 
     def check_inviter(self, circle: Circle) -> None:
-        """Raise ApiError if a newcomer could not see a circle without keys from its steward."""
+        """Raise ApiError if a newcomer could not see a circle without keys from its steward.
+
+        That is so for a continuation that was founded under a later key of the group. Only its
+        steward can then invite.
+        """
         if circle.group is None or circle.steward == self._context.keyring.id:
             return
         access = self._groups.memberships.access.restrictions(circle.group)
@@ -706,11 +854,13 @@ class Circles:
         private = self._groups.memberships.private
         founding = circle.minutes[0].statement
         names = [entry.state.name for entry in circle.minutes]
-        numbers = additions_of(private.views, circle.readers, feed, INVITATIONS_MAX)
-        for stored in self._context.store.log.at_numbers(numbers):
-            is_older = stored.author == founding.author and stored.sequence < founding.sequence
-            opened = None if is_older else private.get(stored.key)
-            if opened and (feed in circle.requests or opened.content.get("text") in names):
+        received_nos = additions_of(private.views, circle.readers, feed, INVITATIONS_MAX)
+        for stored in self._context.store.log.at_numbers(received_nos):
+            # What the founder wrote before founding the circle was not for its sake.
+            if stored.author == founding.author and stored.sequence < founding.sequence:
+                continue
+            invitation = private.get(stored.key)
+            if invitation and (feed in circle.requests or invitation.content.get("text") in names):
                 return True
         return False
 
@@ -720,22 +870,24 @@ class Circles:
         Returns once it is durable. Raises ApiError.
         """
         await self.require_caught_up()
-        whole = addressed({**content, "circle": circle.id}, circle.readers)
-        return (await self._context.publish([whole], as_given=self._as_given))[0]
+        addressed_content = addressed({**content, "circle": circle.id}, circle.readers)
+        return (await self._context.publish([addressed_content], as_given=self._as_given))[0]
 
     async def join(self, circle: str, place: str = "") -> Stored | None:
-        """Ask to join a circle; return None if that is not needed. Raises ApiError.
+        """Ask to join the circle with an id or name; None if the owner has joined it already.
 
-        ``place`` is a house number for the owner's profile. A public circle does not get it.
+        ``place`` is a house number for the owner's profile. A public circle does not get it. Raises
+        ApiError.
         """
         own = self._context.keyring.id
         async with self._context.lock(LOCK):
-            found = await self.find(circle)
-            if found.has_joined(own):
+            target = await self.find(circle)
+            if target.has_joined(own):
                 return None
-            if own not in found.members:
-                check_room(found, 1)
-            return await self.publish(await asyncio.to_thread(self._request, found, place), found)
+            # Whoever the minutes list already needs no further room.
+            if own not in target.members:
+                check_room(target, 1)
+            return await self.publish(await asyncio.to_thread(self._request, target, place), target)
 
     def _request(self, circle: Circle, place: str = "") -> dict[str, JsonValue]:
         """Return a request to join. A private circle also learns what this peer can read."""
@@ -743,12 +895,13 @@ class Circles:
         if circle.group is not None:
             request["reads"] = circles.READS
         if circle.group is not None and place:
-            old = circle.profiles.get(self._context.keyring.id, MemberProfile())
-            request |= encode_profile(msgspec.structs.replace(old, place=place))
+            # A profile replaces the previous one as a whole, so the rest of that is repeated.
+            profile = circle.profiles.get(self._context.keyring.id, MemberProfile())
+            request |= encode_profile(msgspec.structs.replace(profile, place=place))
         return request | self.due_introduction(circle)
 
     def is_open(self, circle: Circle) -> bool:
-        """Return whether the owner can still write to a circle."""
+        """Return whether the owner can still write to a circle: it is public, or in their group."""
         return circle.group is None or self._groups._is_open(circle.group)
 
 
@@ -763,8 +916,13 @@ def check_room(circle: Circle, count: int) -> None:
 
 
 def request_mark(context: Context, request: posters.SignedRequest | PosterRequest) -> str:
-    """Return the entry of ``DECLINED`` for a request. A corrected request has another."""
+    """Return the entry of ``DECLINED`` for a request: a hash that only the owner can compute.
+
+    A corrected request has another code, and so another entry: declining the first does not hide
+    it.
+    """
     label = f"lichen request {request.poster} {request.feed} {request.code}"
+    # The last key is derived from the owner's first identity, so a move does not change it.
     return context.keyring.derive_keys(label.encode())[-1][:9].hex()
 
 
@@ -774,33 +932,47 @@ def declined_marks(context: Context) -> list[str]:
     return [*map(str, marks)] if isinstance(marks, list) else []
 
 
-def _passed_on[Value](
+def _with_new_keys[Value](
     values: Mapping[FeedId, Value], moves: Iterable[tuple[FeedId, FeedId]]
 ) -> dict[FeedId, Value]:
-    """Give each new key that has no value that of the old key."""
-    found = {**values}
+    """Return the values, where each new key that has none gets that of its old key.
+
+    ``moves`` are pairs of an old and a new key. The first pair that gives a key a value wins.
+    """
+    extended = {**values}
     for old, new in moves:
-        if old in found:
-            found.setdefault(new, found[old])
-    return found
+        if old in extended:
+            extended.setdefault(new, extended[old])
+    return extended
 
 
 def _unparsed(_subject: str, statements: Sequence[Statement]) -> Sequence[Statement]:
+    """Return statements as they are.
+
+    ``Statements.read`` caches by function, so no lambda will do.
+    """
     return statements
 
 
-def _asked(feed: str, statements: Sequence[Statement]) -> dict[MsgId, FeedId | None]:
-    """Return a feed's circles, each with its founder if the feed's latest request is to join."""
-    found: dict[MsgId, FeedId | None] = {}
-    for each in sorted(statements, key=attrgetter("sequence")):
-        key = each.content.get("circle")
-        founder = each.content.get("founder")
-        if each.author == feed and circles.is_founding(each):
-            found[each.key] = each.author
-        elif each.author == feed and is_msg_id(key) and "joined" in each.content:
-            found[key] = founder if each.content["joined"] and is_feed_id(founder) else None
-    return found
+def _circles_of_feed(feed: str, statements: Sequence[Statement]) -> dict[MsgId, FeedId | None]:
+    """Return the ids of the circles that a feed has founded or ever asked to join, in that order.
+
+    The value is the circle's founder; None if the feed's latest word was to leave, or named no
+    founder.
+    """
+    founders: dict[MsgId, FeedId | None] = {}
+    for statement in sorted(statements, key=attrgetter("sequence")):
+        if statement.author != feed:
+            continue
+        content = statement.content
+        circle_id = content.get("circle")
+        founder = content.get("founder")
+        if circles.is_founding(statement):
+            founders[statement.key] = statement.author
+        elif is_msg_id(circle_id) and "joined" in content:
+            founders[circle_id] = founder if content["joined"] and is_feed_id(founder) else None
+    return founders
 
 
-def _founded(_subject: str, statements: Sequence[Statement]) -> list[MsgId]:
-    return [each.key for each in statements if circles.is_founding(each)]
+def _founded_circle_ids(_subject: str, statements: Sequence[Statement]) -> list[MsgId]:
+    return [statement.key for statement in statements if circles.is_founding(statement)]

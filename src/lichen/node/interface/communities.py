@@ -1,7 +1,20 @@
-"""Finds the circles that make up a ``Community``. Thread-safe.
+"""Finds the circles that make up a ``Community``, for ``Circles.community``. Thread-safe.
 
-This is the one place that follows continuations in order to show something. ``feed/communities.py``
-has the terms, and says what the result must not decide.
+A *continuation* is a new circle that carries on an earlier one, as when its steward is lost.
+Members still see one circle: the *community*. Relative to a given circle:
+
+- the *line* is that circle and those before and after it, where each is the continuation by a
+  deputy that has taken the previous one's place;
+- the *origins* are the circle that a member has continued with the line's first one, without
+  taking its place, and the circles before that;
+- an *undone* continuation is one whose deputy was later removed for good, that is, shut out of
+  the circle's private group. The circle before it then holds again;
+- an *offshoot* is an undone continuation of the line, or one that stands beside the line.
+
+A steward can also admit a new key in the place of a member's old one, which is then *replaced*.
+
+The result rests on a steward's word, and differs between readers while messages travel. So it is
+for showing and warning, and no count, balance or key may depend on it; see ``feed/communities.py``.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -34,15 +47,22 @@ class StoredCircles(Protocol):
 def read_community(
     circles: StoredCircles, circle: Circle, owner: FeedId, removed_for_good: frozenset[FeedId]
 ) -> Community:
-    """Return the community of a circle. That of an undone one is the circle that holds again."""
+    """Return the community of a circle; for an undone one, of the circle that holds again.
+
+    ``owner`` is this peer's feed. ``removed_for_good`` are the people shut out of the circle's
+    group.
+    """
     line = _line_of(circles, circles.reverted_to(circle) or circle)
     origins = [*circles_before(line[-1], circles.get)]
+    # Only a removal for good undoes a continuation.
     undone = _undone_of(circles, line) if removed_for_good else []
     replaced = replaced_in([*line, *origins])
 
+    # An offshoot must not rename people in this community, so its replacements stay out of
+    # ``replaced``. It may only say who the owner was, so that an old debt is not overlooked.
     own_earlier = {old for old, new in replaced.items() if new == owner}
-    for other in _joined_offshoots(circles, line, undone, owner):
-        replaced_there = replaced_in([other, *circles_before(other, circles.get)])
+    for offshoot in _joined_offshoots(circles, line, undone, owner):
+        replaced_there = replaced_in([offshoot, *circles_before(offshoot, circles.get)])
         own_earlier.update(old for old, new in replaced_there.items() if new == owner)
     return Community(
         line=tuple(line),
@@ -55,11 +75,12 @@ def read_community(
 
 
 def _line_of(circles: StoredCircles, circle: Circle) -> list[Circle]:
-    """Return a circle with those before and after it that deputies link, the latest first."""
+    """Return the line that a circle is in, the latest circle first."""
     line = [circle]
     while later := circles.continuation(line[0]):
         line.insert(0, later)
     for earlier in circles_before(circle, circles.get):
+        # The line ends where the earlier circle's place was not taken by the one after it.
         in_force = circles.continuation(earlier)
         if in_force is None or in_force.id != line[-1].id:
             break
@@ -68,7 +89,10 @@ def _line_of(circles: StoredCircles, circle: Circle) -> list[Circle]:
 
 
 def circles_before(circle: Circle, get: Callable[[str], Circle | None]) -> Iterator[Circle]:
-    """Yield the circles that any members have continued up to a circle, the latest first."""
+    """Yield the circles that any members have continued up to a circle, the latest first.
+
+    It ends at a circle that is not stored here.
+    """
     while circle.continues and (earlier := get(circle.continues)):
         # Anybody can claim to continue any circle.
         if circle.founder not in earlier.ever_members:
@@ -93,7 +117,7 @@ def _undone_of(circles: StoredCircles, line: Sequence[Circle]) -> list[Circle]:
 def _joined_offshoots(
     circles: StoredCircles, line: Sequence[Circle], undone: Sequence[Circle], owner: FeedId
 ) -> list[Circle]:
-    """Return the continuations outside a line that have its readers, and that the owner joined."""
+    """Return the offshoots of a line that the owner has joined, and that have its readers."""
     offshoots = [circle for circle in undone if circle.has_joined(owner)]
     seen = {circle.id for circle in (*line, *undone)}
     unvisited = [*line]

@@ -1,7 +1,15 @@
 """How far an own private message has come, and whether a route to a reader is known.
 
-Both are read from what is stored here. Nothing is published, dialled or asked for a reader, because
-that would reveal who it is.
+This is behind ``Peer.delivery`` and ``Peer.unreachable``. The *owner* is the person whose key this
+peer holds. A private message travels as part of the owner's feed, in order, so whoever has one
+message has all earlier ones. There are two kinds of evidence that somebody has it:
+
+- a *receipt* (``shell.copies``): their peer has shown how much of the own feed it has;
+- a *reference*: a message of theirs, such as a reply or a reaction, shows that they had that
+  message or a later one.
+
+Everything is read from what is stored here. Nothing is published, dialled or asked for a reader,
+because that would reveal who it is.
 """
 
 from collections.abc import Iterable
@@ -27,7 +35,7 @@ class Deliveries:
 
     def __init__(self, context: Context) -> None:
         self._context = context
-        self._references = References(context.store, context.keyring.id, self._has_known)
+        self._references = References(context.store, context.keyring.id, self._has_replicated_own)
 
     def of(self, opened: Opened, groups: Groups) -> Delivery | None:
         """Return the state of a message; None unless the owner wrote it for somebody else."""
@@ -37,31 +45,32 @@ class Deliveries:
             return None
         sequence = opened.stored.sequence
         members = _reading_members(groups, opened.group) if opened.group else ()
-        readers = [each for each in dict.fromkeys([*opened.recps, *members]) if each != own]
+        readers = [feed for feed in dict.fromkeys([*opened.recps, *members]) if feed != own]
         if not readers:
             return None
-        missing = {each for each in readers if copies.delivered_to(each) < sequence}
+        missing = {reader for reader in readers if copies.delivered_to(reader) < sequence}
         missing -= self._references.authors(missing, sequence)
-        reached = tuple(each for each in readers if each not in missing)
-        pending = tuple(each for each in readers if each in missing)
+        reached = tuple(reader for reader in readers if reader not in missing)
+        pending = tuple(reader for reader in readers if reader in missing)
         if not pending:
             return Delivery("delivered", reached, pending)
-        has_left = reached or copies.count(sequence) or was_sent(self._context, sequence)
-        return Delivery("on-its-way" if has_left else "waiting", reached, pending)
+        # A peer that is no reader can carry the message too, and ``was_sent`` means by radio.
+        is_on_its_way = reached or copies.count(sequence) or was_sent(self._context, sequence)
+        return Delivery("on-its-way" if is_on_its_way else "waiting", reached, pending)
 
     def obstacles(self, feeds: Iterable[FeedId], groups: Groups) -> dict[FeedId, Obstacle]:
         """Return the people whom the own feed is not known to reach, each with the reason."""
         own = self._context.keyring.id
         graph = self._context.shell.core.graph
-        found: dict[FeedId, Obstacle] = {}
+        obstacles: dict[FeedId, Obstacle] = {}
         for feed in feeds:
             if graph.value(own, feed) == BLOCK:
-                found[feed] = "you-block"
+                obstacles[feed] = "you-block"
             elif graph.value(feed, own) == BLOCK:
-                found[feed] = "blocks-you"
+                obstacles[feed] = "blocks-you"
             elif feed != own and not self._has_route(feed, groups):
-                found[feed] = "no-route"
-        return found
+                obstacles[feed] = "no-route"
+        return obstacles
 
     def _has_route(self, feed: FeedId, groups: Groups) -> bool:
         """Return whether somebody's peer is known to want the own feed.
@@ -70,24 +79,32 @@ class Deliveries:
         """
         own = self._context.keyring.id
         shell = self._context.shell
+        # A fellow is in one of the owner's circles, or is a partner with whom an app syncs.
         if self._is_within_hops(feed) or shell.core.is_fellow(feed):
             return True
+        # ``is_member`` also holds for people who were only invited to one of the owner's groups.
         if shell.core.is_member(feed) and self._shares_group(feed, groups):
             return True
         if shell.core.graph.value(feed, own) is not None:
             return False  # after an unfollow, earlier evidence is out of date
-        recent = max(1, self._context.store.log.received(own) - BATCH + 1)
-        return bool(shell.copies.held_by(feed) or self._references.authors([feed], recent))
+        # Otherwise a receipt counts, or a reference to one of the latest ``BATCH`` own messages.
+        recent_from = max(1, self._context.store.log.received(own) - BATCH + 1)
+        return bool(shell.copies.held_by(feed) or self._references.authors([feed], recent_from))
 
     def _is_within_hops(self, feed: FeedId) -> bool:
         """Return whether somebody follows the owner, or follows a person or pub that does."""
         own = self._context.keyring.id
         graph = self._context.shell.core.graph
-        followed = (each for each, value in graph.edges(feed).items() if value == FOLLOW)
-        return any(each == own or graph.value(each, own) == FOLLOW for each in followed)
+        edges = graph.edges(feed)
+        followed = (target for target, relation in edges.items() if relation == FOLLOW)
+        return any(target == own or graph.value(target, own) == FOLLOW for target in followed)
 
-    def _has_known(self, feed: FeedId) -> bool:
-        """Return whether the owner is within somebody's hops, or was until an unfollow or block."""
+    def _has_replicated_own(self, feed: FeedId) -> bool:
+        """Return whether the owner is within somebody's hops, or was until an unfollow or block.
+
+        Only then does a public reference of theirs count as evidence: other peers can fetch a
+        single public message without the feed before it.
+        """
         edge = self._context.shell.core.graph.value(feed, self._context.keyring.id)
         return edge is not None or self._is_within_hops(feed)
 
@@ -105,6 +122,9 @@ class Deliveries:
 
 
 def _reading_members(groups: Groups, group: GroupId) -> list[FeedId]:
-    """Leave out who is not given the newest key: their peer confirms what they cannot read."""
+    """Return a group's members, without those who are not given its newest key.
+
+    Their peer would confirm a message that they cannot read.
+    """
     keyless = groups.memberships.access.restrictions(group).keyless()
     return [feed for feed in groups.memberships.members(group) if feed not in keyless]

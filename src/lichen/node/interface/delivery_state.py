@@ -1,4 +1,7 @@
-"""The results of ``delivery.py``. Commands import them without loading the store."""
+"""The results of ``Peer.delivery`` and ``Peer.unreachable``, which ``delivery.py`` computes.
+
+They have a module of their own, so that commands can import them without loading the store.
+"""
 
 from typing import Literal
 
@@ -6,15 +9,26 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId
 
 Obstacle = Literal["no-route", "blocks-you", "you-block"]
+"""Why the owner's messages are not known to reach somebody.
+
+``no-route``: nothing shows that their peer wants the owner's feed. The others name a block.
+"""
 
 
 class Delivery(Hidden, frozen=True):
     """How far one of the owner's private messages has come."""
 
     state: Literal["waiting", "on-its-way", "delivered"]
-    """``waiting``: neither confirmed by a peer nor sent by radio. ``delivered``: every reader has
-    it."""
+    """``waiting``: no peer has confirmed the message, and it was not sent by radio.
+
+    ``on-its-way``: it has left this computer, but some readers are ``pending``. ``delivered``:
+    every reader has it.
+    """
     reached: tuple[FeedId, ...]
-    """The readers whose peer has confirmed it, or who have referred to it or a later message."""
+    """The readers whose peer has confirmed the message, or who have referred to it or a later one.
+    """
     pending: tuple[FeedId, ...]
-    """The other readers, except the owner. Unless it is ``waiting``, they may have it too."""
+    """The other readers, except the owner.
+
+    Unless the state is ``waiting``, they may have it too.
+    """

@@ -6,18 +6,23 @@ from lichen.feed.message import FeedId
 
 
 class FeedSize(msgspec.Struct, frozen=True, rename="camel"):
-    """The size of a feed. ``is_limited``: the limit per feed has stopped it."""
+    """How much of one feed is stored here."""
 
     id: FeedId
     messages: int
+    """The number of stored messages."""
     size: int = msgspec.field(name="bytes")
+    """Their size in bytes."""
     is_limited: bool = False
+    """The feed has reached the size limit per feed, and is not fetched further."""
     is_blocked: bool = False
+    """The owner blocks the feed."""
 
 
 class Space(msgspec.Struct, frozen=True, rename="camel"):
-    """The size of log and views before and after; ``unused_bytes`` remain free inside the log."""
+    """The size on disk of the log and its views, before and after a removal or compaction."""
 
     bytes_before: int
     bytes_after: int
     unused_bytes: int
+    """The free pages that remain inside the log's file, which a compaction would give back."""

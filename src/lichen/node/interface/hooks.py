@@ -1,4 +1,18 @@
-"""What apps contribute to each other's pages: forms, dates, chats, and items in Activity."""
+"""What apps contribute to each other's pages: forms, dates, chats, and items in Activity.
+
+Apps do not import each other. An app declares a *hook* in its ``App``, which holds or returns these
+structs, and the app that owns the page collects them:
+
+    Composer       App.composers    a button that leads to a form of the app
+    Duty           App.duties       Home, while the peer waits for its owner before it signs
+    AgendaItem     App.agenda       what is next in a circle, on Home and the circle's page
+    ChatItem       App.chats        the list under Chats
+    ActivityItem   App.activity     Activity, the owner's inbox, and the notifications made from it
+
+A ``Phrase`` is English text that is translated when it is shown. An *untrusted* text may come from
+other people. ``Hidden`` keeps fields that may be private out of a ``repr``, and so out of logs. A
+``path`` is that of a page of the web app.
+"""
 
 from datetime import date
 
@@ -22,22 +36,26 @@ class Composer(msgspec.Struct, frozen=True):
     label: Phrase
     icon: str
     places: tuple[str, ...] = ("circle",)
-    """Where it is offered: ``circle``, ``private circle``, ``group`` or ``conversation``.
+    """Where the form is offered: ``circle``, ``private circle``, ``group`` or ``conversation``.
 
-    The chat of a circle offers those for ``circle`` and ``circle chat``, with the field ``circle``.
+    The chat of a circle offers the forms for ``circle`` and ``circle chat``, with the field
+    ``circle``.
     """
     takes_date: bool = False
-    """It is also offered for the date that a circle has chosen."""
+    """The form is also offered for the date that a circle has chosen in a date poll."""
 
 
 class Duty(msgspec.Struct, frozen=True):
-    """Something that the peer would sign by itself now, if it did not wait for its owner."""
+    """Something that the peer would sign by itself now, if it did not wait for its owner.
+
+    It waits after a restore or an import, since signing on an incomplete own feed would fork it.
+    """
 
     sentence: Phrase
-    """What it would do, such as ``N_("Close a question")``."""
+    """What the peer would do, such as ``N_("Close a question")``."""
     path: str
     title: str = ""
-    """What it is about. Empty if that is private, since browsers may cache Home."""
+    """What the duty is about. Empty if that is private, since browsers may cache Home."""
 
 
 class AgendaItem(Hidden, frozen=True):
@@ -46,14 +64,14 @@ class AgendaItem(Hidden, frozen=True):
     title: str
     """Untrusted, and perhaps private."""
     when: str
-    """Its date in the reader's language, and perhaps its place."""
+    """The date in the reader's language, and perhaps the place."""
     start_ms: float
     path: str
     icon: str
     note: str = ""
-    """A few translated words on the owner's part in it."""
+    """A few translated words on the owner's part in the event."""
     day: date | None = None
-    """Its day in the reader's time zone, which is then shown instead of the icon."""
+    """The day in the reader's time zone, which is then shown instead of the icon."""
     line: str = ""
     """What to show in place of ``when`` and ``note``, such as only the time beside ``day``."""
 
@@ -65,26 +83,27 @@ class ChatItem(Hidden, frozen=True):
     title: str
     """If it is empty, the row is named after ``people``."""
     people: tuple[FeedId, ...]
-    """The others in it; the owner if there are none."""
+    """The other people in the chat; the owner if there are none."""
     at_ms: float
-    """The time of its last message, which decides the order."""
+    """The time of the last message, which decides the order of the rows."""
     unread: int = 0
+    """The number of unread messages."""
     line: str = ""
-    """The first words of its last message."""
+    """The first words of the last message."""
     author: FeedId | None = None
-    """Who is named before ``line``."""
+    """Who is named before ``line``; None names nobody."""
     draft: str = ""
     """The first words of the owner's unsent text."""
     circles: tuple[MsgId, ...] = ()
-    """The circles that talk in it."""
+    """The circles that use this chat."""
     circle: MsgId | None = None
-    """The one among them that it was made for, and is named after."""
+    """The one of ``circles`` that the chat was made for, and is named after."""
     group: str | None = None
-    """The private group that has its messages."""
+    """The private group that has the chat's messages; None for a conversation."""
 
     @property
     def link(self) -> str:
-        """The path that opens it at the first unread message."""
+        """The path that opens the chat at the first unread message."""
         return f"{self.path}#new" if self.unread else self.path
 
 
@@ -94,37 +113,38 @@ class ActivityItem(Hidden, frozen=True):
     id: str
     """The same for the same news, and unique within the app. Read marks refer to it."""
     message: MsgId
-    """The message that it is about."""
+    """The message that the news is about."""
     author: FeedId
     """Whose picture is shown, and whose name stands for ``{name}``."""
     sentence: Phrase
     """The news, without private or untrusted text: ``N_("{name} asks", name="{name}")``."""
     text: str
-    """The title of what it is about: untrusted, and perhaps private."""
+    """The title of what the news is about: untrusted, and perhaps private."""
     path: str
     at_ms: float
-    """When it became true here: ``received_ms`` of the message that caused it, or when it was due.
+    """When the news became true here: ``received_ms`` of its cause, or the time when it was due.
 
     It decides the order. After a restore, an item counts as read if that message or time is old.
     """
     is_private: bool = False
-    """Notifications only count such an item."""
+    """A notification only counts such an item, and does not say what it is."""
     is_request: bool = False
-    """Its author is not in ``peer.known()``, and it answers nothing of the owner's.
+    """The author is not in ``peer.known()``, and the message answers nothing of the owner's.
 
-    It is counted in the author's row under Requests, and causes no notification. ``text`` is shown
-    only when that row is opened. A dismissed row returns with a later ``message``.
+    The item is counted in the author's row under Requests, and causes no notification. ``text`` is
+    shown only when that row is opened. A dismissed row returns with a later ``message``.
     """
     kind: str = "update"
-    """What the row under Requests calls it: ``private`` (message), ``invitation`` or ``update``."""
+    """What Requests calls the item: ``private`` (a message), ``invitation`` or ``update``."""
     count: int = 1
-    """How many it stands for there, such as the messages of one conversation."""
+    """How many things the item stands for under Requests, such as the messages of a conversation.
+    """
     is_alert: bool = False
-    """It is a fault of the peer itself, so notifications say its sentence and never only count."""
+    """The item reports a fault of the peer itself, so a notification always says its sentence."""
     has_dates: bool = False
     """``text`` has dates such as 2031-05-17 10:00-12:00, to show in the reader's language."""
     has_card: bool = False
     """``message`` is private, and Activity shows the template of its ``Kind`` in place of ``text``.
 
-    So its buttons are at hand. The template can name ``author``.
+    So the message's buttons are at hand. The template can name ``author``.
     """

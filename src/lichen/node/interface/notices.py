@@ -1,7 +1,9 @@
 """Notices: what the peer, a feature or an app wants its owner to attend to.
 
-Whoever knows of a problem declares a ``Notice`` with its ``Urgency``, and decides nothing else.
-``web/notices/rules.py`` decides which one interrupts a page, and which wait in the checklist.
+Whoever knows of a problem declares a ``Notice`` with its ``Urgency``, and decides nothing else. An
+app returns its notices from ``App.notices``. ``web/notices/rules.py`` decides which one interrupts
+a page with a banner, and which wait in the *checklist*, the page that lists them all. *Home* is the
+web app's first page.
 """
 
 from enum import IntEnum, auto
@@ -34,7 +36,10 @@ class Button(msgspec.Struct, frozen=True):
     fields: tuple[tuple[str, str], ...] = ()
     """Names and values that are posted to ``path``. Without any, the button is a link."""
     is_everyday: bool = False
-    """Paired devices may use the path. Otherwise they are told to go to the computer."""
+    """Paired devices, such as a phone, may use the path.
+
+    Otherwise their user is told to go to the peer's computer.
+    """
 
 
 class Notice(msgspec.Struct, frozen=True):
@@ -44,7 +49,7 @@ class Notice(msgspec.Struct, frozen=True):
     """
 
     name: str
-    """Its id on the page. Of several notices with one name, the gravest is shown."""
+    """The notice's id on the page. Of several notices with one name, the gravest is shown."""
     urgency: Urgency
     title: str
     """A few words that say what is wrong or what to do."""
@@ -58,8 +63,15 @@ class Notice(msgspec.Struct, frozen=True):
     details: tuple[Button, ...] = ()
     """Links to the single things that the notice is about."""
     version: str = ""
-    """A notice that was put off returns early when this changes."""
+    """A notice that the owner has put off returns early when this text changes."""
     watch: str = ""
-    """Outside Home, this watch keeps the title current, and says when the notice has ended."""
+    """The name of a ``Watch``, a query that an open page repeats; empty for none.
+
+    Outside Home, it keeps the title current, and says when the notice has ended.
+    """
     browser_states: str = ""
-    """For advice about notifications: the states of ``activity/notify.js`` in which it applies."""
+    """For advice about notifications: the states of ``activity/notify.js`` in which it applies.
+
+    They are separated by spaces, as in ``off denied``. Only the browser knows its state, so its
+    script shows or hides the notice.
+    """

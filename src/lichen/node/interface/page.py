@@ -1,7 +1,13 @@
-"""Pages of an app: each is a function from a ``Visit`` to an answer.
+"""Pages of an app: each is a function from a ``Visit``, one request, to an ``Answer``.
 
 Apps do not handle HTTP. The package ``web`` turns requests into visits and answers into responses.
 Before that it checks host, origin, and the owner's session or a read-only token.
+
+The *owner* is the person whose key the peer holds. A *paired device* is their phone or another
+browser that is not on the peer's computer. A *twin* is the JSON form of a page, which a script gets
+with a token: the page's ``data`` instead of its HTML. The *public network* is a setting that shows
+or hides the pages about public messages. A peer is *catching up* while many messages of the owner's
+circles have yet to be stored or indexed, so that counts would be too low.
 """
 
 import hashlib
@@ -21,7 +27,7 @@ if TYPE_CHECKING:
 
 
 OWN_PAGES = "web"
-"""The app name of Lichen's own pages."""
+"""The app name of Lichen's own pages: those of the web app and of features, not of any app."""
 
 
 class Upload(msgspec.Struct, frozen=True):
@@ -36,6 +42,7 @@ class Visit(msgspec.Struct, frozen=True):
 
     peer: "Peer"
     words: "Words"
+    """The translator for the reader's language, which also formats times and numbers."""
     now: float
     """The time of the request, in seconds since 1970."""
     path: Mapping[str, str] = {}
@@ -45,7 +52,10 @@ class Visit(msgspec.Struct, frozen=True):
     origin: str = ""
     """The start of this peer's URLs, such as ``http://127.0.0.1:8990``."""
     feed_url: Callable[[str], str] = str
-    """Returns the URL of a page with ``is_feed``, with a token for that path but any query."""
+    """Returns the URL of a page with ``is_feed``, for a news reader.
+
+    The URL has a token that is valid for that path with any query.
+    """
     device: str = ""
     """The name of the paired device that asks. Empty on the peer's own computer."""
     is_twin: bool = False
@@ -53,7 +63,7 @@ class Visit(msgspec.Struct, frozen=True):
     device_id: str = ""
     """The id of the device that asks for a page, for ``peer.push``."""
     is_kept: bool = False
-    """A device asks in order to keep the page; see ``App.kept_pages``."""
+    """A device asks in order to keep the page for when it is offline; see ``App.kept_pages``."""
 
     @property
     def has_public_network(self) -> bool:
@@ -62,14 +72,20 @@ class Visit(msgspec.Struct, frozen=True):
 
 
 class OwnVisit(Visit, frozen=True, kw_only=True):
-    """The visit that Lichen's own pages get."""
+    """The visit that Lichen's own pages get.
+
+    Unlike that of an app, it has the whole ``Service``.
+    """
 
     service: "Service"
     site_notices: "Callable[[OwnVisit, str], Awaitable[list[Notice]]] | None" = None
-    """Returns the notices that a host's site has for its member on the page at a path."""
+    """Returns the notices that a host's site has for its member on the page at a path.
+
+    A host runs the peers of its members, who use them at its site. None outside such a site.
+    """
 
     def for_app(self, app: str) -> Visit:
-        """Return the visit as the pages of an app get it."""
+        """Return the visit as an app's pages get it: with the app's peer, and no ``service``."""
         if app == OWN_PAGES:
             return self
         fields = {name: getattr(self, name) for name in Visit.__struct_fields__}
@@ -85,9 +101,9 @@ class Shown(msgspec.Struct, frozen=True):
     """The template's variables. The page's JSON twin shows them to scripts."""
     status: int = 200
     is_private: bool = False
-    """Browsers must not cache it, even if its page is not among the app's ``private_pages``."""
+    """Browsers must not cache the answer, even if its page is not among ``App.private_pages``."""
     is_part: bool = False
-    """It is a part of a page, without the menu, so the menu's counters are not computed."""
+    """The answer is a part of a page, without the menu, so the menu's counters are not computed."""
     template_only: Mapping[str, object] = {}
     """More variables, which no script may read. In the JSON twin, each of them is null."""
 
@@ -133,15 +149,24 @@ class Page(msgspec.Struct, frozen=True):
     """Takes a ``Visit`` and returns an ``Answer``."""
     method: str = "GET"
     is_feed: bool = False
-    """Also served without a session, at ``visit.feed_url``. It must answer a public ``Sent``."""
+    """The page is for news readers, and is also served without a session, at ``visit.feed_url``.
+
+    It must answer with a ``Sent`` that has only public data.
+    """
     retry_invite: Callable[[Visit, str, ApiError], Awaitable[Answer]] | None = None
-    """Renders the page again when an invite that was entered on it has failed."""
+    """Renders the page again when an invite that was entered on it has failed.
+
+    It gets the visit, the text that was entered, and the error.
+    """
     is_fetch: bool = False
-    """For plain git: it takes a token, not a session. The body is ``visit.uploads["body"]``."""
+    """The page is for plain git, and takes a token, not a session.
+
+    The request's body is ``visit.uploads["body"]``.
+    """
     is_everyday: bool = False
     """Paired devices, such as a phone, may use it too; see ``everyday``."""
     needs_circles: Literal["never", "always", "without public network"] = "never"
-    """When a progress bar takes its place while ``peer.circles.is_catching_up``."""
+    """When a progress bar takes the page's place while ``peer.circles.is_catching_up``."""
 
 
 class Watch(msgspec.Struct, frozen=True):
@@ -155,9 +180,14 @@ class Watch(msgspec.Struct, frozen=True):
     is_everyday: bool = False
     """Paired devices may use it too."""
     ignores_chat: bool = False
-    """It need not run for a private post among known people, a chat's read mark, or a receipt."""
+    """The query need not run for a private post among known people, a chat's read mark, or a
+    receipt.
+    """
     needs_circles: Literal["never", "always"] = "never"
-    """Whether it rests while ``peer.circles.is_catching_up``, so that its page stays as it is."""
+    """With ``always``, the query rests while ``peer.circles.is_catching_up``.
+
+    Its page then stays as it is.
+    """
 
 
 def everyday[Route: (Page, Watch)](*routes: Route) -> tuple[Route, ...]:
@@ -169,7 +199,7 @@ def everyday[Route: (Page, Watch)](*routes: Route) -> tuple[Route, ...]:
 
 
 def digest_of(shown: object) -> str:
-    """Return a short hash of a value, as the result of a ``Watch``."""
+    """Return a short hash of a value, as the result of a ``Watch`` that only reports a change."""
     try:
         data = msgspec.json.encode(shown)
     except UnicodeEncodeError:  # a path that is not UTF-8

@@ -23,6 +23,7 @@ from lichen.feed.refs import (
 SEGMENTS_KEPT_MAX = 256
 """Ids whose segments are cached: a page links each of its ids about eight times."""
 
+# The last character has 4 bits of the id, and 2 more that must be zero.
 _match_segment = re.compile(r"[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]").fullmatch
 
 
@@ -31,6 +32,7 @@ def segment_of(ref: str) -> str:
     """Return the path segment of a classic feed's, message's or blob's id."""
     if not (is_feed_id(ref) or is_msg_id(ref) or is_blob_id(ref)):
         raise RefError("only the id of a classic feed, message or blob has a path")
+    # An id is a sign such as "@", 43 characters of base64, "=" and a suffix.
     return ref[1:44].replace("+", "-").replace("/", "_")
 
 

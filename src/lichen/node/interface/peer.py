@@ -1,6 +1,19 @@
 """An app's interface to its peer: reading, publishing, people, blobs and notes.
 
-It exposes no key, socket or database file. It is not a sandbox: an installed app is trusted code.
+``Service``, which has all parts of a running peer, makes one ``Peer`` for each app
+(``Service.peer_for``). Code that is in no app uses that of "". A ``Peer`` exposes no key, socket
+or database file. It is not a sandbox: an installed app is trusted code. Scripts with a token get a
+restricted subclass (``web/data/readonly.py``), which overrides some methods here, private ones too.
+
+- The *owner* is the person whose key the peer holds, and the *own feed* their chain of messages.
+- The *log* has all stored messages, and a ``received_no`` is a position in it. *Views* are tables
+  built from the log in the background; a view has *folded* a message once it reflects it.
+- A *circle* is people who decide together. Its *steward* admits members, and *fellows* are the
+  other members of the owner's circles. A private circle lives in a *group*, which has the key.
+- A *host* runs the peers of other people, and keeps their keys.
+- A *face* is the name and picture that the owner sees for a person. Names from private messages
+  must never be published, since that would reveal them.
+- A *released* name was offered by an earlier release, and stays so that apps keep working.
 """
 
 import asyncio
@@ -59,12 +72,13 @@ if TYPE_CHECKING:
 
 
 APPS_FOLDER = "apps"
+"""The folder in the data folder that has a folder for each app."""
 BASE_VIEWS = frozenset(
     view.name for view in [*base_views(), NamesView(), MovesView(), RevisionsView(), CIRCLES.public]
 )
 """The views that every app may read: types and links, contacts, names, moves and circles."""
 CANDIDATES_MAX = 20
-"""Ids that are returned for one prefix."""
+"""The most ids of one kind that ``ids_with_prefix`` returns."""
 _RELEASED_NOTES = {("social", "welcomed"): "welcomed"}
 """Notes that version 0.1 stored under another name."""
 
@@ -78,12 +92,13 @@ class Status(msgspec.Struct, frozen=True):
     For an app's ``work`` and ``on_sync`` it stays blocked until the owner publishes or confirms.
     """
     addresses: tuple[str, ...]
+    """The addresses at which other peers can reach this one."""
     lan_mode: str
     nearby: tuple[tuple[FeedId, str], ...]
     """Peers that were seen on the local network and are not connected, with their addresses."""
     has_proxy: bool = False
     has_met: bool = False
-    """Clocks were exchanged with some peer, in this run or an earlier one."""
+    """The peer has compared feeds with some other peer, in this run or an earlier one."""
     is_paused: bool = False
     """Publishing waits for the owner: the data folder is a copy, or the own feed is forked."""
     rooms: tuple[tuple[FeedId, str], ...] = ()
@@ -91,9 +106,13 @@ class Status(msgspec.Struct, frozen=True):
     device_count: int = 0
     """The number of paired devices."""
     has_checked_words: bool = False
-    """The owner has shown to have the recovery words."""
+    """The owner has shown that they have the recovery words, which spell the secret key."""
     is_hidden_by_default: bool = False
-    """The peer could beep for its private circles, but its owner has not been asked yet."""
+    """The peer does not beep yet, because its owner has not been asked.
+
+    A beep is a broadcast on the local network that only the computers of the owner's private
+    circles recognise.
+    """
 
 
 class Peer:
@@ -122,17 +141,24 @@ class Peer:
         *,
         as_given: bool = False,
     ) -> None:
-        """Take the names of the app's own views, and whether its contents are signed unchanged."""
+        """Take the app's name, and the names of the views that it may read beside the base views.
+
+        ``as_given`` is set for an installed app. Its contents are signed unchanged, and not checked
+        for old keys among their readers.
+        """
         self._service = service
         self._app = app
         self._as_given = as_given
         self._last_faces: tuple[object, Mapping[FeedId, Face]] = None, {}
+        """The cache of ``_faces``: what the last result depends on, and that result."""
         self._last_known: tuple[object, frozenset[FeedId]] = None, frozenset()
+        """The cache of ``known``, in the same form."""
         self._shared: dict[object, object] = {}
+        """The objects that are made once for this ``Peer``, by their class, index or function."""
         self._log = CurrentLog(service.store.log, service.store.views)
         self._views = LimitedViews(service.store.views, {*BASE_VIEWS, *views}, self._log)
         self._deliveries = Deliveries(service.context)
-        of_features = [view.name for each in service.features for view in each.private_views]
+        of_features = [view.name for feature in service.features for view in feature.private_views]
         self._private = self._open_private([*private_views, *of_features, CIRCLES.private.name])
 
     def _open_private(self, views: Collection[str]) -> PrivateMessages:
@@ -162,7 +188,7 @@ class Peer:
         return self._views
 
     def own(self) -> FeedId:
-        """Return ``id``; for the protocol ``Records``."""
+        """Return ``id``. The package ``people`` reads a peer through its protocol ``Records``."""
         return self.id
 
     def relations(self) -> Mapping[FeedId, int]:
@@ -200,12 +226,18 @@ class Peer:
     async def folded_all(
         self, timeout_s: float = limits.FOLD_S_MAX, *, patience_s: float = 0
     ) -> None:
-        """Wait until all public views have the whole log, for at most ``timeout_s``."""
+        """Wait until all public views have the whole log, for at most ``timeout_s``.
+
+        ``patience_s`` is the name that an earlier release gave that parameter.
+        """
         everything = asyncio.wrap_future(self._service.store.wait_folded())
-        await wait_at_most(patience_s or timeout_s, everything)  # the latter is its released name
+        await wait_at_most(patience_s or timeout_s, everything)
 
     def growth(self) -> asyncio.Event:
-        """Return an event that is set when the log next grows. Get it before reading."""
+        """Return an event that is set when the log next grows.
+
+        Get it before reading, or a message that arrives in between goes unnoticed.
+        """
         return self._service.hub.growth()
 
     # Publishing
@@ -222,7 +254,10 @@ class Peer:
         return await self._service.context.publish(contents, as_given=self._as_given)
 
     def _purpose_of(self, content: Mapping[str, JsonValue]) -> Purpose | None:
-        """Return what this app says of a content, for the check of readers."""
+        """Return what this app's ``App.purpose_of`` says of a content; None without that hook.
+
+        ``readers.py`` decides by it whether the content may go to somebody's old key.
+        """
         for app in self._service.apps:
             if app.name == self._app and app.purpose_of:
                 return app.purpose_of(content)
@@ -234,7 +269,10 @@ class Peer:
 
     @property
     def public_network(self) -> PublicNetwork:
-        """That setting. Call its ``require_consent`` in a form that publishes only later."""
+        """The setting "Public network".
+
+        A form whose work is saved, and published only later, must call its ``require_consent``.
+        """
         return self._service.public_network
 
     def copies(self, sequence: int) -> int:
@@ -293,8 +331,9 @@ class Peer:
 
     def statements(self, index: StatementIndex) -> Statements:
         """Return the reader for one of the app's indexes."""
+        # All apps share the parsed messages of circles. The peer of a script keeps its own, since
+        # it may not be allowed to read the private ones.
         if index is CIRCLES and self._app and self is self._service.peer_for(self._app):
-            # All apps share the parsed minutes. The peer of a script may read less.
             return self._service.peer_for("").statements(index)
         if index not in self._shared:
             self._shared[index] = Statements(self, index)
@@ -304,8 +343,8 @@ class Peer:
 
     def composers(self, *places: str) -> list[Composer]:
         """Return the forms that apps offer in any of these kinds of places."""
-        offered = (each for app in self._service.apps for each in app.composers)
-        return [each for each in offered if not set(places).isdisjoint(each.places)]
+        offered = (composer for app in self._service.apps for composer in app.composers)
+        return [composer for composer in offered if not set(places).isdisjoint(composer.places)]
 
     def apps(self) -> "list[tuple[App, Peer]]":
         """Return each app with the peer that its hooks get; for the functions of the SDK."""
@@ -321,8 +360,11 @@ class Peer:
         return self._service.context.relation(feed)
 
     def real_relation(self, feed: FeedId) -> int | None:
-        """Return ``relation``, with private blocks even for a public token; never show it."""
-        return Peer.relation(self, feed)
+        """Return ``relation``, with private blocks even for a public token; never show it.
+
+        Use it for decisions that must not depend on who asks, such as whose changes to accept.
+        """
+        return Peer.relation(self, feed)  # not ``self.relation``, which a subclass restricts
 
     def known(self) -> frozenset[FeedId]:
         """Return the owner, the followed people, and the members of joined circles and groups.
@@ -334,11 +376,12 @@ class Peer:
         fellows = self._fellows()
         basis, known = self._last_known
         if basis != (network, fellows):
-            known = known_people(network, (feed for each in fellows for feed in each))
+            known = known_people(network, (feed for people in fellows for feed in people))
             self._last_known = (network, fellows), known
         return known
 
     def _fellows(self) -> tuple[Collection[FeedId], ...]:
+        """Return the members of the owner's circles, and those of the owner's groups."""
         return self._service.circle_feeds.needs.fellows, self._service.groups.memberships.fetched
 
     def replicates(self, feed: FeedId) -> bool:
@@ -349,6 +392,7 @@ class Peer:
         fetched, so that its files are not requested.
         """
         core = self._service.shell.core
+        # The distance of a blocked or unfollowed feed is negative.
         is_near = 0 <= core.hops().get(feed, -1) <= self._service.hops_max
         in_circle = feed in self._service.circle_feeds.needs.feeds
         is_needed = in_circle and core.graph.value(self.id, feed) != BLOCK
@@ -364,12 +408,15 @@ class Peer:
         return self.private.names()
 
     def asked_names(self) -> Mapping[str, str]:
-        """Return the names that people have in the owner's circles. Never publish one."""
-        found: dict[str, str] = {}
+        """Return the names that people have in the owner's circles. Never publish one.
+
+        They gave them when they asked to join, or later. The result has one name for each person.
+        """
+        names: dict[str, str] = {}
         if self._may_have_fellows():
             with suppress(StoreError):  # public pages must work while private.db is rebuilt
-                found.update(self.circles.names().items())
-        return found
+                names.update(self.circles.names().items())
+        return names
 
     def given_names(self, among: Collection[FeedId] = ()) -> Mapping[FeedId, Sequence[str]]:
         """Return each person's names in the owner's private circles. Never publish one.
@@ -387,10 +434,13 @@ class Peer:
         return {}
 
     def _may_have_fellows(self) -> bool:
+        """Return whether circles may know any names or hosts, and so are worth reading."""
         needs = self._service.circle_feeds.needs
         if needs.has_posters or needs.feeds or self.host or self._service.context.unsigned_name:
             return True
-        return not self._service.public_network.has_readable()  # a founder who is still alone
+        # A founder who is still alone needs no feeds. That case is covered only for an owner who
+        # has published nothing unencrypted.
+        return not self._service.public_network.has_readable()
 
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
         """Return the ``name`` and ``image`` of strangers to whom the owner has connected."""
@@ -431,30 +481,34 @@ class Peer:
         default, a page is private while the public network is off.
         """
         feeds = {self.id, *feeds}
-        found = dict(await asyncio.to_thread(self._faces, feeds, circle, is_private=is_private))
-        for feed, face in found.items():
+        by_feed = dict(await asyncio.to_thread(self._faces, feeds, circle, is_private=is_private))
+        for feed, face in by_feed.items():
             if face.image and (feed in unpictured or self.blobs.size(face.image) is None):
                 if feed not in unpictured and self.replicates(feed):
                     self.blobs.want(face.image)
-                found[feed] = msgspec.structs.replace(face, image=None)
-        return found
+                by_feed[feed] = msgspec.structs.replace(face, image=None)
+        return by_feed
 
     def _faces(
         self, feeds: set[FeedId], circle: Circle | None, *, is_private: bool | None
     ) -> Mapping[FeedId, Face]:
-        """Return faces, or the last result if it holds: a live page asks for the same ones."""
+        """Return faces, before their pictures are checked. Thread-safe.
+
+        The last result is reused while its basis holds, since a live page asks for the same faces
+        again.
+        """
         changes = self.views.changes(NamesView.name), self.views.changes("contacts")
         network = network_of(self, self.id)
         names = self.private_names(), self.introductions(), self.asked_names()
         replaced = self.replacements(circle)
         basis = feeds, changes, network, names, self.hosts(), replaced
-        known, found = self._last_faces
-        if known != basis:
-            found = faces(self, self.id, feeds, network=network, replaced=replaced)
-            self._last_faces = basis, found
+        last_basis, by_feed = self._last_faces
+        if last_basis != basis:
+            by_feed = faces(self, self.id, feeds, network=network, replaced=replaced)
+            self._last_faces = basis, by_feed
         if circle or self._may_have_fellows():
-            return with_profiles(self, found, circle, is_private=is_private)
-        return found
+            return with_profiles(self, by_feed, circle, is_private=is_private)
+        return by_feed
 
     # Files, notes, programs
 
@@ -483,7 +537,7 @@ class Peer:
     def shared[Made](self, make: Callable[[Peer], Made]) -> Made:
         """Return ``make(peer)``, called once in a run, for the app's work, methods and pages.
 
-        ``make`` gets the owner's peer, even if a JSON twin asks first.
+        ``make`` gets the app's unrestricted peer, even if a script's request asks first.
         """
         peer = self._service.peer_for(self._app)
         if peer is not self:
@@ -527,7 +581,10 @@ class Peer:
         return Push(self._service.context, self._service.devices, self._service.http_client)
 
     def alerts(self) -> list[ActivityItem]:
-        """Return the faults of the peer itself that Activity lists. A change sets ``growth``."""
+        """Return the faults of the peer itself that Activity lists.
+
+        A change of them sets the event of ``growth``.
+        """
         return [*self._service.hub.alerts.values()]
 
     async def nearby_invitations(self) -> list[NearbyInvitation]:
@@ -538,11 +595,15 @@ class Peer:
         joined = await asyncio.to_thread(self.circles.joined)
         ever_joined = await asyncio.to_thread(self.circles.of, self.id)
         barred = [circle for circle in ever_joined if self.id in circle.removals.excluded]
-        known = [(circle.steward, circle.name) for circle in (*joined, *barred)]
-        known += [
-            (asked.inviter, asked.name) for asked in self.circles.pending() if not asked.refusal
+        # Not offered are the circles that the owner is in, was removed from for good, or has
+        # asked to join. They are recognised by steward and name.
+        excluded = [(circle.steward, circle.name) for circle in (*joined, *barred)]
+        excluded += [
+            (pending.inviter, pending.name)
+            for pending in self.circles.pending()
+            if not pending.refusal
         ]
-        return board.offered(known)
+        return board.offered(excluded)
 
     def own_invitation(self, circle_id: MsgId) -> OwnInvitation | None:
         """Return the owner's open invitation to a circle; None if there is none."""
@@ -560,37 +621,43 @@ class Peer:
             addresses=tuple(service.addresses()),
             lan_mode=lan.mode,
             is_hidden_by_default=can_beep and not (lan.is_chosen or lan.allows_beeps),
-            nearby=tuple((each.peer, each.address) for each in core.staged),
+            nearby=tuple((staged.peer, staged.address) for staged in core.staged),
             has_proxy=service.route.proxy is not None,
             has_met=service.store.local.has_clocks(),
-            rooms=tuple((id_, one.name or one.host) for id_, one in service.rooms.joined.items()),
+            rooms=tuple(
+                (room_id, room.name or room.host) for room_id, room in service.rooms.joined.items()
+            ),
             device_count=len(service.devices.all()),
             has_checked_words=is_checked(service.store.local, self.id),
         )
 
     async def ids_with_prefix(self, prefix: str, kind: str = "any") -> list[str]:
-        """Return up to 20 ids with a prefix. ``kind`` is ``feed``, ``msg`` or ``any``."""
+        """Return up to 20 feed ids and 20 message ids with a prefix.
+
+        ``kind`` is ``feed``, ``msg`` or ``any``. A whole id is returned even if it is unknown here.
+        """
         if is_feed_id(prefix) or is_msg_id(prefix):
             return [prefix]
-        found: list[str] = []
+        ids: list[str] = []
         if kind in {"feed", "any"} and not prefix.startswith("%"):
-            found += await self._feeds_beginning(f"@{prefix.removeprefix('@')}")
+            ids += await self._feeds_with_prefix(f"@{prefix.removeprefix('@')}")
         if kind in {"msg", "any"} and not prefix.startswith("@"):
-            found += self.log.ids_with_prefix(prefix, CANDIDATES_MAX)
-        return found
+            ids += self.log.ids_with_prefix(prefix, CANDIDATES_MAX)
+        return ids
 
-    async def _feeds_beginning(self, beginning: str) -> list[FeedId]:
+    async def _feeds_with_prefix(self, prefix: str) -> list[FeedId]:
         """Return the feeds with a prefix that are in the log, in the follow graph or connected."""
         await asyncio.wrap_future(self._service.store.wait_folded("contacts"))
-        found = set(self.log.feeds_with_prefix(beginning, CANDIDATES_MAX))
-        ask = self.views.contacts_with_prefix
-        found |= set(await asyncio.to_thread(ask, beginning, CANDIDATES_MAX))
-        found |= {
+        feeds = set(self.log.feeds_with_prefix(prefix, CANDIDATES_MAX))
+        feeds |= set(
+            await asyncio.to_thread(self.views.contacts_with_prefix, prefix, CANDIDATES_MAX)
+        )
+        feeds |= {
             peer
             for peer in (*self.neighbours(), *self._service.rooms.joined)
-            if peer.startswith(beginning)
+            if peer.startswith(prefix)
         }
-        return sorted(found)[:CANDIDATES_MAX]
+        return sorted(feeds)[:CANDIDATES_MAX]
 
     # Released names
 
@@ -617,4 +684,4 @@ class Peer:
         return Further(self._service.context, self._app)
 
 
-Standing = Status
+Standing = Status  # the name that an earlier release gave it

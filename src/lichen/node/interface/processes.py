@@ -1,6 +1,8 @@
 """Runs external programs with limits on their memory, time and output.
 
-A malicious file then ends such a process, and not the peer.
+Programs such as git, and the scaling of pictures, work on files from other people. A malicious file
+then ends such a process, and not the peer. ``system/processes.py`` has what differs between
+operating systems: it starts a ``ProcessGroup``, which is the program with all its descendants.
 """
 
 import asyncio
@@ -21,13 +23,14 @@ OUTPUT_BYTES_MAX = 64 << 20
 WAITS_PER_CPU_S = 3
 """The wall-clock limit as a multiple of the CPU limit, to allow for a busy machine."""
 ERROR_BYTES_MAX = 64 * 1024
+"""How much of standard error is kept. More is dropped, and does not end the process."""
 _READ_BYTES = 1 << 16
 
 
 class ProcessResult(msgspec.Struct, frozen=True):
     """The exit code, standard output and standard error of a process.
 
-    ``code`` is negative for the signal of a crash, and None if a limit ended the process;
+    ``code`` is negative for the signal of a crash. It is None if a limit ended the process, and
     ``output`` is then empty.
     """
 
@@ -51,15 +54,18 @@ async def run_limited(
     and also if the caller is cancelled. Its child processes are killed with it. ``memory_bytes``
     limits the memory of each, and ``folder`` is its working directory.
     """
+    # The start is shielded from cancellation: asyncio would kill the process, but not its children,
+    # which would run on.
     starting = asyncio.ensure_future(start_limited(arguments, folder, memory_bytes, cpu_s))
     try:
         group = await asyncio.shield(starting)
-    except asyncio.CancelledError:  # asyncio would kill the process, but not its children
+    except asyncio.CancelledError:
         group = await starting
         group.kill()
-        await _communicate(group, b"", 0)
+        await _communicate(group, data=b"", output_bytes=0)  # waits until the process has ended
         raise
     timer = asyncio.get_running_loop().call_later(WAITS_PER_CPU_S * cpu_s, group.kill)
+    # This is shielded too, so that a cancelled call returns only once the process has ended.
     work = asyncio.ensure_future(_communicate(group, data, output_bytes))
     try:
         return await asyncio.shield(work)
@@ -72,10 +78,14 @@ async def run_limited(
 
 
 async def _communicate(group: ProcessGroup, data: bytes, output_bytes: int) -> ProcessResult:
+    """Write the input and read both outputs, and return once the process has ended.
+
+    The three run together, since a program blocks when one of its pipes is full.
+    """
     output, errors, _ = await asyncio.gather(
         _read(group.process.stdout, output_bytes, group.kill),
         _read(group.process.stderr, ERROR_BYTES_MAX),
-        _feed(group.process.stdin, data),
+        _write_input(group.process.stdin, data),
     )
     code = await group.process.wait()
     if group.is_cut_off:
@@ -84,9 +94,9 @@ async def _communicate(group: ProcessGroup, data: bytes, output_bytes: int) -> P
 
 
 async def _read(
-    pipe: asyncio.StreamReader | None, bytes_max: int, on_more: Callable[[], None] | None = None
+    pipe: asyncio.StreamReader | None, bytes_max: int, on_excess: Callable[[], None] | None = None
 ) -> bytes:
-    """Read to the end, dropping everything beyond ``bytes_max``."""
+    """Read to the end, and return the first ``bytes_max``. Any more calls ``on_excess``."""
     assert pipe is not None, "it was asked for"
     pieces: list[bytes] = []
     size = 0
@@ -94,16 +104,16 @@ async def _read(
         if size < bytes_max:
             pieces.append(piece[: bytes_max - size])
         size += len(piece)
-        if size > bytes_max and on_more is not None:
-            on_more()
+        if size > bytes_max and on_excess is not None:
+            on_excess()
     return b"".join(pieces)
 
 
-async def _feed(pipe: asyncio.StreamWriter | None, data: bytes) -> None:
+async def _write_input(pipe: asyncio.StreamWriter | None, data: bytes) -> None:
     assert pipe is not None, "it was asked for"
-    with suppress(ConnectionError):  # it need not read all of it
+    with suppress(ConnectionError):  # the program need not read all of its input
         pipe.write(data)
         await pipe.drain()
     pipe.close()
-    with suppress(ConnectionError):  # or asyncio logs it as never retrieved
+    with suppress(ConnectionError):  # unless it is awaited, asyncio logs it as never retrieved
         await pipe.wait_closed()

@@ -1,4 +1,8 @@
-"""The forms in which a release offered parts of ``Peer``. New code does not use them."""
+"""The forms in which a release offered parts of ``Peer``. New code does not use them.
+
+Installed apps that were written for that release must keep working, so these names and parameters
+stay. ``Peer.desk`` and ``Peer.further`` return these objects, which only pass calls on.
+"""
 
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
@@ -10,7 +14,11 @@ from lichen.store.drafts import Drafts
 
 
 class Desk:
-    """``peer.desk``: drafts and read marks in one object."""
+    """``peer.desk``: drafts and read marks in one object.
+
+    New code uses ``peer.drafts``, ``peer.read_to`` and ``peer.mark_read``. A read mark records how
+    far the owner has read a thread.
+    """
 
     def __init__(
         self,
@@ -29,7 +37,11 @@ class Desk:
 
 
 class Further(Replication):
-    """``peer.further``: replication with its released names."""
+    """``peer.further``: ``peer.replication``, with its released names as well.
+
+    ``rooms`` and ``room_bytes`` mean room to grow, and not relay servers: the bytes that may still
+    be fetched for each feed, and for all together.
+    """
 
     __slots__ = ()
 

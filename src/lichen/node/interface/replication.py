@@ -1,4 +1,20 @@
-"""Replication of feeds and blobs beyond the follow graph, on request of an app."""
+"""Replication of feeds and blobs beyond the follow graph, on request of an app.
+
+A peer *replicates* (fetches, stores and serves) the feeds of the people whom its owner follows, and
+of those a few follows further. With ``peer.replication`` an app asks for more feeds and *blobs*
+(files). Each request goes as an event to the *core*, which decides what is exchanged with whom; the
+*shell* delivers it. Requests are filed under their *holder*, the app's name, so that one app does
+not end another's.
+
+The other methods tell an app how far it can trust what is stored here. Before a circle's poll is
+closed by itself, for example, no answer may be on its way, and a second clock must confirm the
+deadline, since the own one may be wrong.
+
+A *host* runs the peers of several *members* in one process. A member's peer has no sockets, and
+gets everything through the host, whose shell is ``shell.host``. That is None on any other peer. A
+feed is *forked* if its author has signed two messages with the same sequence, which begin two
+*branches*. "This run" is the time since the peer started.
+"""
 
 import asyncio
 import time
@@ -22,13 +38,17 @@ from lichen.node.runtime.uptimes import read_uptime
 from lichen.store.pending_writes import track_writes
 
 HELD = "held "
-"""The prefix of the settings that protect a blob from eviction; holder and id follow."""
+"""The prefix of the settings that protect a blob from eviction: ``held HOLDER BLOB_ID``."""
 REMOVED = "removed-feeds"
 """The setting with the blocked feeds from which the owner has deleted messages."""
 
 
 class Replication:
-    """One app's requests. Each call replaces the app's last call of that method."""
+    """One app's requests, and what the peer knows about missing messages and other clocks.
+
+    Each call of ``fetch_feeds``, ``sync_with``, ``fetch_blobs`` or ``hold_blobs`` replaces the
+    app's last call of that method.
+    """
 
     __slots__ = ("_context", "_holder")
 
@@ -45,7 +65,9 @@ class Replication:
         grow. They do not limit a feed that is replicated anyway. With ``is_private``, strangers do
         not learn of these feeds.
         """
-        self._context.shell.deliver(FeedsSought(self._holder, quotas, total_bytes, (), is_private))
+        self._context.shell.deliver(
+            FeedsSought(self._holder, quotas, total_bytes, (), is_private=is_private)
+        )
 
     def sync_with(self, people: Iterable[FeedId]) -> None:
         """Exchange feeds with people in this run, unless either blocks the other.
@@ -54,6 +76,7 @@ class Replication:
         private circle: in rooms, and by the owner's host. They gain no trust by it.
         """
         feeds = tuple(sorted(people))
+        # A holder of its own, so that this does not replace the app's ``fetch_feeds``.
         holder = f"{self._holder} partners"
         deliver = self._context.shell.deliver
         deliver(FeedsSought(holder, dict.fromkeys(feeds, inf), inf, is_private=True))
@@ -65,19 +88,27 @@ class Replication:
         quotas: Mapping[FeedId, float],
         total_bytes: float = inf,
     ) -> None:
-        """Request blobs in this run. Each is fetched if it fits its feed's quota and the total."""
+        """Request blobs in this run. Each is fetched if it fits its feed's quota and the total.
+
+        ``blobs`` maps each blob to the feed whose quota it counts against. The sizes are in bytes.
+        """
         self._context.shell.deliver(BlobsSought(self._holder, blobs, quotas, total_bytes))
 
     def hold_blobs(self, blobs: set[BlobId]) -> None:
-        """Protect blobs from eviction and serve them to anybody, in later runs too."""
+        """Protect blobs from eviction and serve them to anybody, in later runs too.
+
+        Blobs that the app held before, and that are not among these, are released.
+        """
         local = self._context.store.local
-        first = f"{HELD}{self._holder} "
-        before = {name.removeprefix(first) for name in local.settings() if name.startswith(first)}
-        for blob in before ^ blobs:
-            local.set_setting(first + blob, True if blob in blobs else None)
-        if before != blobs:
-            added = tuple(blob for blob in blobs if blob not in before)
-            withdrawn = tuple(map(BlobId, before - blobs))
+        prefix = f"{HELD}{self._holder} "
+        held_before = {
+            name.removeprefix(prefix) for name in local.settings() if name.startswith(prefix)
+        }
+        for blob in held_before ^ blobs:
+            local.set_setting(prefix + blob, True if blob in blobs else None)
+        if held_before != blobs:
+            added = tuple(blob for blob in blobs if blob not in held_before)
+            withdrawn = tuple(map(BlobId, held_before - blobs))
             self._context.shell.deliver(BlobsOffered(self._holder, added, withdrawn))
 
     def blob_bytes(self) -> int:
@@ -86,7 +117,8 @@ class Replication:
 
     def paused(self, feeds: Iterable[FeedId]) -> list[FeedId]:
         """Return those of the feeds that a size limit keeps from being fetched. Thread-safe."""
-        saved = self._context.store.local.setting(STOPPED)  # a peer without a network has only this
+        # A peer that is opened without a network has only the saved list.
+        saved = self._context.store.local.setting(STOPPED)
         stopped = saved if isinstance(saved, dict) else {}
         core = self._context.shell.core
         return [feed for feed in feeds if feed in stopped or core.is_paused(feed)]
@@ -100,8 +132,12 @@ class Replication:
         host = self._context.shell.host
         forked = log.forked()
         if host is not None:
-            at_host = host.store.log
-            forked |= {e for e in at_host.forked() if log.received(e) <= at_host.received(e)}
+            host_log = host.store.log
+            # A member gets messages through the host, so a fork there counts here too, unless this
+            # peer has more of the feed than the host.
+            forked |= {
+                feed for feed in host_log.forked() if log.received(feed) <= host_log.received(feed)
+            }
         return [feed for feed in feeds if feed in forked]
 
     def on_other_branch(self, people: Iterable[FeedId]) -> list[FeedId]:
@@ -114,19 +150,20 @@ class Replication:
     def unheard(self, feeds: Iterable[FeedId], since_s: float) -> list[FeedId]:
         """Return those of the feeds of which messages from before a Unix time may be missing.
 
-        A feed is heard if, at or after ``since_s`` in this run, all was stored that a connected
-        peer had of it. The own feed always is. Peers do not mention unchanged feeds, except those
-        of fellow members of circles; others are compared from this call on. Call it in the event
-        loop.
+        A feed is *heard* once this peer has stored all that a connected peer had of it, at or after
+        ``since_s`` and in this run. The own feed always is. Peers do not mention unchanged feeds,
+        except those of fellow members of circles, so this call also has the others compared from
+        then on. Call it in the event loop.
         """
         shell = self._context.shell
-        asked = tuple(feeds)
-        shell.deliver(ComparisonsWanted(asked))
+        feed_ids = tuple(feeds)
+        shell.deliver(ComparisonsWanted(feed_ids))
         if shell.host is None:
-            return shell.core.unheard(asked, since_s, time.time())
-        # The host is always connected, so its notes count only for what it has heard itself.
-        stale = shell.host.core.unheard(asked, since_s, time.time())
-        return shell.core.unheard(asked, since_s, time.time(), stale)
+            return shell.core.unheard(feed_ids, since_s, time.time())
+        # The host is always connected, so a comparison with it counts only for the feeds that it
+        # has heard itself.
+        unheard_by_host = shell.host.core.unheard(feed_ids, since_s, time.time())
+        return shell.core.unheard(feed_ids, since_s, time.time(), unheard_by_host)
 
     def unmet(self, computers: Mapping[FeedId, Iterable[FeedId]], since_s: float) -> list[FeedId]:
         """Return the people whose own computer may have messages of theirs from before a Unix time.
@@ -141,10 +178,11 @@ class Replication:
         now_s = time.time()
 
         def is_met(person: FeedId, computer: FeedId) -> bool:
-            # Somebody who has moved out names their host until their next message.
-            claims = (core.shown_by(peer, person, since_s, now_s) for peer in (person, computer))
-            claim = next((claim for claim in claims if claim is not None), None)
-            return person in here or (claim is not None and claim <= log.received(person))
+            # How much of the person's feed their computer had. Their own id is tried first, since
+            # somebody who has moved out names their host until their next message.
+            lengths = (core.shown_by(peer, person, since_s, now_s) for peer in (person, computer))
+            length = next((length for length in lengths if length is not None), None)
+            return person in here or (length is not None and length <= log.received(person))
 
         return [
             person
@@ -156,8 +194,8 @@ class Replication:
     def has_stayed_online(self, since_s: float, for_s: float) -> bool:
         """Return whether this computer has been in reach for ``for_s`` seconds since a Unix time.
 
-        The count begins again after more than a day without any connection. It is kept only by
-        the computers of private circles. Thread-safe.
+        The count begins again after more than a day without any connection. Only the computers of
+        private circles keep this count. Thread-safe.
         """
         shell = self._context.shell.host or self._context.shell
         return has_stayed(shell.store.local, since_s, for_s, time.time())
@@ -198,7 +236,7 @@ class Replication:
     def feeds_here(self, *, only_running: bool = False) -> set[FeedId]:
         """Return the feeds that this computer signs: the owner's, or a host's and all members'.
 
-        Call it in the event loop.
+        ``only_running`` leaves out the members whose peers are stopped. Call it in the event loop.
         """
         shell = self._context.shell
         host = shell.host or shell
@@ -220,6 +258,7 @@ class Replication:
         return {
             feed
             for feed, host in hosts.items()
+            # None asks for this computer's own record.
             if (uptime := read_uptime(shell.store.local, None if host == here else host))
             if uptime.was_absent(from_s, to_s, now_s)
         }
@@ -239,10 +278,13 @@ class Replication:
         """Return whether a public block is known here, or to the owner's host. Thread-safe."""
         shell = self._context.shell
         shells = (shell, shell.host) if shell.host else (shell,)
-        return any(each.core.blocks_publicly(source, target) for each in shells)
+        return any(knower.core.blocks_publicly(source, target) for knower in shells)
 
     async def offered_by(self, neighbour: FeedId, blobs: Sequence[str]) -> set[str]:
-        """Ask a connected peer which of these blobs it gives to strangers. Only Lichen says so."""
+        """Ask a connected peer which of these blobs it gives to strangers.
+
+        Only a peer that runs Lichen can answer that.
+        """
         shell = self._context.shell
         return await shell.copies.ask_offered(shell.relays, neighbour, blobs)
 
@@ -252,19 +294,23 @@ class Replication:
         return [] if feed in hosting.members else hosting.known_to(feed)
 
 
-def report_removed(context: Context, *new: FeedId) -> None:
-    """Tell the core which blocked feeds were deleted, with some that are about to be.
+def report_removed(context: Context, *about_to_go: FeedId) -> None:
+    """Tell the core which blocked feeds were deleted, so that no circle fetches them again.
 
-    An unblock ends this. Lichen 0.3 saved no list, so a feed that has lost all messages counts too.
+    ``about_to_go`` are feeds that the caller is about to delete. The list is saved, and a feed
+    leaves it when it is unblocked. Lichen 0.3 saved no list, so a blocked feed that has lost all
+    messages counts too.
     """
     store = context.store
     saved = store.local.setting(REMOVED)
-    before = saved if isinstance(saved, list) else []
+    listed_before = saved if isinstance(saved, list) else []
     edges = context.shell.core.graph.edges(context.keyring.id)
-    blocked = sorted(feed for feed, value in edges.items() if value == BLOCK)
-    listed = [feed for feed in blocked if feed in new or feed in before]
-    if listed != before:
-        with track_writes():  # a full disk must not prevent removing a feed
+    blocked = sorted(feed for feed, relation in edges.items() if relation == BLOCK)
+    listed = [feed for feed in blocked if feed in about_to_go or feed in listed_before]
+    if listed != listed_before:
+        # Tracked apart, so that the running call does not wait for this write: a full disk must not
+        # prevent removing a feed.
+        with track_writes():
             store.local.set_setting(REMOVED, [*listed] or None)
     removed = frozenset((*listed, *filter(store.log.is_emptied, blocked)))
     if removed != context.shell.core.removed_feeds():

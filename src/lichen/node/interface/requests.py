@@ -1,11 +1,13 @@
 """Typed requests for the methods of an app.
 
-A request class declares one method: its name, its members and the type of its result. The peer
-parses arguments into it, commands send it, and the API reference is generated from it.
+A request class declares one method of the local API: its name, its *members* (the fields of its
+JSON argument) and the type of its result. The peer parses arguments into it, commands send it, and
+the API reference is generated from it. ``methods.py`` joins it to the function that carries it out.
 
 Parsing accepts what JavaScript callers send: null, 0 and 1 for a boolean, a number for a text, and
 null for a member that is left out. Unknown members are ignored, except those that ask for privacy
-or a dry run, or are named like a flag of the method's command; see ``api/wishes.py``.
+or a dry run, or are named like a flag of the method's command; see ``api/wishes.py``. Scuttlebutt's
+usual member for privacy is ``recps``, the recipients to encrypt for.
 
 A member that names a file or folder has the type ``PathToRead`` or ``PathToWrite``. The request is
 then sent only if a running peer sees the same place as the sender; see ``shared_paths.py``.
@@ -77,11 +79,15 @@ class BaseRequest[Result](msgspec.Struct, rename="camel", omit_defaults=True):
     METHOD: ClassVar[str]
     """The name of the method."""
     READS: ClassVar[Literal["never", "always", "without arguments"]] = "never"
-    """When the method changes nothing, and so also answers on a read-only data folder."""
+    """When the method only reads, and so also answers on a read-only data folder.
+
+    With ``never``, any call may change something.
+    """
     LOCK: ClassVar[str] = ""
     """The name of a lock that is held during the call; see ``Peer.lock``."""
     POSITIONAL: ClassVar[tuple[str, ...]] = ()
-    """The JSON members that may be given as bare arguments, in this order."""
+    """The JSON members that may also be given outside an object, as bare arguments in this order.
+    """
     IS_PRIVATE: ClassVar[bool] = False
     """The method publishes nothing unencrypted, so it need not refuse ``recps``."""
 
@@ -103,11 +109,14 @@ class BaseRequest[Result](msgspec.Struct, rename="camel", omit_defaults=True):
 
     def to_args(self) -> list[JsonValue]:
         """Return the arguments of the call: one object, or none if all members are defaults."""
+        # ``enc_hook`` sends a subclass of ``str``, or a path, as plain text.
         members = with_lists(msgspec.to_builtins(self, enc_hook=str))
         return [members] if members else []
 
     async def _require_shared_paths(self, client: object) -> None:
         """Raise ApiError if the client's peer is another process that cannot use a path."""
+        # A client that is not live has opened the data folder in this process, so it sees the same
+        # files.
         if not getattr(client, "is_live", False):
             return
         for path, use in paths_in(self):
@@ -162,7 +171,11 @@ class Published(Hidden, frozen=True, omit_defaults=True):
 
 @cache
 def result_type(request: type[BaseRequest[Any]]) -> Any:
-    """Return the type in the brackets of a request's base class."""
+    """Return the type in the brackets of a request's base class, such as ``Request[int]``.
+
+    A base that is itself generic, as ``Request[Result]``, is skipped. Raises TypeError if none is
+    left.
+    """
     for cls in request.__mro__:
         for base in vars(cls).get("__orig_bases__", ()):
             if (args := get_args(base)) and not isinstance(args[0], TypeVar):
@@ -176,7 +189,9 @@ def paths_in(struct: msgspec.Struct) -> Iterator[tuple[str, PathUse]]:
         value = getattr(struct, field.name)
         use = path_use_of(field.type)
         items = value if isinstance(value, list | tuple) else [value]
-        for item in items[:1] if use is PathUse.RUN else items:
+        if use is PathUse.RUN:  # the rest of a command line are its arguments
+            items = items[:1]
+        for item in items:
             if isinstance(item, msgspec.Struct):
                 yield from paths_in(item)
             elif use and item:
@@ -191,7 +206,11 @@ def path_use_of(annotation: object) -> PathUse | None:
 
 
 def members_in(args: Sequence[JsonValue], positional: Sequence[str]) -> dict[str, JsonValue]:
-    """Merge the objects among the arguments of a call with the bare arguments."""
+    """Merge the objects among the arguments of a call with the bare arguments.
+
+    The arguments that are no objects get the names in ``positional``, and surplus ones are dropped.
+    If a member is given twice, the first object wins, and any object wins over a bare argument.
+    """
     bare = [arg for arg in args if not isinstance(arg, dict)]
     members: dict[str, JsonValue] = dict(zip(positional, bare, strict=False))
     for arg in reversed(args):
@@ -202,6 +221,7 @@ def members_in(args: Sequence[JsonValue], positional: Sequence[str]) -> dict[str
 
 def wrong_call(method: str, error: Exception) -> ApiError:
     """Return the error for arguments that msgspec has refused."""
+    # msgspec names a member as `$.name`.
     reason = str(error).replace("`$.", "`")
     return ApiError("usage", N_("Wrong call of {method}: {reason}.", method=method, reason=reason))
 
@@ -213,18 +233,22 @@ def _refuses_recps(request: type[BaseRequest[Any]]) -> bool:
 
 
 def with_lists(value: Any) -> JsonValue:
-    """Replace tuples by lists. Encoding would do that too, but refuses lone surrogates."""
+    """Return a value with all its tuples replaced by lists.
+
+    Encoding it as JSON would do that too, but refuses the lone surrogates that a path can have.
+    """
     if isinstance(value, dict):
         return {name: with_lists(member) for name, member in value.items()}
     return [*map(with_lists, value)] if isinstance(value, list | tuple) else value
 
 
 type_info = cache(inspect.type_info)
+"""msgspec's description of a type, cached."""
 
 
-def _coerce(value: object, wanted: inspect.Type) -> object:
+def _coerce(value: object, expected: inspect.Type) -> object:
     """Convert the loose forms of a value; anything else is left for msgspec to judge."""
-    match wanted, value:
+    match expected, value:
         case inspect.BoolType(), None | 0 | 1:
             return bool(value)
         case inspect.StrType(), int() | float() if not isinstance(value, bool):
@@ -232,16 +256,25 @@ def _coerce(value: object, wanted: inspect.Type) -> object:
         case inspect.IntType(), float(number) if number.is_integer():
             return int(number)
         case inspect.UnionType(types), _ if value is not None:
-            others = [each for each in types if not isinstance(each, inspect.NoneType)]
-            return _coerce(value, others[0]) if len(others) == 1 else value
-        case inspect.CollectionType(item_type=item), list(items):
-            return [_coerce(each, item) for each in items]
+            not_null = [
+                member_type
+                for member_type in types
+                if not isinstance(member_type, inspect.NoneType)
+            ]
+            # Of several types, none is known to be the one that the caller meant.
+            return _coerce(value, not_null[0]) if len(not_null) == 1 else value
+        case inspect.CollectionType(item_type=item_type), list(items):
+            return [_coerce(item, item_type) for item in items]
         case inspect.StructType(fields=fields), dict(members):
             return _coerce_members(members, fields)
     return value
 
 
 def _coerce_members(members: Mapping[str, object], fields: Sequence[inspect.Field]) -> object:
+    """Convert the known members of an object, and drop the others.
+
+    A null for a member that cannot be null is dropped too, so that its default applies.
+    """
     coerced = {}
     for field in fields:
         if field.encode_name in members:

@@ -56,7 +56,8 @@ class ListWritableFolders(Request[list[str]]):
 
 
 def locate(path: str) -> Place:
-    """Return where a path leads for this process. Blocks."""
+    """Return where a path leads for this process. It reads the file system, so it blocks."""
+    # A NUL would raise ValueError. With this character in its place, the name is just missing.
     real = Path(os.path.realpath(path.replace("\0", "\ufffd")))
     for missing_names, existing in enumerate((real, *real.parents)):
         with suppress(OSError):
@@ -68,18 +69,19 @@ def locate(path: str) -> Place:
 async def require_shared(peer: Caller, path: str, use: PathUse) -> None:
     """Raise ApiError unless the running peer can use a path as the caller means it."""
     own_place = locate(path)
-    # The caller then cannot mean a file of its own. The peer may be the only one with access, as
-    # to the key of a certificate, and otherwise it reports that the file is missing.
+    # The caller does not see the file, so it cannot mean one of its own. The peer may be the only
+    # one with access, as to the key of a certificate; otherwise it reports the file as missing.
     if use is not PathUse.WRITE and own_place.missing_names:
         return
     peers_place = await _locate_for(peer, path)
-    if peers_place is None:
+    if peers_place is None:  # a peer of an earlier release cannot tell, and is trusted
         return
     if not peers_place.is_same_as(own_place):
-        raise ApiError("refused", not_shared(path), await _remedy(peer))
+        raise ApiError("refused", not_shared(path), await _remedy_hint(peer))
+    # If the place is read-only for the caller too, the peer's mounts are not the cause.
     if use is PathUse.WRITE and peers_place.is_read_only and not own_place.is_read_only:
         message = N_("For the running Lichen, {path} is read-only.", path=path)
-        raise ApiError("refused", message, await _remedy(peer))
+        raise ApiError("refused", message, await _remedy_hint(peer))
 
 
 async def is_shared(peer: Caller, path: str) -> bool:
@@ -107,13 +109,15 @@ async def _locate_for(peer: Caller, path: str) -> Place | None:
     try:
         return await LocatePath(path).call(peer)
     except ApiError as error:
-        # Such a peer searches its modules for the method, which fails if they were replaced.
+        # A peer that lacks the method searches its modules for it. That fails with another error
+        # if an update has replaced them while it runs.
         if is_missing_method(error) or error.message == replaced_error().message:
             return None
         raise
 
 
-async def _remedy(peer: Caller) -> str:
+async def _remedy_hint(peer: Caller) -> str:
+    """Return the hint for a refused path: a folder that both see, or else how to share one."""
     for folder in await ListWritableFolders().call(peer):
         if await is_shared(peer, folder):
             return suggest_folder(folder)

@@ -1,4 +1,13 @@
-"""Disk usage by feed, removal of feeds, and compaction."""
+"""Disk usage by feed, removal of feeds, and compaction, as ``peer.storage``.
+
+The *log* is the SQLite file with all stored messages, *views* are the tables built from it, and a
+*blob* is a file that messages name. Deleting messages only frees pages inside the log. *Compaction*
+rewrites it, and so gives the space back.
+
+A feed can be removed only if it would not simply be fetched again: the peer does not replicate it,
+or the owner blocks it. A *tie* is something that depends on a feed's messages, such as an account,
+a group or a repository. ``preview`` lists the ties, so that the owner can be warned first.
+"""
 
 import asyncio
 from contextlib import suppress
@@ -37,13 +46,16 @@ the messages: SQLite leaves copies behind when it moves rows, and views have fre
 
 
 class Removal(msgspec.Struct, frozen=True, rename="camel"):
-    """What removing a feed affects; there may be more unless ``is_complete``."""
+    """What removing a feed affects."""
 
     feed: FeedSize
     files: int
+    """The number of files that would be deleted with the feed."""
     file_bytes: int
     affected: list[Tie]
+    """What would lack messages without the feed."""
     is_complete: bool
+    """False if the indexes were not ready in time: no files are counted, and ties may be missed."""
 
 
 class Storage:
@@ -58,6 +70,7 @@ class Storage:
         self._context = context
         self._memberships = memberships
         self.limit = limit
+        """The size limit per feed, which also measures feeds and finds their ties."""
 
     def disk_bytes(self) -> int:
         """Return the size of log and views on disk."""
@@ -71,28 +84,36 @@ class Storage:
         """Return the largest feeds. The first call of a run reads the whole log."""
         sizes = await self.limit.sizes(self._context.store.log.clock())
         await self.limit.check(is_thorough=True)
-        return self._described(dict(nlargest(count, sizes.items(), key=lambda each: each[::-1])))
+        largest = nlargest(count, sizes.items(), key=lambda pair: pair[::-1])  # by size, then id
+        return self._feed_sizes(dict(largest))
 
     async def preview(self, feed: FeedId) -> Removal:
         """Return what ``remove`` would delete, and which ties would then lack messages."""
-        is_complete = await self._is_folded()
-        (size,) = self._described(await self.limit.sizes([feed]))
-        files = await self._files_of(feed, FOLD_S_MAX) if is_complete else None
+        is_complete = await self._wait_for_views()
+        (size,) = self._feed_sizes(await self.limit.sizes([feed]))
+        files = await self._files_only_of(feed, FOLD_S_MAX) if is_complete else None
         ties = await self.limit.ties_of(feed)
         if files is None:
             return Removal(size, 0, 0, ties, is_complete=False)
         return Removal(size, len(files), sum(files.values()), ties, is_complete)
 
     async def remove(self, feed: FeedId) -> Space:
-        """Delete a feed that is blocked or not replicated, and the files that only it names."""
+        """Delete a feed that is blocked or not replicated, and the files that only it names.
+
+        Raises ApiError like ``refuse_wanted``.
+        """
         self.refuse_wanted(feed)
-        # With names missing, a file that others need could be deleted. Leave it to the quota then.
-        for blob in await self._files_of(feed, INDEXING_S_MAX) or ():
+        # If the index of which feed names which file is incomplete, a file that others need could
+        # be deleted. So all files stay then, until the quota of blobs evicts them.
+        for blob in await self._files_only_of(feed, INDEXING_S_MAX) or ():
             await self._context.shell.blobs.remove(blob)
         return await self.cut(feed, 1)
 
     def refuse_wanted(self, feed: FeedId) -> None:
-        """Raise ApiError if a feed is replicated, unless only circles keep a blocked one."""
+        """Raise ApiError if a feed would be fetched again, or a hosted member needs it.
+
+        A blocked feed that is fetched only for the owner's circles passes, since ``cut`` ends that.
+        """
         context = self._context
         context.shell.deliver(events.HopsChanged(context.hops_max))  # apply a recent block
         if feed in context.shell.core.hosting.carried:
@@ -105,36 +126,43 @@ class Storage:
 
         A blocked feed is not fetched again until it is unblocked, even if a circle needs it.
         """
+        # First, so that a blocked feed is not fetched again while it is being deleted.
         report_removed(self._context, feed)
         store = self._context.store
-        before = self.disk_bytes()
-        size = await asyncio.to_thread(store.log.size, feed, sequence, store.log.received(feed))
+        bytes_before = self.disk_bytes()
+        deleted_bytes = await asyncio.to_thread(
+            store.log.size, feed, sequence, store.log.received(feed)
+        )
         try:
             await self._save_groups(feed)
             await asyncio.wrap_future(store.register.delete(feed, sequence))
         except StoreWriteFailed as error:
             converted = from_store_error(error.given_up())
-            words = N_("The messages could not be removed: {reason}.", reason=error.reason)
-            raise ApiError(converted.slug, words, converted.hint) from error
+            message = N_("The messages could not be removed: {reason}.", reason=error.reason)
+            raise ApiError(converted.slug, message, converted.hint) from error
         self._context.hub.log_grew()  # refresh open pages
         await self.limit.check()
-        total, unused = store.log.file_bytes()
-        is_worthwhile = max(size, unused) >= COMPACT_SHARE * total
-        is_cheap = before <= ALWAYS_COMPACT_BYTES_MAX
+        log_bytes, unused_bytes = store.log.file_bytes()
+        is_worthwhile = max(deleted_bytes, unused_bytes) >= COMPACT_SHARE * log_bytes
+        is_cheap = bytes_before <= ALWAYS_COMPACT_BYTES_MAX
+        # Without compaction, at least the write-ahead logs must not keep the deleted text.
         tidy_up = store.compact if is_worthwhile or is_cheap else store.empty_write_ahead_logs
         with suppress(StoreError):  # the feed is gone anyway; the result shows unused space
             await asyncio.wrap_future(tidy_up())
-        return Space(before, self.disk_bytes(), self.unused_bytes())
+        return Space(bytes_before, self.disk_bytes(), self.unused_bytes())
 
     async def compact(self) -> Space:
         """Return unused space to the file system. Raises ApiError."""
-        before = self.disk_bytes()
+        bytes_before = self.disk_bytes()
         with store_errors():
             await asyncio.wrap_future(self._context.store.compact())
-        return Space(before, self.disk_bytes(), self.unused_bytes())
+        return Space(bytes_before, self.disk_bytes(), self.unused_bytes())
 
     async def _save_groups(self, feed: FeedId) -> None:
-        """Save the members of a feed's groups, and the names of those that it has created."""
+        """Save the members of a feed's groups, and the names of those that it has created.
+
+        The messages that are about to be deleted may be the only ones that say so.
+        """
         memberships = self._memberships
         groups = dict[str, SavedGroup]()
         joined = await asyncio.to_thread(memberships.joined)
@@ -146,33 +174,38 @@ class Storage:
         if groups:
             await memberships.saved.update(groups)
 
-    async def _is_folded(self) -> bool:
+    async def _wait_for_views(self) -> bool:
+        """Wait until all public views have the whole log, and return False after ``FOLD_S_MAX``."""
         store = self._context.store
-        names = [each.name for each in store.views.progress()]
+        names = [view.name for view in store.views.progress()]
         return await wait_at_most(FOLD_S_MAX, asyncio.wrap_future(store.wait_folded(*names)))
 
-    def _described(self, sizes: dict[FeedId, int]) -> list[FeedSize]:
+    def _feed_sizes(self, sizes: dict[FeedId, int]) -> list[FeedSize]:
         context = self._context
         limited = set(self.limit.feeds())
         return [
             FeedSize(
-                feed,
-                context.store.log.received(feed),
-                size,
-                feed in limited,
-                context.relation(feed) == BLOCKS,
+                id=feed,
+                messages=context.store.log.received(feed),
+                size=size,
+                is_limited=feed in limited,
+                is_blocked=context.relation(feed) == BLOCKS,
             )
             for feed, size in sizes.items()
         ]
 
-    async def _files_of(self, feed: FeedId, wait_s: float) -> dict[BlobId, int] | None:
-        """Return the sizes of the unprotected files that only this feed names; None if unknown."""
+    async def _files_only_of(self, feed: FeedId, wait_s: float) -> dict[BlobId, int] | None:
+        """Return the sizes of the stored, unprotected files that only this feed names.
+
+        Returns None if the index of who names which file is not complete within ``wait_s``. A file
+        is protected if an app holds it, or it has a mark, as when the owner has added or pinned it.
+        """
         authors = await self._blob_quota.names.authors_by_file(wait_s)
         if authors is None:
             return None
         blobs = self._context.shell.blobs
         held = held_blobs(self._context)
-        only_author = {feed_mark(feed)}
+        only_author = {feed_mark(feed)}  # that index has a short number in place of each id
         return {
             blob: size
             for blob in authors
