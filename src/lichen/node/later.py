@@ -1,8 +1,9 @@
 """Tables and functions that are imported when they are first used.
 
 A peer needs the views of every app at its start, but no page before the web app runs and no method
-before it is called. So an app declares, for example, ``pages=later("myapp.pages:PAGES")``, and the
-peer starts without importing that module. An error in it then shows only at the first use.
+before it is called. So an app declares, for example, ``pages=later("myapp.pages:PAGES")``. For a
+built-in app, the peer then starts without importing that module, and an error in it shows only at
+the first use. The tables of an installed app are imported when it is loaded, by ``check_app``.
 """
 
 from collections.abc import Callable, Iterable, Iterator

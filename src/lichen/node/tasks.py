@@ -43,7 +43,7 @@ async def wait_at_most(timeout_s: float | None, work: Awaitable[Any]) -> bool:
     With None there is no timeout. A ``TimeoutError`` of the work itself also gives False.
     """
     with suppress(TimeoutError):
-        async with asyncio.timeout(timeout_s):  # not ``wait_for``, which can lose a cancellation
+        async with asyncio.timeout(timeout_s):
             await work
         return True
     return False

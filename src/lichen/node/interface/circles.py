@@ -6,7 +6,7 @@ a circle and list anybody there, so a circle is the owner's only if the owner ha
 asked to join. The *owner* is the person whose key this peer holds.
 
 - A *continuation* is a new circle that carries on an earlier one. That of the *deputy*, whom the
-  steward has named, takes the earlier one's place; that of another member stands beside it.
+  steward has named, can take the earlier one's place; that of another member stands beside it.
 - A *removal for good* also shuts somebody out of the group, whose key is then changed.
 - A *community* is a circle with its deputies' continuations: what members see as one circle.
 - A *poster* is a reusable link for asking to join. A *helper* is a member whose computer takes
@@ -100,7 +100,7 @@ class _FriendLink(Hidden, frozen=True):
     short: _ShortForm | None = None
     used_by: FeedId | None = None
     awaits: str | None = None
-    """What must still arrive from the link's user; None if nothing is awaited."""
+    """The step that is awaited of the link's user; None before the use, and once it is settled."""
     in_place_of: FeedId | None = None
     """The member whose place the link's user is to take."""
 
@@ -583,7 +583,7 @@ class Circles:
     ) -> list[dict[str, JsonValue]]:
         """Return the introductions and the ``reads`` that precede the next messages to a group.
 
-        ``Groups`` calls this, and signs this *preface* together with those messages. Signed alone,
+        ``Groups.seal_and_publish`` signs this *preface* together with those messages. Signed alone,
         it could be the newest own message without the owner knowing, who could then not tell after
         a restore whether the own feed is complete.
 
@@ -653,7 +653,7 @@ class Circles:
     def linked_replacements(self, circle: Circle) -> dict[FeedId, FeedId]:
         """Return who has used an own link that was made to replace a member, with that member.
 
-        A link counts only while the owner's peer still waits for a message of its user.
+        A link counts until its user is admitted, or the owner's peer gives up waiting for that.
         """
         in_use = (link for link in self._friend_links(circle.id) if link.awaits)
         return {
@@ -770,7 +770,8 @@ class Circles:
         """Raise ApiError if a newcomer to a circle would not get the newest key of its group.
 
         A group can hold several circles. Once its key has changed, the new key goes to the members
-        of the group's own circle and of its continuations, so joining another circle is not enough.
+        of the group's own circle and of its deputies' continuations, so joining another circle is
+        not enough.
         """
         if circle.group is None:
             return
@@ -837,8 +838,8 @@ class Circles:
     def check_inviter(self, circle: Circle) -> None:
         """Raise ApiError if a newcomer could not see a circle without keys from its steward.
 
-        That is so for a continuation that was founded under a later key of the group. Only its
-        steward can then invite.
+        That is so for a deputy's continuation that was founded under a later key of the group. Only
+        its steward can then invite.
         """
         if circle.group is None or circle.steward == self._context.keyring.id:
             return

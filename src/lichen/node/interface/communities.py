@@ -5,8 +5,8 @@ Members still see one circle: the *community*. Relative to a given circle:
 
 - the *line* is that circle and those before and after it, where each is the continuation by a
   deputy that has taken the previous one's place;
-- the *origins* are the circle that a member has continued with the line's first one, without
-  taking its place, and the circles before that;
+- the *origins* come before the line: the circle that the line's earliest one continues without
+  having taken its place, as when an ordinary member has founded it, and the circles before that;
 - an *undone* continuation is one whose deputy was later removed for good, that is, shut out of
   the circle's private group. The circle before it then holds again;
 - an *offshoot* is an undone continuation of the line, or one that stands beside the line.

@@ -1,7 +1,8 @@
 """Which pages count as Home, the web app's first page, and so show the notices meant for it.
 
 Features and the web app ask ``is_home`` before they add such a notice. The *public network* is a
-setting. While it is off, the owner uses Lichen for circles, whose pages then count as Home too.
+setting. While it is off, the owner uses Lichen for circles, and the main page of each circle then
+counts as Home too.
 """
 
 import re

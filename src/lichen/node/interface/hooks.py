@@ -127,7 +127,10 @@ class ActivityItem(Hidden, frozen=True):
     It decides the order. After a restore, an item counts as read if that message or time is old.
     """
     is_private: bool = False
-    """A notification only counts such an item, and does not say what it is."""
+    """A notification only counts such an item, and does not say what it is.
+
+    The exception is a push notification to a device whose user has chosen to see texts.
+    """
     is_request: bool = False
     """The author is not in ``peer.known()``, and the message answers nothing of the owner's.
 

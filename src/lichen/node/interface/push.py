@@ -2,8 +2,8 @@
 
 A *device* is a phone or another browser that is paired with this peer. Its browser *subscribes* at
 its maker's *push service*, with a public key from ``Push.key``. The peer then posts encrypted
-notifications to the subscription's address, and signs them with that key. The activity app decides
-what is sent and when to retry; this module stores and sends.
+notifications to the subscription's address, with a token signed by the matching secret key. The
+activity app decides what is sent and when to retry; this module stores and sends.
 
 A subscription is stored with its device, so it ends with that session and is in no backup. The
 sender's key is derived for each device, so it does not tell a push service which belong together. A

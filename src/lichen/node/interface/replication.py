@@ -7,8 +7,8 @@ of those a few follows further. With ``peer.replication`` an app asks for more f
 not end another's.
 
 The other methods tell an app how far it can trust what is stored here. Before a circle's poll is
-closed by itself, for example, no answer may be on its way, and a second clock must confirm the
-deadline, since the own one may be wrong.
+closed automatically, for example, each member's feed must have been compared with another peer
+since the deadline, and a second clock must confirm the deadline, since the own one may be wrong.
 
 A *host* runs the peers of several *members* in one process. A member's peer has no sockets, and
 gets everything through the host, whose shell is ``shell.host``. That is None on any other peer. A

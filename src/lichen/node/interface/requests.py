@@ -273,7 +273,8 @@ def _coerce(value: object, expected: inspect.Type) -> object:
 def _coerce_members(members: Mapping[str, object], fields: Sequence[inspect.Field]) -> object:
     """Convert the known members of an object, and drop the others.
 
-    A null for a member that cannot be null is dropped too, so that its default applies.
+    A null for a member that cannot be null is dropped too, so that its default applies. But for a
+    boolean it means false, whatever the default.
     """
     coerced = {}
     for field in fields:
