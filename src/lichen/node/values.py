@@ -49,7 +49,9 @@ async def finish[Got](work: Coroutine[None, None, Got]) -> Got:
     """
     task = asyncio.get_running_loop().create_task(work)
     task.add_done_callback(_retrieve_exception)
-    return await asyncio.shield(task)
+    # ``wait`` does not pass a cancellation on. ``shield`` would log a later error with its message.
+    await asyncio.wait([task])
+    return task.result()
 
 
 def _retrieve_exception[Got](task: asyncio.Task[Got]) -> None:
