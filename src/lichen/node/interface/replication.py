@@ -10,10 +10,10 @@ The other methods tell an app how far it can trust what is stored here. Before a
 closed automatically, for example, each member's feed must have been compared with another peer
 since the deadline, and a second clock must confirm the deadline, since the own one may be wrong.
 
-A *host* runs the peers of several *members* in one process. A member's peer has no sockets, and
-gets everything through the host, whose shell is ``shell.host``. That is None on any other peer. A
-feed is *forked* if its author has signed two messages with the same sequence, which begin two
-*branches*. "This run" is the time since the peer started.
+A *host* runs the peers of several *members* in one process, and fetches and relays for all of
+them. On a member's peer, ``shell.host`` is the host's shell; on any other it is None. A feed is
+*forked* if its author has signed two messages with the same sequence, which begin two *branches*.
+"This run" is the time since the peer started.
 """
 
 import asyncio
