@@ -1,7 +1,17 @@
 """The requests and results of the ``git.issues.*`` and ``git.pulls.*`` methods.
 
+``service.py`` answers them, and the docstrings go into the API reference. ``IS_PRIVATE`` marks a
+method that publishes nothing unencrypted, and so need not refuse ``recps``. "The owner" is the
+person whose key the peer holds, unless the text speaks of a repository's owner.
+
+A pull request asks to merge its *head* branch into its *base* branch. Each commit that the head
+points to while the request is open is a *revision*. A *closing keyword* is a text such as ``Fixes
+%Kwa6Ey``. The *threshold* is the number of maintainers who must push a commit before a branch
+moves.
+
 ``id`` is always the id of an issue or pull request, or a unique prefix. ``revision`` is the number
-or commit of a revision, by default the latest. Numbers and booleans may also be given as strings.
+or commit of a revision, by default the latest. In lists and in requests with a text, numbers and
+booleans may also be given as strings.
 """
 
 from collections.abc import Sequence
@@ -30,14 +40,14 @@ class Published(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class LinkedIssue(msgspec.Struct, frozen=True):
-    """An issue or pull request to which a closing keyword leads, or from which it comes."""
+    """An issue that a pull request would close, or a pull request that would close an issue."""
 
     id: MsgId
     title: str
 
 
 class MissingIssue(msgspec.Struct, rename="camel"):
-    """An issue or pull request that is not here, as the maintainers' messages describe it."""
+    """An issue or pull request that this peer lacks, as the maintainers' messages describe it."""
 
     id: MsgId
     referrer: FeedId
@@ -47,13 +57,14 @@ class MissingIssue(msgspec.Struct, rename="camel"):
     type: str | None = None
     """``issue`` or ``pull-request``; null if that is unknown."""
     state: str | None = None
-    """What a maintainer has last made it: open, closed or merged; null if none has changed that."""
+    """The state that a maintainer set last: open, closed or merged; null if none has set one."""
 
 
 def missing_for_list(issues: list[MissingIssue], state: str) -> tuple[list[MissingIssue], int]:
-    """Return the missing issues that a list of a state shows, and how many closed ones it counts.
+    """Return the missing issues to show in the list for ``state``, and a count of closed ones.
 
-    Only the open list counts them, so that it still tells of a merged request that is missing.
+    The list of open issues shows those not known to be closed, and counts the others, so that it
+    still tells of a merged request that is missing. For any other list the count is 0.
     """
     closed = [issue for issue in issues if issue.state in {"closed", "merged"}]
     if state == "open":
@@ -75,7 +86,7 @@ class IssueWithRevisions(ListedIssue):
 
     revisions: list[Revision] = []
     maintainers: list[FeedId] = []
-    """Those of its repository, as the owner lists them."""
+    """The repository's owner, and then the maintainers on that owner's list."""
     mergers: list[FeedId] = []
     """The maintainers whose merge of the latest revision waits for the threshold."""
     closes: list[LinkedIssue] = []
@@ -85,7 +96,7 @@ class IssueWithRevisions(ListedIssue):
 
 
 class DiffPiece(msgspec.Struct, frozen=True):
-    """A piece of a diff."""
+    """A piece of a diff's text. Join the pieces in order, with nothing between them."""
 
     text: str
 
@@ -106,11 +117,12 @@ class Merged(msgspec.Struct, frozen=True):
     notes: list[Json]
 
 
-def _from_strings(request: type[msgspec.Struct], args: Sequence[Json]) -> list[Json]:
+def _from_strings(request_type: type[msgspec.Struct], args: Sequence[Json]) -> list[Json]:
     """Convert the numbers and booleans that are given as strings, as forms send them."""
     members = dict(args[0]) if args and isinstance(args[0], dict) else {}
-    for member in msgspec.structs.fields(request):
+    for member in msgspec.structs.fields(request_type):
         name = member.encode_name
+        # An absent member stays absent, and a wrong one is left for ``parse`` to report.
         with suppress(KeyError, msgspec.ValidationError):
             members[name] = msgspec.convert(members[name], member.type, strict=False)
     return [members]
@@ -166,6 +178,7 @@ class Read(StreamRequest[IssueWithRevisions | Event]):
     id: str
 
     def _parse_result(self, value: Json) -> IssueWithRevisions | Event:
+        # The stream's items have no tag. Of the two kinds, only the issue has ``revisions``.
         if isinstance(value, dict) and "revisions" in value:
             return msgspec.convert(value, IssueWithRevisions)
         return msgspec.convert(value, Event)
@@ -212,6 +225,7 @@ class Comment(TextRequest):
     """The file that has the line."""
     line: Count = 0
     side: Literal["old", "new"] = "new"
+    """``old`` counts the line in the file before the change, and ``new`` in the revision."""
     base: str = ""
     """The base that the verdict is for. It is refused if the pull request has another by now."""
 
@@ -230,6 +244,7 @@ class Edit(TextRequest):
     labels: dict[str, bool] = {}
     """True adds a label, and false removes it."""
     assignees: dict[FeedId, bool] = {}
+    """True assigns a person, and false removes them."""
     base: str | None = None
     """Another branch for a pull request to be merged into. Its reviews then no longer count."""
 
@@ -240,7 +255,7 @@ class React(RepoChange[Published]):
     METHOD = "git.issues.react"
     id: str
     comment: str = ""
-    """The id of a comment, or a unique prefix."""
+    """The id of a comment, or a unique prefix. If it is empty, the reaction is to the issue."""
     emoji: str = LIKE
     """An empty one removes the reaction."""
 

@@ -5,7 +5,11 @@ default branch reads it then, and publishes a change for each issue. So all peer
 after the merge has no effect. A keyword in a code span or a code block is only quoted.
 
 Only issues of the same repository count. They have the same readers, so no change or link tells
-anybody of a private request. The functions that take a peer block, and are thread-safe.
+anybody of a private request.
+
+``push_hook.py`` and ``actions.py`` publish the changes, and the pages and methods show the links.
+"The user" is the person whose key this peer holds. The functions that take a peer block, and are
+thread-safe.
 """
 
 import re
@@ -22,22 +26,25 @@ from lichen.sdk import Peer, network_of
 from lichen.text.markdown import parse_text as parse_markdown
 
 KEYWORDS_MAX = 50
-"""The number of ids that are looked up for one pull request."""
+"""The most ids that are looked up for one pull request. Later keywords are ignored."""
 PULLS_SEARCHED_MAX = 100
-"""The number of last received pull requests among which those that fix an issue are found."""
+"""How many of the last received pull requests are searched for those that fix an issue."""
 PREFIX_CHARACTERS_MIN = 7
 """The shortest prefix that ``CLOSING`` captures, with its ``%``."""
 _MARK = "\ue000"
-"""A character for private use, which means nothing in Markdown."""
+"""A private-use character, which means nothing in Markdown. It encloses a keyword's position."""
 _MARKED_POSITION = re.compile(f"{_MARK}([0-9]{{1,9}}){_MARK}")
 
 
 def issue_with_prefix(peer: Peer, repo: Repo, id_prefix: str) -> Issue | None:
-    """Return the issue of a repository that a prefix names; None if there are none or several."""
-    repo_ids = queries.with_prefix(peer, id_prefix)
-    if list(repo_ids.values()) != [repo.id]:
+    """Return the issue or pull request of a repository whose id has a prefix.
+
+    None if there is none, or if several have the prefix, even in other repositories.
+    """
+    repo_by_issue_id = queries.with_prefix(peer, id_prefix)
+    if list(repo_by_issue_id.values()) != [repo.id]:
         return None
-    return queries.get_issue(peer, repo, min(repo_ids))
+    return queries.get_issue(peer, repo, min(repo_by_issue_id))
 
 
 def wording_of(pull: Issue) -> str:
@@ -46,7 +53,10 @@ def wording_of(pull: Issue) -> str:
 
 
 def without_keywords(title: str) -> str:
-    """Return a title for a merge commit, which must not close more than ``closed_by_merge``."""
+    """Return a title with the ``%`` of its closing keywords removed, for a merge commit.
+
+    Keywords in commits close issues too, and a merge must not close more than ``closed_by_merge``.
+    """
     return CLOSING.sub(lambda keyword: keyword[0].replace("%", ""), title)
 
 
@@ -72,7 +82,7 @@ def prefixes_in(text: str) -> list[str]:
 def linked_description(peer: Peer, issue: Issue) -> tuple[str, list[MsgId]]:
     """Return a description with complete ids after closing keywords, and those ids.
 
-    Only a complete id is rendered as a link.
+    Only a complete id is rendered as a link. A prefix that names no single issue stays as it is.
     """
     ids = {
         prefix: target.id
@@ -83,6 +93,7 @@ def linked_description(peer: Peer, issue: Issue) -> tuple[str, list[MsgId]]:
 
     def complete(keyword: re.Match[str]) -> str:
         full_id = None if keyword.start() in quoted else ids.get(keyword[1])
+        # A keyword captures a complete id without its ``=.sha256``, which must not be doubled.
         if full_id is None or issue.text.startswith(full_id, keyword.start(1)):
             return keyword[0]
         return keyword[0].removesuffix(keyword[1]) + full_id
@@ -91,25 +102,31 @@ def linked_description(peer: Peer, issue: Issue) -> tuple[str, list[MsgId]]:
 
 
 def closed_by_merge(peer: Peer, pull: Issue) -> list[Issue]:
-    """Return the open issues that the owner closes by merging a request into the default branch.
+    """Return the open issues that the user closes by merging a request into the default branch.
 
-    If the owner has approved the request, those that a stranger has named since then are left out.
+    If the user has approved a non-maintainer's request, the issues that it has named only since
+    then are left out. Otherwise its author could have any issue closed by editing the text after
+    the review.
     """
     prefixes = prefixes_in(wording_of(pull))
     if not prefixes:
         return []
-    approved = tuple(prefixes_in(_approved_wording(peer, pull)))
+    approved_prefixes = tuple(prefixes_in(_approved_wording(peer, pull)))
     issues = filter(None, (issue_with_prefix(peer, pull.repo, prefix) for prefix in prefixes))
     closed = {
         issue.id: issue
         for issue in issues
-        if issue.state == "open" and issue.id != pull.id and issue.id.startswith(approved)
+        if issue.state == "open" and issue.id != pull.id and issue.id.startswith(approved_prefixes)
     }
     return list(closed.values())
 
 
 def _approved_wording(peer: Peer, pull: Issue) -> str:
-    """Return a stranger's wording as it was at the owner's approval; else the present one."""
+    """Return a non-maintainer's title and description as they were at the user's approval.
+
+    Return the present wording if the user's last review is no approval, or the author is a
+    maintainer.
+    """
     event = pull.last_review_by(peer.id)
     if not (event and event.review and event.review.verdict == "approve"):
         return wording_of(pull)
@@ -128,9 +145,10 @@ def _approved_wording(peer: Peer, pull: Issue) -> str:
 
 
 def merge_items(peer: Peer, pull: Issue, commit: str, base: str, default: str) -> list[Content]:
-    """Return the items of ``issues`` for the merge of a revision: its own, then what it closes.
+    """Return the changes that record a merge: the request's own, then one per issue it closes.
 
-    ``base`` is the branch that has received the commit, and ``default`` the default branch.
+    Each is an item for a message's ``issues``. ``commit`` is the merged revision, ``base`` the
+    branch that has received it, and ``default`` the default branch.
     """
     assert pull.pull is not None, "an issue is not merged"
     merged = IssueChange(open=False, merged=True, object=commit, base=pull.pull.encode_base(base))
@@ -140,7 +158,7 @@ def merge_items(peer: Peer, pull: Issue, commit: str, base: str, default: str) -
 
 
 def closes_of(peer: Peer, issue: Issue, default: str) -> list[LinkedIssue]:
-    """Return what the owner's merge of an open request would close, given the default branch."""
+    """Return what the user's merge of an open request would close, given the default branch."""
     if not (issue.pull and issue.state == "open" and issue.pull.base == default):
         return []
     return [LinkedIssue(closed.id, closed.title) for closed in closed_by_merge(peer, issue)]
@@ -150,6 +168,7 @@ def fixes_for(peer: Peer, issue: Issue) -> list[LinkedIssue]:
     """Return the open pull requests that name an open issue with a closing keyword."""
     if issue.pull or issue.state != "open":
         return []
+    # Hidden are the people whom the user blocks or mutes, or who are hidden by others' blocks.
     hidden = network_of(peer, peer.id).hidden
     return [
         LinkedIssue(pull.id, pull.title)

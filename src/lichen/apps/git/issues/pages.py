@@ -1,4 +1,19 @@
-"""The pages of issues and pull requests."""
+"""The pages of issues and pull requests. The app's ``pages/routes.py`` includes them.
+
+A page function takes a ``Visit``, one request, and returns a template with its data or a redirect.
+The data's keys are also those of the page's JSON form (its *twin*), so they cannot be renamed.
+``fault`` is the error to show. A ``Watch`` is a query that an open page runs again, and the page
+refreshes when the version in the answer changes. ``everyday`` opens routes to paired devices.
+
+A page with a text box is a ``FormPage``, and the plain buttons have a route each. All publish
+through ``actions.py``.
+
+A pull request asks to merge its *head* branch into its *base* branch, and each commit that the head
+points to while the request is open is a *revision*. Its author can change these while a maintainer
+reads the page. So the forms for reviews and merges send back what the page showed: the revision,
+and the base or ``terms``. A *mirror* is this peer's bare git repository, which has the branches and
+commits.
+"""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
@@ -19,7 +34,7 @@ from lichen.apps.git.remote.actions import pushable_refs
 from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.queries import forks_of, trust_of
 from lichen.apps.git.repos.view import read
-from lichen.apps.git.team.reach import unheard, unseen_by
+from lichen.apps.git.team.reach import unheard, warn_unseen_by
 from lichen.apps.git.viewer.diffs import read_diff
 from lichen.apps.git.viewer.objects import text_of
 from lichen.feed.canonical import JsonValue
@@ -44,12 +59,13 @@ from lichen.text.lines import split_commas
 from lichen.words import N_, Phrase
 
 ISSUES_SHOWN_MAX = 50
+"""The number of issues on one page of a list."""
 EVENTS_SHOWN_MAX = 100
 """The number of events on one page, since each text is rendered."""
 NOTES_SHOWN_MAX = 300
 """The number of latest line comments shown in a diff. The discussion has them all."""
 RANGE_DIFF_CHARACTERS_MAX = 500_000
-"""The length of a range-diff on a page. The command prints all of it."""
+"""The most characters of a range-diff on a page. ``lichen git pr diff`` prints all of it."""
 
 
 async def issue_at(visit: Visit) -> Issue:
@@ -58,69 +74,98 @@ async def issue_at(visit: Visit) -> Issue:
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
-    """Return the path of the private issue that a message opens or answers."""
+    """Return the page of the private issue that a message opens or answers; None if none.
+
+    It is part of the app's hook ``private_path``, by which links to a private message lead there.
+    """
+    # Not a post's ``root``: a private conversation continues the thread of its last post, which may
+    # be a comment.
     member = "issue" if opened.content.get("type") == "post" else "root"
     keys = [key for key in (opened.stored.key, opened.content.get(member)) if is_msg_id(key)]
     sql = "SELECT 1 FROM git_issues WHERE key = ?"
+    # ``True`` selects the private tables.
     return next((issue_path(key) for key in keys if read(peer, True, sql, key)), None)
 
 
 async def show_list(kind: str, visit: Visit) -> Shown:
-    """Show the issues or the pull requests of a repository."""
-    peer, mirror = visit.peer, await mirror_of(visit)
+    """Show the issues or the pull requests of a repository; ``kind`` is the message type.
+
+    The query has the filters, and ``before``, the position in the log below which the list
+    continues.
+    """
+    peer = visit.peer
+    mirror = await mirror_of(visit)
     await queries.folded(peer)
     filters = {name: visit.query.get(name, "") for name in ("label", "assignee", "search")}
     filters["state"] = visit.query.get("state", "open")
-    every = queries.issues_of(peer, mirror.repo, kind, query_number(visit, "before") or EVERYTHING)
-    found = await asyncio.to_thread(
-        queries.filter_issues, peer, every, ISSUES_SHOWN_MAX + 1, **filters
+    all_issues = queries.issues_of(
+        peer, mirror.repo, kind, query_number(visit, "before") or EVERYTHING
     )
-    # Nothing is known of their labels or words, so a filter for those leaves them out.
+    # One more than is shown tells whether there is another page.
+    matches = await asyncio.to_thread(
+        queries.filter_issues, peer, all_issues, ISSUES_SHOWN_MAX + 1, **filters
+    )
+    # Missing issues are those to which maintainers refer, but which this peer lacks. Nothing is
+    # known of their labels or words, so a filter leaves them out. Only the first page has them.
     is_narrowed = any(visit.query.get(name) for name in ("label", "assignee", "search", "before"))
-    absent = (
+    missing_issues = (
         [] if is_narrowed else await asyncio.to_thread(missing.missing_in, peer, mirror.repo, kind)
     )
-    absent, closed_count = api.missing_for_list(absent, filters["state"])
+    missing_issues, closed_count = api.missing_for_list(missing_issues, filters["state"])
     data = {
-        "missing_issues": absent,
+        "missing_issues": missing_issues,
         "missing_closed": closed_count,
-        "baseless": [issue.id for issue in found if pulls.lacks_base(mirror, issue)],
+        "baseless": [issue.id for issue in matches if pulls.lacks_base(mirror, issue)],
         "tab": "pulls" if kind == PULL else "issues",
-        "issues": found[:ISSUES_SHOWN_MAX],
-        "has_more": len(found) > ISSUES_SHOWN_MAX,
-        "wishes": filters,
+        "issues": matches[:ISSUES_SHOWN_MAX],
+        "has_more": len(matches) > ISSUES_SHOWN_MAX,
+        "wishes": filters,  # to fill in the filter form
     }
-    people = [issue.author for issue in found]
-    people += [feed for issue in absent for feed in (issue.referrer, issue.author) if feed]
+    people = [issue.author for issue in matches]
+    people += [feed for issue in missing_issues for feed in (issue.referrer, issue.author) if feed]
     return await show_in_repo(visit, mirror, "git/issues/list.html", data, people)
 
 
 async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
-    """Return the template data that all pages of an issue share."""
+    """Return the template data that all pages of an issue share.
+
+    ``source`` is the repository with the head branch. ``mergers`` are the maintainers whose merge
+    waits for more maintainers. ``involved`` are the people whose names the page needs, and who can
+    be chosen as assignees. ``version`` is what ``watch_issue`` compares.
+    """
     await asyncio.to_thread(queries.add_reactions, peer, issue)
-    known = await pulls.revisions(peer, issue)
+    revisions = await pulls.revisions(peer, issue)
     maintainers = trust_of(peer, issue.repo).counted
-    mergers = await pulls.mergers_of(peer, issue, known)
-    of_base = await _describe_base(peer, issue)
+    mergers = await pulls.mergers_of(peer, issue, revisions)
+    base_data = await _describe_base(peer, issue)
     return {
-        **of_base,
+        **base_data,
         "terms": _terms_of(issue),
         "tab": "pulls" if issue.pull else "issues",
         "issue": issue,
         "here": issue_path(issue.id),
-        "revisions": known,
+        "revisions": revisions,
         "source": pulls.head_of(peer, issue) if issue.pull else None,
         "maintainers": maintainers,
         "mergers": mergers,
         "involved": sorted(
-            {*maintainers, *issue.checkers, *queries.people_in(issue), *(e.author for e in known)}
+            {
+                *maintainers,
+                *issue.checkers,
+                *queries.people_in(issue),
+                *(revision.author for revision in revisions),
+            }
         ),
-        "version": digest_of([issue, known, of_base, *mergers]),
+        "version": digest_of([issue, revisions, base_data, *mergers]),
     }
 
 
 async def _describe_base(peer: Peer, issue: Issue) -> dict[str, Any]:
-    """Return the template data that depends on the branches, for an open pull request."""
+    """Return the template data that depends on the branches, for an open pull request.
+
+    ``lacks_base`` says that the base branch is gone, ``other_bases`` could replace it, and
+    ``closes`` are the issues that a merge would close.
+    """
     if issue.pull is None or issue.state != "open":
         return {"lacks_base": False, "other_bases": [], "closes": []}
     mirror = await open_mirror(peer, issue.repo)
@@ -134,47 +179,64 @@ async def _describe_base(peer: Peer, issue: Issue) -> dict[str, Any]:
 
 
 def _terms_of(issue: Issue) -> str:
-    """Return a digest of what decides where a merge goes, and which issues it closes."""
+    """Return a digest of what decides where a merge goes, and which issues it closes.
+
+    The merge button sends it back, and ``merge`` refuses if it has changed since the page was
+    shown.
+    """
     base = issue.pull.base if issue.pull else ""
     return digest_of([base, fixes.prefixes_in(fixes.wording_of(issue))])
 
 
 async def show_files(visit: Visit) -> Shown:
-    """Show commits and changes of a revision; with ``?since`` the range-diff."""
-    peer, issue, query = visit.peer, await issue_at(visit), visit.query
-    pulls.pull_of(issue)
+    """Show the commits and the diff of a revision, by default the latest.
+
+    With ``?since``, another revision, show the range-diff instead: how the commits of the two
+    differ.
+    """
+    peer = visit.peer
+    issue = await issue_at(visit)
+    query = visit.query
+    pulls.pull_of(issue)  # raises for an issue
     data = await describe(peer, issue)
     data |= dict.fromkeys(("fault", "revision", "since"))
     try:
         data["revision"] = revision = pulls.pick(data["revisions"], query.get("revision", ""))
-        async with pulls.compare(peer, issue, revision) as one:
-            data["commits"] = await pulls.commits_of(one)
+        async with pulls.compare(peer, issue, revision) as comparison:
+            data["commits"] = await pulls.commits_of(comparison)
             if query.get("since"):
                 data["since"] = pulls.pick(data["revisions"], query["since"])
-                text = await pulls.range_diff(peer, issue, data["since"], one)
+                text = await pulls.range_diff(peer, issue, data["since"], comparison)
                 data["range_diff"] = text_of(text[:RANGE_DIFF_CHARACTERS_MAX].encode())
                 data["is_cut"] = len(text) > RANGE_DIFF_CHARACTERS_MAX
             else:
-                diff = await read_diff(one.path, one.start, one.commit, query.get("file", ""))
-                paths = (path for each in diff.files for path in (each.path, each.old_path))
-                data |= {"diff": diff, "notes": _notes(issue, one.commit)}
+                diff = await read_diff(
+                    comparison.path, comparison.start, comparison.commit, query.get("file", "")
+                )
+                paths = (path for file in diff.files for path in (file.path, file.old_path))
+                data |= {"diff": diff, "notes": _line_comments(issue, comparison.commit)}
+                # Each path in hexadecimal, for the links to ``line_form``.
                 data["coded"] = {path: path.encode().hex() for path in paths}
     except ApiError as error:
+        # The page shows the error. If commits are missing, it waits with ``watch_revision``.
         data["fault"] = error
     mirror = await open_mirror(peer, issue.repo)
     return await show_in_repo(visit, mirror, "git/issues/files.html", data, data["involved"])
 
 
-def _notes(issue: Issue, commit: str) -> dict[str, list[Event]]:
-    notes: dict[str, list[Event]] = {}
-    found = [(each.line, each) for each in issue.events if each.line and each.line.commit == commit]
-    for line, event in found[-NOTES_SHOWN_MAX:]:
-        notes.setdefault(f"{line.side} {line.number} {line.path}", []).append(event)
-    return notes
+def _line_comments(issue: Issue, commit: str) -> dict[str, list[Event]]:
+    """Return the comments on the lines of one revision, by "SIDE NUMBER PATH"."""
+    comments_by_line: dict[str, list[Event]] = {}
+    comments = [
+        (event.line, event) for event in issue.events if event.line and event.line.commit == commit
+    ]
+    for line, event in comments[-NOTES_SHOWN_MAX:]:
+        comments_by_line.setdefault(f"{line.side} {line.number} {line.path}", []).append(event)
+    return comments_by_line
 
 
 async def watch_issue(visit: Visit) -> JsonValue:
-    """Return a version that changes when the discussion does."""
+    """Return a version that changes when the discussion does; empty if it cannot be read."""
     with suppress(ApiError):
         issue = await queries.open_issue(visit.peer, visit.query.get("id", ""))
         return {"version": (await describe(visit.peer, issue))["version"]}
@@ -185,8 +247,10 @@ async def watch_revision(visit: Visit) -> JsonValue:
     """Return a version that changes when the commits of a revision have arrived."""
     with suppress(ApiError):
         issue = await queries.open_issue(visit.peer, visit.query.get("id", ""))
-        known = await pulls.revisions(visit.peer, issue)
-        await pulls.fetched(visit.peer, issue, pulls.pick(known, visit.query.get("revision", "")))
+        revisions = await pulls.revisions(visit.peer, issue)
+        await pulls.wait_for_commits(
+            visit.peer, issue, pulls.pick(revisions, visit.query.get("revision", ""))
+        )
         return {"version": "here"}
     return {"version": "waiting"}
 
@@ -195,92 +259,121 @@ Fields = Mapping[str, JsonValue]
 
 
 class FormPage(msgspec.Struct, frozen=True):
-    """A page with a text form. ``publish`` returns the path of what it published."""
+    """A page with a text form, built anew for each request."""
 
     repo: Repo
     path: str
+    """The page's own path. It also tells this form's drafts from those of other forms."""
     template: str
     blank: Mapping[str, str]
+    """The form's fields, with the values that they start with."""
     publish: Callable[[Fields], Awaitable[str]]
+    """Publishes the submitted fields, and returns the path to go to."""
     data: Mapping[str, object] = {}
     issue: Issue | None = None
+    """The issue that the page is about; None in the form for a new one."""
 
     def form(self, visit: Visit) -> TextForm:
-        """Return the text form."""
+        """Return the text form. In a private repository it encrypts files, and saves no drafts."""
         return TextForm(visit, f"git-{digest_of(self.path)}", self.blank, self.repo.is_private)
 
     async def show(
         self, visit: Visit, typed: FormState | None = None, error: ApiError | None = None
     ) -> Shown:
-        """Return the page. ``error`` comes from a button outside the text form."""
+        """Return the page with the ``typed`` form, by default with its draft or blank.
+
+        ``error`` comes from a button outside the text form.
+        """
         form = self.form(visit)
         typed = typed or form.open()
         data: dict[str, Any] = {**await form.shown(typed), **self.data}
         data |= {"path": self.path, "fault": error}
         if self.issue:
             data |= await describe(visit.peer, self.issue)
+        # ``show_in_repo`` looks up the names and pictures for the whole page, including the form's.
         people = (*data.pop("faces"), *data.get("involved", ()))
         mirror = await open_mirror(visit.peer, self.repo)
         status = 400 if error or typed.error else 200
-        return await show_in_repo(visit, mirror, self.template, data, people, status)
+        return await show_in_repo(visit, mirror, self.template, data, people=people, status=status)
 
 
-def pages_of(path: str, make: Callable[[Visit], Awaitable[FormPage]]) -> tuple[Page, ...]:
+def pages_of(path: str, build_page: Callable[[Visit], Awaitable[FormPage]]) -> tuple[Page, ...]:
     """Return the routes that show a form, submit it and save its drafts."""
 
     async def show(visit: Visit) -> Answer:
-        return await (await make(visit)).show(visit)
+        return await (await build_page(visit)).show(visit)
 
     async def send(visit: Visit) -> Answer:
-        page = await make(visit)
-        sent = await page.form(visit).send(page.publish, page.path)
-        return sent if isinstance(sent, Moved) else await page.show(visit, sent)
+        page = await build_page(visit)
+        outcome = await page.form(visit).send(page.publish, page.path)
+        return outcome if isinstance(outcome, Moved) else await page.show(visit, outcome)
 
     async def save(visit: Visit) -> Answer:
-        return (await make(visit)).form(visit).save()
+        return (await build_page(visit)).form(visit).save()
 
     return Page(path, show), Page(path, send, "POST"), Page(f"{path}/draft", save, "POST")
 
 
 async def new_form(is_pull: bool, visit: Visit) -> FormPage:
     """Return the form for a new issue or pull request."""
-    peer, repo, tab = visit.peer, await repo_of(visit), "pulls" if is_pull else "issues"
+    peer = visit.peer
+    repo = await repo_of(visit)
+    tab = "pulls" if is_pull else "issues"
     blank = {"title": "", "text": ""}
     data: dict[str, object] = {"tab": tab}
     if is_pull:
         mirror = await open_mirror(peer, repo)
         blank |= {"base": mirror.head.removeprefix(HEADS), "source": "", "stage": ""}
         data["bases"] = pulls.branches_of(mirror)
-        data["heads"] = await _heads(peer, repo, mirror.refs.get(mirror.head))
+        data["heads"] = await _proposable_branches(peer, repo, mirror.refs.get(mirror.head))
 
     async def publish(fields: Fields) -> str:
-        source, _, head = str(fields.get("source", "")).partition(" ")
-        more: Fields = {"headRepo": source, "head": head, "draft": bool(fields.get("stage"))}
-        request = api.CreateIssue.parse([{**fields, **more, "repo": repo.id, "pulls": is_pull}])
+        # ``source`` is "REPO_ID BRANCH", and ``stage`` is "draft" or empty.
+        head_repo_id, _, head = str(fields.get("source", "")).partition(" ")
+        of_pull: Fields = {
+            "headRepo": head_repo_id,
+            "head": head,
+            "draft": bool(fields.get("stage")),
+        }
+        request = api.CreateIssue.parse([{**fields, **of_pull, "repo": repo.id, "pulls": is_pull}])
         return issue_path(str((await actions.create(peer, request)).id))
 
     return FormPage(
-        repo, f"{repo_path(repo)}/{tab}/new", "git/issues/new.html", blank, publish, data
+        repo=repo,
+        path=f"{repo_path(repo)}/{tab}/new",
+        template="git/issues/new.html",
+        blank=blank,
+        publish=publish,
+        data=data,
     )
 
 
-async def _heads(peer: Peer, repo: Repo, tip: str | None) -> list[tuple[Repo, str]]:
-    """Return the branches that can be proposed: those of the owner's forks and the repository."""
+async def _proposable_branches(
+    peer: Peer, repo: Repo, default_tip: str | None
+) -> list[tuple[Repo, str]]:
+    """Return the branches that can be proposed: those of the user's forks and the repository.
+
+    A branch at the default branch's tip is left out, and so is a fork that not all readers of the
+    repository may read.
+    """
     forks = await asyncio.to_thread(forks_of, peer, repo)
-    own = [each for each in forks if each.owner == peer.id and repo.may_include(each)]
+    own_forks = [fork for fork in forks if fork.owner == peer.id and repo.may_include(fork)]
     return [
-        (each, name.removeprefix(HEADS))
-        for each in (*own, repo)
-        for name, sha in pushable_refs(await open_mirror(peer, each), peer.id).items()
-        if name.startswith(HEADS) and sha != tip
+        (head_repo, name.removeprefix(HEADS))
+        for head_repo in (*own_forks, repo)
+        for name, sha in pushable_refs(await open_mirror(peer, head_repo), peer.id).items()
+        if name.startswith(HEADS) and sha != default_tip
     ]
 
 
 async def comment_form(visit: Visit) -> FormPage:
     """Return the discussion, with the form for a comment or review."""
-    issue, seen = await issue_at(visit), visit.form.get("seen") or visit.query.get("seen", "")
-    path = issue_path(issue.id)
+    issue = await issue_at(visit)
+    # The revision and the base that a review is for: first from the link under a diff, and then
+    # from the form's hidden fields. Empty ones mean the present ones.
+    seen = visit.form.get("seen") or visit.query.get("seen", "")
     seen_base = visit.form.get("seen_base") or visit.query.get("seen_base", "")
+    path = issue_path(issue.id)
 
     async def publish(fields: Fields) -> str:
         members = {**fields, "id": issue.id, "revision": seen, "base": seen_base}
@@ -288,6 +381,8 @@ async def comment_form(visit: Visit) -> FormPage:
         return f"{path}#m-{segment_of(str((await actions.comment(visit.peer, request)).id))}"
 
     description, named_issues = await asyncio.to_thread(fixes.linked_description, visit.peer, issue)
+    # Here ``before`` is an index into the events. ``span`` is the slice of them that the page
+    # shows.
     end = min(query_number(visit, "before") or EVERYTHING, len(issue.events))
     data = {
         "seen": seen,
@@ -297,23 +392,39 @@ async def comment_form(visit: Visit) -> FormPage:
         "named_issues": named_issues,
         "fixes": await asyncio.to_thread(fixes.fixes_for, visit.peer, issue),
         "span": (max(0, end - EVENTS_SHOWN_MAX), end),
-        "is_proposed": "proposed" in visit.query,
-        "is_writing": "text" in visit.form,
-        "unheard": [] if visit.is_twin else await asyncio.to_thread(_unheard, visit.peer, issue),
+        "is_proposed": "proposed" in visit.query,  # ``merge`` redirects with it
+        "is_writing": "text" in visit.form,  # a submitted form is shown without the discussion
+        "unheard": (
+            [] if visit.is_twin else await asyncio.to_thread(_delivery_warning, visit.peer, issue)
+        ),
     }
     return FormPage(
-        issue.repo, path, "git/issues/one.html", {"text": "", "verdict": ""}, publish, data, issue
+        repo=issue.repo,
+        path=path,
+        template="git/issues/one.html",
+        blank={"text": "", "verdict": ""},
+        publish=publish,
+        data=data,
+        issue=issue,
     )
 
 
-def _unheard(peer: Peer, issue: Issue) -> list[Phrase]:
-    """Return the warning for the author of an open issue, or for whoever has assigned it."""
+def _delivery_warning(peer: Peer, issue: Issue) -> list[Phrase]:
+    """Return a warning that an open issue may not reach somebody, and a text to send them.
+
+    Its author is warned about the maintainers, and anybody else about the people whom they have
+    assigned. The list is empty if there is nothing to warn of.
+    """
     if issue.state != "open":
         return []
     if issue.author == peer.id:
         return unheard(peer, issue.repo, issue.id)
-    own = {feed for e in issue.events if e.author == peer.id for feed in e.change.assignees}
-    return unseen_by(peer, issue, [feed for feed in issue.assignees if feed in own])
+    assigned_by_user = {
+        feed for event in issue.events if event.author == peer.id for feed in event.change.assignees
+    }
+    return warn_unseen_by(
+        peer, issue, [feed for feed in issue.assignees if feed in assigned_by_user]
+    )
 
 
 async def edit_form(visit: Visit) -> FormPage:
@@ -327,16 +438,23 @@ async def edit_form(visit: Visit) -> FormPage:
         return path
 
     return FormPage(
-        issue.repo, f"{path}/edit", "git/issues/write.html", blank, publish, {"line": None}, issue
+        repo=issue.repo,
+        path=f"{path}/edit",
+        template="git/issues/write.html",
+        blank=blank,
+        publish=publish,
+        data={"line": None},  # the template also serves ``line_form``
+        issue=issue,
     )
 
 
 async def line_form(visit: Visit) -> FormPage:
     """Return the form for a comment at ``COMMIT-SIDE-NUMBER-PATH``; the path is hexadecimal."""
-    issue, place = await issue_at(visit), visit.path["place"]
+    issue = await issue_at(visit)
+    position = visit.path["place"]
     try:
-        commit, side, number, coded = place.split("-")
-        file = bytes.fromhex(coded).decode()
+        commit, side, number, hex_path = position.split("-")
+        file = bytes.fromhex(hex_path).decode()
     except ValueError:
         raise ApiError("not-found", NO_PAGE) from None
     path = issue_path(issue.id)
@@ -345,80 +463,102 @@ async def line_form(visit: Visit) -> FormPage:
 
     async def publish(fields: Fields) -> str:
         request = api.Comment.parse([{**fields, **line, "id": issue.id}])
-        key = (await actions.comment(visit.peer, request)).id
-        return f"{path}/files?revision={revision.number}#m-{segment_of(str(key))}"
+        comment_id = (await actions.comment(visit.peer, request)).id
+        return f"{path}/files?revision={revision.number}#m-{segment_of(str(comment_id))}"
 
-    here = f"{path}/line/{place}"
-    blank = {"text": ""}
     return FormPage(
-        issue.repo, here, "git/issues/write.html", blank, publish, {"line": line}, issue
+        repo=issue.repo,
+        path=f"{path}/line/{position}",
+        template="git/issues/write.html",
+        blank={"text": ""},
+        publish=publish,
+        data={"line": line},
+        issue=issue,
     )
 
 
 async def change(visit: Visit) -> Answer:
     """Change state, title, base, labels or assignees. Only what the user changed is published."""
     form = visit.form
-    key = message_at(visit)
+    issue_id = message_at(visit)
     members: dict[str, JsonValue] = {
         name: form.get(name) for name in ("open", "draft", "title", "base")
     }
-    had = {*filter(None, form.get("had", "").split(","))}
-    labels = {label_of(each): each.strip() for each in split_commas(form.get("labels", ""))}
-    members["labels"] = {labels.get(name, name): name in labels for name in had ^ {*labels} if name}
+    # ``had`` lists the labels that the page showed. Only those that the user has added or removed
+    # are changed, so a label that somebody else has set in the meantime stays.
+    old_labels = {*filter(None, form.get("had", "").split(","))}
+    typed_labels = {label_of(text): text.strip() for text in split_commas(form.get("labels", ""))}
+    changed_labels = old_labels ^ {*typed_labels}
+    members["labels"] = {
+        typed_labels.get(name, name): name in typed_labels for name in changed_labels if name
+    }
     members["assignees"] = {
         form[name]: name == "assign" for name in ("assign", "unassign") if form.get(name)
     }
     try:
-        await actions.edit(visit.peer, api.Edit.parse([{**members, "id": key}]))
+        await actions.edit(visit.peer, api.Edit.parse([{**members, "id": issue_id}]))
     except ApiError as error:
         return await (await comment_form(visit)).show(visit, error=error)
-    return Moved(issue_path(key))
+    return Moved(issue_path(issue_id))
 
 
 async def set_state(visit: Visit) -> Answer:
-    """Close or reopen. The button sends the comment form, whose text is then shown as unsent."""
-    key = message_at(visit)
-    fault = None
+    """Close or reopen an issue.
+
+    The button submits the comment form, so that a typed comment is not lost. That text is not
+    published, but shown again as unsent.
+    """
+    issue_id = message_at(visit)
+    edit_error = None
     try:
         await actions.edit(
-            visit.peer, api.Edit.parse([{"id": key, "open": visit.form.get("open")}])
+            visit.peer, api.Edit.parse([{"id": issue_id, "open": visit.form.get("open")}])
         )
     except ApiError as error:
-        fault = error
+        edit_error = error
     has_text = bool(visit.form.get("text", "").strip())
-    if not (fault or has_text):
-        return Moved(issue_path(key))
+    if not (edit_error or has_text):
+        return Moved(issue_path(issue_id))
     page = await comment_form(visit)
     typed = await page.form(visit).send(page.publish, page.path) if has_text else None
-    return typed if isinstance(typed, Moved) else await page.show(visit, typed, fault)
+    return typed if isinstance(typed, Moved) else await page.show(visit, typed, edit_error)
 
 
 async def react(visit: Visit) -> Answer:
     """Set or remove a reaction."""
-    key = message_at(visit)
+    issue_id = message_at(visit)
     comment = visit.form.get("comment", "")
-    await actions.react(visit.peer, api.React(key, comment, visit.form.get("emoji", "")))
-    return Moved(f"{issue_path(key)}#m-{segment_of(comment if is_msg_id(comment) else key)}")
+    await actions.react(visit.peer, api.React(issue_id, comment, visit.form.get("emoji", "")))
+    return Moved(
+        f"{issue_path(issue_id)}#m-{segment_of(comment if is_msg_id(comment) else issue_id)}"
+    )
 
 
 async def merge(visit: Visit) -> Answer:
-    """Merge the revision that the page showed. Ask first if somebody objects."""
+    """Merge the revision that the page showed.
+
+    If a check has failed or somebody requests changes, show a question first, whose form adds
+    ``sure``.
+    """
     peer = visit.peer
     issue = await issue_at(visit)
     seen = visit.form.get("revision", "")
     if visit.form.get("terms") not in {None, _terms_of(issue)}:
-        words = N_("The base or the description has changed. Look at it first.")
-        return await (await comment_form(visit)).show(visit, error=ApiError("refused", words))
+        message = N_("The base or the description has changed. Look at it first.")
+        return await (await comment_form(visit)).show(visit, error=ApiError("refused", message))
     if issue.state == "open" and issue.objectors() and "sure" not in visit.form:
         data = await describe(peer, issue)
         data |= {"seen": seen, "doubts": await asyncio.to_thread(doubts_about, peer, issue)}
         mirror = await open_mirror(peer, issue.repo)
-        return await show_in_repo(visit, mirror, "git/issues/merge.html", data, data["involved"])
+        return await show_in_repo(
+            visit, mirror, "git/issues/merge.html", data, people=data["involved"]
+        )
     try:
         await actions.merge(peer, issue, seen)
     except ApiError as error:
         return await (await comment_form(visit)).show(visit, error=error)
     path = issue_path(issue.id)
+    # If several maintainers must agree, this merge may only be a proposal so far.
     is_still_open = (await issue_at(visit)).state == "open"
     return Moved(f"{path}?proposed" if is_still_open else path)
 

@@ -1,4 +1,20 @@
-"""Changing the team of a repository. All functions raise ApiError."""
+"""Changing the team of a repository. All functions raise ApiError.
+
+The team is the *owner*, the *maintainers*, whose pushes move branches, and the *checkers*, whose
+reviews show as checks. The *threshold* is the number of maintainers who must push a commit. A
+change publishes a whole new list (see ``rules.py``). The owner's list applies to everybody. Anybody
+else's is their *own list*, which adds maintainers or sets a threshold for their peer alone.
+
+A change applies to the whole history, which can move branches back, or, by the owner, *from now
+on*. So ``change_team`` first previews the repository under the new list, and describes the
+difference. A ``Mirror`` is such a state of the repository, and its ``trust`` says whose pushes
+count.
+
+Lichen 0.4.0 knows neither changes from now on nor hand-overs. For it and for git-ssb, the owner
+also publishes an *echo*: a push that repeats the work of those who leave (see ``echo.py``).
+
+``service.py`` and ``pages.py`` call these functions.
+"""
 
 import asyncio
 from collections.abc import Iterable
@@ -35,33 +51,43 @@ class Outcome(msgspec.Struct, frozen=True):
 
     mirror: Mirror
     moved: Refs = {}
+    """The new value of each ref that the change moves; None if the ref disappears."""
     notes: list[Phrase] = []
+    """Sentences for the user. There are none if nothing changes."""
 
 
 async def change_team(
     peer: Peer, repo: Repo, change: Change, *, is_dry_run: bool = False
 ) -> Outcome:
-    """Publish a change. The owner's applies to everybody, any other only to its author."""
+    """Publish a change. The owner's applies to everybody, any other only to its author.
+
+    A dry run publishes nothing, and returns the preview.
+    """
+    # No push of this peer may come between the preview and the list.
     async with peer.lock("git.writing"), push_lock(peer, repo):
+        # The list and its description must take account of all messages that are stored.
         await issues.folded(peer)
         await releases_folded(peer, repo)
         await wait_until_indexed(peer, repo)
         before = await open_mirror(peer, repo)
-        given, trust = await asyncio.to_thread(_plan, peer, repo, change)
-        if given is None:
+        new_list, new_trust = await asyncio.to_thread(_plan, peer, repo, change)
+        if new_list is None:
             return Outcome(before)
-        after = await preview_mirror(peer, repo, trust)
+        after = await preview_mirror(peer, repo, new_trust)
         effects = await asyncio.to_thread(compare, peer, before, after)
         notes = await describe(peer, effects)
         if before.trust.owner == peer.id:
-            notes += _for_older_peers(effects)
+            notes += _older_peer_warnings(effects)
         if is_dry_run:
             return Outcome(after, effects.moved, notes)
         if before.trust.owner == peer.id:
-            notes += await _echo(peer, effects)  # first, so that no older peer ever goes back
-        await publish_to(peer, repo, encode_maintainers(repo.id, given))
+            # Before the list, so that no older peer sees its branches go back in between.
+            notes += await _publish_echo(peer, effects)
+        await publish_to(peer, repo, encode_maintainers(repo.id, new_list))
         await queries.folded(peer)
         after = await open_mirror(peer, repo)
+        # A lower threshold lets waiting proposals through, which can merge requests and close
+        # issues.
         if before.trust.owner == peer.id and after.trust.threshold < before.trust.threshold:
             notes += await after_move(peer, before, after)
     return Outcome(after, effects.moved, notes)
@@ -76,22 +102,28 @@ async def hand_over(
     anyway: bool = False,
     is_dry_run: bool = False,
 ) -> Outcome:
-    """Make somebody else the owner, for good. ``anyway`` allows a key that is not known here."""
+    """Make ``heir`` the owner, for good. The present owner stays a maintainer unless ``leaves``.
+
+    ``anyway`` allows an heir who is hosted, is blocked, has no messages here, or is not yet in the
+    repository's circle.
+    """
     if repo.owner != peer.id:
         raise ApiError("refused", _ONLY_OWNER)
     if heir == peer.id:
         raise ApiError("usage", N_("Give the id of somebody else."))
+    # This can refuse a key whose holder has moved to a new identity.
     await check_newcomers(peer.id, [heir])
-    if not (anyway and repo.group):  # a new identity is admitted later
+    if not (anyway and repo.group):  # a circle can admit the owner's new identity later
         await asyncio.to_thread(_check_readers, peer, repo, [heir])
-    if not anyway and (doubt := await asyncio.to_thread(_doubt_about, peer, heir)):
+    if not anyway and (doubt := await asyncio.to_thread(_doubt_about_heir, peer, heir)):
         hint = N_("Nobody could change the maintainers any more. If you are sure, add --anyway.")
         raise ApiError("refused", doubt, hint)
     change = Change(owner=heir, remove=[peer.id] if leaves else [])
     return await change_team(peer, repo, change, is_dry_run=is_dry_run)
 
 
-def _doubt_about(peer: Peer, heir: FeedId) -> Phrase | None:
+def _doubt_about_heir(peer: Peer, heir: FeedId) -> Phrase | None:
+    """Return why somebody may be unable to act as the owner; None if no reason is known."""
     who = queries.name_people(peer, heir)
     if heir in peer.hosts():
         return N_("{who} uses Lichen through a host, and so has no git.", who=who)
@@ -100,89 +132,98 @@ def _doubt_about(peer: Peer, heir: FeedId) -> Phrase | None:
     return None
 
 
-async def cancelling(peer: Peer, repo: Repo, texts: Iterable[str]) -> dict[FeedId, int]:
-    """Return the last sequence that still counts of the authors of some messages."""
-    found: dict[FeedId, int] = {}
+async def cancel_limits(peer: Peer, repo: Repo, texts: Iterable[str]) -> dict[FeedId, int]:
+    """Return ``Change.cancel`` for the first pushes to cancel, given by their ids or prefixes.
+
+    Each author is mapped to their last sequence that still counts: the one before that push.
+    """
+    last_sequences: dict[FeedId, int] = {}
     for text in texts:
-        start = "%" + clean_line(text, 60).removeprefix("%").partition("…")[0]
-        keys = await peer.ids_with_prefix(start, "msg") if len(start) > 1 else []
+        # The id may have been copied in a shortened form that ends in "…".
+        id_prefix = "%" + clean_line(text, 60).removeprefix("%").partition("…")[0]
+        keys = await peer.ids_with_prefix(id_prefix, "msg") if len(id_prefix) > 1 else []
         messages = filter(None, (queries.get_message(peer, key) for key in keys))
-        messages_here = [each for each in messages if queries.belongs(repo, each)]
+        messages_here = [message for message in messages if queries.belongs(repo, message)]
         if len(messages_here) != 1:
-            words = N_("No single push begins with {id}.", id=start)
-            raise ApiError("not-found", words, N_("Run: {command}", command="lichen git log"))
+            problem = N_("No single push begins with {id}.", id=id_prefix)
+            raise ApiError("not-found", problem, N_("Run: {command}", command="lichen git log"))
         (message,) = messages_here
         last = message.sequence - 1
-        found[message.author] = min(last, found.get(message.author, last))
-    return found
+        last_sequences[message.author] = min(last, last_sequences.get(message.author, last))
+    return last_sequences
 
 
 def _plan(peer: Peer, repo: Repo, change: Change) -> tuple[MaintainerList | None, Trust]:
     """Return the list to publish, or None if nothing changes, and whose pushes then count."""
     team = queries.team_of(peer, repo)
-    own = queries.own_list(peer, repo, team)
+    own_list = queries.own_list(peer, repo, team)
     trust_in = partial(rules.trust_in, is_blocked=partial(queries.is_blocked, peer))
     _check_readers(peer, repo, [*change.add, *change.add_checkers])
     if team.owner != peer.id:
-        given = _next_own_list(peer, repo, team, own, change)
-        _check_sizes(given, change, len({*team.people, *given.people}))
-        return given if given != own else None, trust_in(team, given)
+        new_list = _next_own_list(peer, repo, team, own_list, change)
+        _check_sizes(new_list, change, len({*team.people, *new_list.people}))
+        return new_list if new_list != own_list else None, trust_in(team, new_list)
     if peer.id in change.cancel or (peer.id in change.remove and not change.owner):
         hint = N_("Hand the repository over first. If your key was stolen, fork it.")
         raise ApiError("refused", N_("The owner cannot be removed."), hint)
     if strangers := [feed for feed in change.cancel if feed not in (*team.named, *team.former)]:
         who = queries.name_people(peer, *strangers)
         raise ApiError("refused", N_("No push of {who} counts.", who=who))
-    given = rules.next_list(team, change, peer.log.received)
-    after = rules.team_after(team, given)
-    _check_sizes(given, change, len(after.people))
-    return given if rules.is_new(team, given) else None, trust_in(after, MaintainerList())
+    new_list = rules.next_list(team, change, peer.log.received)
+    new_team = rules.team_after(team, new_list)
+    _check_sizes(new_list, change, len(new_team.people))
+    return new_list if rules.is_new(team, new_list) else None, trust_in(new_team, MaintainerList())
 
 
 def _next_own_list(
-    peer: Peer, repo: Repo, team: Team, own: MaintainerList, change: Change
+    peer: Peer, repo: Repo, team: Team, own_list: MaintainerList, change: Change
 ) -> MaintainerList:
+    """Return the list of a user who is not the owner after a change, or refuse the change."""
     if change.cancel or change.owner or change.add_checkers or change.remove_checkers:
         raise ApiError("refused", _ONLY_OWNER)
-    if {*team.people} & ({*change.remove} - {*own.people}):
+    if {*team.people} & ({*change.remove} - {*own_list.people}):
         hint = N_("The owner can remove the others.")
         raise ApiError("refused", N_("You can only remove people whom you added."), hint)
     if change.is_from_now and (change.remove or change.threshold):
         hint = N_("Your own list always applies to the whole history.")
         raise ApiError("refused", _ONLY_OWNER, hint)
-    if repo.author == peer.id:  # older peers would take that list for the owner's
+    # Older peers know no hand-over, and would take any list of the founder for the owner's.
+    if repo.author == peer.id:
         raise ApiError("refused", N_("You have handed this repository over."), _ONLY_OWNER)
     dropped = {*change.remove, team.owner}
-    people = dict.fromkeys((*own.people, *change.add))
+    people = dict.fromkeys((*own_list.people, *change.add))
     return MaintainerList(
-        tuple(feed for feed in people if feed not in dropped), change.threshold or own.threshold
+        tuple(feed for feed in people if feed not in dropped),
+        change.threshold or own_list.threshold,
     )
 
 
 def _check_readers(peer: Peer, repo: Repo, people: Iterable[FeedId]) -> None:
+    """Refuse people who lack the key of a private repository: their messages could not count."""
     for feed in people:
         if not can_write(peer, repo, feed):
-            words = N_(
+            message = N_(
                 "{who} cannot read this private repository.", who=queries.name_people(peer, feed)
             )
             is_admissible = repo.group and roles_of(peer, repo).get(feed) != "removed"
             hint = N_("Admit them to the circle first.") if is_admissible else ""
-            raise ApiError("refused", words, hint)
+            raise ApiError("refused", message, hint)
 
 
-def _check_sizes(given: MaintainerList, change: Change, team_size: int) -> None:
-    for people, most in (given.people, MAINTAINERS_MAX), (given.checkers, CHECKERS_MAX):
-        if len(people) > most:
-            raise ApiError("limit", N_("You can add at most {most} people.", most=most))
+def _check_sizes(new_list: MaintainerList, change: Change, team_size: int) -> None:
+    """Refuse a list that is too long for one message, or a threshold that the team cannot meet."""
+    for people, size_max in (new_list.people, MAINTAINERS_MAX), (new_list.checkers, CHECKERS_MAX):
+        if len(people) > size_max:
+            raise ApiError("limit", N_("You can add at most {most} people.", most=size_max))
     if change.threshold is not None and not 1 <= change.threshold <= team_size:
-        words = N_(
+        message = N_(
             "The threshold must be at least 1 and at most the number of maintainers ({most}).",
             most=team_size,
         )
-        raise ApiError("usage", words)
+        raise ApiError("usage", message)
 
 
-def _for_older_peers(effects: Effects) -> list[Phrase]:
+def _older_peer_warnings(effects: Effects) -> list[Phrase]:
     """Warn where Lichen 0.4.0 cannot follow a change, and no echo helps."""
     old = effects.before.trust
     new = effects.after.trust
@@ -193,13 +234,15 @@ def _for_older_peers(effects: Effects) -> list[Phrase]:
                 "than 0.4.0. Peers with 0.4.0 keep to the founder's last list until they update."
             )
         ]
+    # With a threshold the echo repeats no refs. A new period means a new threshold from now on.
     has_left = new.threshold > 1 and any(feed in new.former for feed in effects.leavers)
     if has_left or (new.periods and new.periods != old.periods):
         return [N_("Peers with Lichen 0.4.0 may show older branches until they update.")]
     return []
 
 
-async def _echo(peer: Peer, effects: Effects) -> list[Phrase]:
+async def _publish_echo(peer: Peer, effects: Effects) -> list[Phrase]:
+    """Publish the echo, if the change needs one. Return a warning if that fails."""
     refs, members = echo_of(effects)
     try:
         if refs or members:

@@ -1,4 +1,17 @@
-"""What a change of the team does to a repository, in sentences for the person who makes it."""
+"""What a change of the team does to a repository, in sentences for the person who makes it.
+
+Only maintainers move refs, publish releases and change other people's issues. So removing one, or
+raising the *threshold* (how many of them must push a commit), can move branches back and reopen
+issues. ``actions.py`` builds the repository as it would be under the new list, and this module
+compares the two states. The sentences serve both a dry run and the real change. ``echo.py`` uses
+the comparison too.
+
+A ``Mirror`` is one such state. Its ``trust`` has the owner, the maintainers ``named`` by the owner
+or ``added`` by the user, and the ``former`` ones, whose messages count up to some point.
+``lineage[-1]`` is the repository's own history, after those of the repositories that it was forked
+from. A *claim* is the value that one push gives one ref, and a *proposal* is a push that does not
+move its ref.
+"""
 
 import asyncio
 from collections.abc import Collection, Iterable, Iterator
@@ -31,11 +44,11 @@ class Effects(msgspec.Struct, frozen=True):
     before: Mirror
     after: Mirror
     issues: list[tuple[Issue, Issue]]
-    """Each issue before and after, if it may matter who has changed it."""
+    """Each issue before and after. Empty if the same people's messages count as before."""
 
     @property
     def leavers(self) -> list[FeedId]:
-        """The people of whom less counts afterwards."""
+        """The people who are removed, and the former maintainers of whom more is cancelled."""
         old = self.before.trust
         new = self.after.trust
         people = dict.fromkeys((old.owner, *old.named, *old.added, *old.former))
@@ -48,7 +61,7 @@ class Effects(msgspec.Struct, frozen=True):
 
     @property
     def moved(self) -> dict[str, str | None]:
-        """The new value of each ref that changes, the default branch first."""
+        """The new value of each ref that changes, the default branch first; None if it goes."""
         old = self.before.refs
         new = self.after.refs
         names = sorted({*old, *new}, key=lambda name: (name != self.before.head, name))
@@ -58,37 +71,52 @@ class Effects(msgspec.Struct, frozen=True):
 def compare(peer: Peer, before: Mirror, after: Mirror) -> Effects:
     """Return the effects of another team. Blocking."""
 
-    def read(mirror: Mirror) -> dict[str, Issue]:
-        found = (issues_of(peer, mirror.repo, kind, trust=mirror.trust) for kind in (ISSUE, PULL))
-        return {each.id: each for each in chain(*found)}
+    def issues_by_id(mirror: Mirror) -> dict[str, Issue]:
+        issues_by_kind = (
+            issues_of(peer, mirror.repo, kind, trust=mirror.trust) for kind in (ISSUE, PULL)
+        )
+        return {issue.id: issue for issue in chain(*issues_by_kind)}
 
     if (before.trust.counted, before.trust.former) == (after.trust.counted, after.trust.former):
         return Effects(before, after, [])
-    old = read(before)
-    issues = [(old[key], each) for key, each in read(after).items() if key in old]
+    old_issues = issues_by_id(before)
+    issues = [
+        (old_issues[issue_id], issue)
+        for issue_id, issue in issues_by_id(after).items()
+        if issue_id in old_issues
+    ]
     return Effects(before, after, issues)
 
 
 async def describe(peer: Peer, effects: Effects) -> list[Phrase]:
     """Return what a change undoes or lets through, what it keeps, and who reads on."""
-    names = [*effects.moved]
-    refs = [await _of_ref(effects, name) for name in names[:LISTED_MAX]]
-    remaining = await _of_remaining(effects)
+    moved_refs = [*effects.moved]
+    ref_sentences = [await _describe_ref(effects, name) for name in moved_refs[:LISTED_MAX]]
+    remaining = await _describe_remaining_commits(effects)
 
-    def rest() -> list[Phrase]:
-        releases = [*_of_releases(peer, effects)]
-        issues = [*_of_issues(effects)]
-        changes = [*refs, *releases[:LISTED_MAX], *issues[:LISTED_MAX]]
-        if more := len(names) + len(releases) + len(issues) - len(changes):
-            changes.append(N_many("There is {n} more change.", "There are {n} more changes.", more))
+    # This reads the database, so it runs in a thread. The parts that run git are awaited above.
+    def all_sentences() -> list[Phrase]:
+        releases = [*_describe_releases(peer, effects)]
+        issues = [*_describe_issues(effects)]
+        changes = [*ref_sentences, *releases[:LISTED_MAX], *issues[:LISTED_MAX]]
+        if unlisted_count := len(moved_refs) + len(releases) + len(issues) - len(changes):
+            changes.append(
+                N_many("There is {n} more change.", "There are {n} more changes.", unlisted_count)
+            )
         if not changes:
             changes = [N_("All branches, tags, releases and issues stay as they are.")]
-        return [*changes, *remaining, *_kept(peer, effects), *_of_readers(peer, effects)]
+        return [
+            *changes,
+            *remaining,
+            *_describe_what_counts(peer, effects),
+            *_describe_access(peer, effects),
+        ]
 
-    return await asyncio.to_thread(rest)
+    return await asyncio.to_thread(all_sentences)
 
 
-async def _of_ref(effects: Effects, ref: str) -> Phrase:
+async def _describe_ref(effects: Effects, ref: str) -> Phrase:
+    """Return the sentence for one ref that changes. A ref that is no branch is called a tag."""
     old = effects.before.refs.get(ref)
     new = effects.after.refs.get(ref)
     name = ref.split("/", 2)[-1]
@@ -101,12 +129,12 @@ async def _of_ref(effects: Effects, ref: str) -> Phrase:
         return N_("The branch {name} appears, at {new}.", name=name, new=new[:8])
     if old is None or not is_branch:
         return N_("{name} is set to {new}.", name=name, new=new[:8])
-    ended = await run_git(effects.after.path, "rev-list", "--count", f"{new}..{old}")
-    if lost := int(ended.output or 0):
+    git_result = await run_git(effects.after.path, "rev-list", "--count", f"{new}..{old}")
+    if lost_count := int(git_result.output or 0):
         return N_many(
             "{name} goes back from {old} to {new}, and loses {n} commit.",
             "{name} goes back from {old} to {new}, and loses {n} commits.",
-            lost,
+            lost_count,
             name=name,
             old=old[:8],
             new=new[:8],
@@ -114,13 +142,16 @@ async def _of_ref(effects: Effects, ref: str) -> Phrase:
     return N_("{name} moves forward to {new}, which was a proposal.", name=name, new=new[:8])
 
 
-async def _of_remaining(effects: Effects) -> list[Phrase]:
+async def _describe_remaining_commits(effects: Effects) -> list[Phrase]:
     """Name the branches that keep a cancelled push, since somebody else has built on it."""
     after = effects.after
     old = effects.before.lineage[-1]
     new = after.lineage[-1]
     cancelled = [claim for claim in old.claims if old.counts(claim) and not new.counts(claim)]
-    first = {claim.name: claim.sha for claim in reversed(cancelled) if claim.name.startswith(HEADS)}
+    # The value of the first cancelled push to each branch. Reversed, the oldest is set last.
+    first_cancelled = {
+        claim.name: claim.sha for claim in reversed(cancelled) if claim.name.startswith(HEADS)
+    }
     return [
         N_(
             "{name} keeps the commit {commit} of a cancelled push, because a push that counts "
@@ -128,40 +159,49 @@ async def _of_remaining(effects: Effects) -> list[Phrase]:
             name=ref.removeprefix(HEADS),
             commit=sha[:8],
         )
-        for ref, sha in [*first.items()][:LISTED_MAX]
+        for ref, sha in [*first_cancelled.items()][:LISTED_MAX]
         if sha and ref in after.refs and await contains(after.path, after.refs[ref], sha)
     ]
 
 
-def _of_releases(peer: Peer, effects: Effects) -> Iterator[Phrase]:
-    old = {each.key: each.tag for each in releases_of(peer, effects.before, 0, RELEASES_MAX)}
-    new = {each.key: each.tag for each in releases_of(peer, effects.after, 0, RELEASES_MAX)}
-    yield from (N_("The release {name} disappears.", name=old[e]) for e in old if e not in new)
-    yield from (N_("The release {name} appears.", name=new[e]) for e in new if e not in old)
+def _describe_releases(peer: Peer, effects: Effects) -> Iterator[Phrase]:
+    old = {
+        release.key: release.tag for release in releases_of(peer, effects.before, 0, RELEASES_MAX)
+    }
+    new = {
+        release.key: release.tag for release in releases_of(peer, effects.after, 0, RELEASES_MAX)
+    }
+    yield from (
+        N_("The release {name} disappears.", name=old[key]) for key in old if key not in new
+    )
+    yield from (N_("The release {name} appears.", name=new[key]) for key in new if key not in old)
 
 
-def _of_issues(effects: Effects) -> Iterator[Phrase]:
+def _describe_issues(effects: Effects) -> Iterator[Phrase]:
+    """Yield one sentence for each issue that changes, about the first difference below."""
     for old, new in effects.issues:
-        named = {"id": new.id[:9], "title": clean_line(old.title, 60)}
+        placeholders = {"id": new.id[:9], "title": clean_line(old.title, 60)}
         if old.state != "open" and new.state == "open":
-            yield N_("{id} “{title}” is open again.", **named)
+            yield N_("{id} “{title}” is open again.", **placeholders)
         elif old.state == "open" and new.state != "open":
-            yield N_("{id} “{title}” is closed.", **named)
+            yield N_("{id} “{title}” is closed.", **placeholders)
         elif (old.title, old.labels, old.assignees) != (new.title, new.labels, new.assignees):
-            yield N_("{id} “{title}” gets another title, labels or assignees.", **named)
+            yield N_("{id} “{title}” gets another title, labels or assignees.", **placeholders)
         elif old.pull != new.pull:
-            yield N_("{id} “{title}” gets another base.", **named)
+            yield N_("{id} “{title}” gets another base.", **placeholders)
 
 
-def _kept(peer: Peer, effects: Effects) -> Iterator[Phrase]:
-    """Name the last pushes that a change from now on keeps."""
+def _describe_what_counts(peer: Peer, effects: Effects) -> Iterator[Phrase]:
+    """Name each leaver's last push that still counts, and a new threshold with its start."""
     trust = effects.after.trust
     pushes = [
-        each for each in effects.after.lineage[-1].updates if each.refs and trust.counts(each)
+        update
+        for update in effects.after.lineage[-1].updates
+        if update.refs and trust.counts(update)
     ]
     for feed in effects.leavers:
         who = name_people(peer, feed)
-        if last := _last(pushes, [feed]):
+        if last := _last_push_by(pushes, [feed]):
             yield N_(
                 "The last push of {who} that counts is {push}. Later ones stay proposals.",
                 who=who,
@@ -174,27 +214,35 @@ def _kept(peer: Peer, effects: Effects) -> Iterator[Phrase]:
         yield N_(
             "Maintainers who must agree: {new} instead of {old}.", new=trust.threshold, old=old
         )
+    # A period is added if the threshold changes from now on, and earlier pushes keep the old one.
     is_new_period = trust.periods and trust.periods != effects.before.trust.periods
-    if is_new_period and (last := _last(pushes, trust.ever)):
+    if is_new_period and (last := _last_push_by(pushes, trust.ever)):
         yield N_(
             "That applies to what is pushed after {push}.",
             push=_name_push(last),
         )
 
 
-def _last(pushes: Iterable[Update], people: Collection[FeedId]) -> Update | None:
-    return next((each for each in reversed([*pushes]) if each.author in people), None)
+def _last_push_by(pushes: Iterable[Update], people: Collection[FeedId]) -> Update | None:
+    return next((push for push in reversed([*pushes]) if push.author in people), None)
 
 
 def _name_push(push: Update) -> str:
+    """Return a push as "ID (REF COMMIT)", shortened, with its last ref.
+
+    A deletion has no commit.
+    """
     name, sha = [*push.refs.items()][-1]
     return f"{push.key[:9]} ({name.split('/', 2)[-1]} {(sha or '')[:8]}".rstrip() + ")"
 
 
-def _of_readers(peer: Peer, effects: Effects) -> Iterator[Phrase]:
+def _describe_access(peer: Peer, effects: Effects) -> Iterator[Phrase]:
+    """Say whether each leaver still reads a private repository. A removal takes no key away."""
     repo = effects.after.repo
     roles = roles_of(peer, repo)
-    for feed in effects.leavers if repo.is_private else ():
+    if not repo.is_private:
+        return
+    for feed in effects.leavers:
         who = name_people(peer, feed)
         if roles.get(feed, "removed") == "removed":
             yield N_("{who} reads nothing new in this repository.", who=who)

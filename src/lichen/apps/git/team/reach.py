@@ -1,4 +1,14 @@
-"""Whether the maintainers will get what somebody else contributes."""
+"""Whether the maintainers will get what somebody else contributes.
+
+An issue, pull request or push is a message in its author's feed, and nobody fetches a stranger's
+feed unasked. So it can be published and never be seen. These functions look for a sign that the
+other person gets that feed. If there is none, they return two phrases: a warning, and a text for
+the user to send in another way. Its command, ``lichen mirror add``, fetches a feed without
+following it. Otherwise they return an empty list.
+
+Pushes, the actions on issues, and an issue's page show the result. "The user" is the person whose
+key this peer holds.
+"""
 
 from collections.abc import Collection, Iterable
 
@@ -13,22 +23,27 @@ from lichen.sdk import Peer, feed_mark, network_of
 from lichen.words import N_, Phrase
 
 ISSUES_MAX = 20
-"""The number of the owner's last issues in which an answer of a maintainer is looked for."""
+"""How many of the user's last issues are searched for an answer by a maintainer."""
 _OWN_ISSUES = """
 SELECT subject FROM git_involved involved CROSS JOIN git_issues issue ON issue.key = subject
 WHERE feed = ? AND is_list = 0 AND issue.repo = ? AND issue.received_no = involved.received_no
 ORDER BY involved.received_no DESC LIMIT ?
 """
+"""Finds a repository's newest issues whose opening message is by a person, or names them."""
 
 
 def unheard(peer: Peer, repo: Repo, key: MsgId) -> list[Phrase]:
-    """Return a warning and a text to send, unless a maintainer is known to fetch the own feed.
+    """Return a warning and a text to send, unless a maintainer is known to fetch the user's feed.
 
-    Nobody fetches a stranger's feed unasked, so the request has to go another way. Thread-safe.
+    ``key`` is the id of the contribution. One maintainer is enough. Thread-safe.
     """
     trust = trust_of(peer, repo)
+    # Those on the owner's list. Whom the user has added is a maintainer only on this peer.
     maintainers = (trust.owner, *trust.named)
-    if peer.id in maintainers or len(peer.unreachable(maintainers)) < len(maintainers):
+    if peer.id in maintainers:
+        return []
+    reaches_a_maintainer = len(peer.unreachable(maintainers)) < len(maintainers)
+    if reaches_a_maintainer:
         return []
     if _is_answered(peer, repo, maintainers):
         return []
@@ -49,30 +64,35 @@ def unheard(peer: Peer, repo: Repo, key: MsgId) -> list[Phrase]:
 
 
 def _is_answered(peer: Peer, repo: Repo, maintainers: Collection[FeedId]) -> bool:
-    """Return whether a maintainer has written in an issue of the owner, and so has that feed."""
+    """Return whether a maintainer has written in an issue of the user, and so has that feed."""
     rows = read(peer, repo.is_private, _OWN_ISSUES, feed_mark(peer.id), repo.id, ISSUES_MAX)
     issues = filter(None, (get_issue(peer, repo, key) for (key,) in rows))
-    events = (event for each in issues if each.author == peer.id for event in each.events)
-    return any(each.author in maintainers for each in events)
+    events = (event for issue in issues if issue.author == peer.id for event in issue.events)
+    return any(event.author in maintainers for event in events)
 
 
-def unseen_by(peer: Peer, issue: Issue, assignees: Iterable[FeedId]) -> list[Phrase]:
+def warn_unseen_by(peer: Peer, issue: Issue, assignees: Iterable[FeedId]) -> list[Phrase]:
     """Return a warning and a text to send, if an assignee is not known to get an issue.
 
-    A mirror's list can be unpublished, so only follows and answers count. Thread-safe.
+    The issue is in its author's feed. Whom a peer fetches with ``lichen mirror add`` need not be
+    published, so only follows and answers count as signs. Thread-safe.
     """
     author = issue.author
+    # The members of a private group fetch each other's feeds, and a clone needs a maintainer's
+    # anyway.
     if issue.repo.group or author in trust_of(peer, issue.repo).counted:
         return []
-    present = {peer.id, author, *(each.author for each in issue.events)}
-    far = [feed for feed in assignees if feed not in present and not _is_near(peer, feed, author)]
-    if not far:
+    participants = {peer.id, author, *(event.author for event in issue.events)}
+    out_of_reach = [
+        feed for feed in assignees if feed not in participants and not _is_near(peer, feed, author)
+    ]
+    if not out_of_reach:
         return []
     return [
         N_(
             "{who} may not see this, because its author is not among the people they follow. Send "
             "them the following text in another way.",
-            who=name_people(peer, *far),
+            who=name_people(peer, *out_of_reach),
         ),
         N_(
             "You are assigned to {id}. To get it, run: {command}",

@@ -1,6 +1,18 @@
 """Publishing again, in the own feed, what a repository needs of people who have left.
 
-``stand_ins.py`` explains the message, and what readers make of it.
+A clone needs the messages and packs of everybody whose pushes the branches build on. Those who are
+not maintainers now are *outsiders*, and a block can keep their feeds from a peer that serves the
+repository. With ``lichen git republish``, a maintainer publishes a *republication* in their place:
+
+- packs with the objects that the refs reach, and that the present maintainers' packs lack;
+- files of *stand-ins*, each a record of one update (the message of a push) by a non-maintainer.
+
+It moves no ref. ``stand_ins.py`` explains the message, and what readers make of it. A repository is
+*self-contained* if the present maintainers' messages and files alone give the same refs.
+
+A ``Mirror`` is the repository's state on this peer. Its ``lineage`` has the histories of the
+repositories that it was forked from, and last its own. The *threshold* is the number of maintainers
+who must push a commit before a branch moves.
 """
 
 from pathlib import Path
@@ -33,7 +45,8 @@ from lichen.words import N_
 async def republish(peer: Peer, repo: Repo) -> Republished:
     """Publish what clones need of outsiders, unless that is published already.
 
-    Cancelling the caller does not stop it. Raises ApiError.
+    The result says whether the repository is self-contained afterwards. It may not be, for example
+    while a conflict is open. Cancelling the caller does not stop it. Raises ApiError.
     """
 
     async def run() -> Republished:
@@ -42,12 +55,12 @@ async def republish(peer: Peer, repo: Repo) -> Republished:
             await keep(peer, repo)
             mirror = await _common_mirror(peer, repo)
             _check_may_republish(peer, mirror)
-            people = all_outsiders(mirror)
+            outsiders = all_outsiders(mirror)
             if await is_self_contained(peer, mirror):
-                return Republished(people, [], 0, is_self_contained=True)
-            updates, object_count = await _publish_missing(peer, mirror)
+                return Republished(outsiders, [], 0, is_self_contained=True)
+            update_ids, object_count = await _publish_missing(peer, mirror)
             is_done = await is_self_contained(peer, await _common_mirror(peer, repo))
-            return Republished(people, updates, object_count, is_done)
+            return Republished(outsiders, update_ids, object_count, is_self_contained=is_done)
 
     return await finish(run())
 
@@ -59,41 +72,47 @@ async def _common_mirror(peer: Peer, repo: Repo) -> Mirror:
 
 
 def _check_may_republish(peer: Peer, mirror: Mirror) -> None:
+    """Raise ApiError unless the user's republication would count, and would be complete."""
+    # A reader without the originals has to take the author's word. So it takes somebody who could
+    # move the refs alone, or else the owner: the same rule as for setting the default branch.
     if not mirror.trust.sets_head(peer.id):
-        words = N_("Only maintainers can republish.")
+        message = N_("Only maintainers can republish.")
         if mirror.trust.threshold > 1:
-            words = N_("Only the owner can republish, because this repository has a threshold.")
-        raise ApiError("refused", words)
+            message = N_("Only the owner can republish, because this repository has a threshold.")
+        raise ApiError("refused", message)
     *upstreams, history = mirror.lineage
     if not all(map(is_covered, upstreams)):
-        words = N_("The original of this fork has to be republished first.")
-        raise ApiError("refused", words, republish_advice(peer, mirror))
+        message = N_("The original of this fork has to be republished first.")
+        raise ApiError("refused", message, republish_advice(peer, mirror))
     # ``is_complete`` lets a feed end early if the user blocks it, but readers need all of it.
     covered = history.republication.covered if history.republication else ()
+    # Each former maintainer's feed is here as far as it counts, or an earlier republication covers
+    # it.
     has_former_feeds = all(
-        feed in covered or peer.log.received(feed) >= left.last
-        for feed, left in mirror.trust.former.items()
+        feed in covered or peer.log.received(feed) >= departure.last
+        for feed, departure in mirror.trust.former.items()
     )
     if not (has_former_feeds and is_complete(peer, mirror)):
-        words = N_("A part of this repository is missing here, so it cannot be republished.")
+        message = N_("A part of this repository is missing here, so it cannot be republished.")
         hint = N_("Run lichen git sync, or ask a maintainer who has all of it.")
-        raise ApiError("unreachable", words, hint)
+        raise ApiError("unreachable", message, hint)
 
 
 async def _publish_missing(peer: Peer, mirror: Mirror) -> tuple[list[MsgId], int]:
     """Publish a republication if it adds anything; return its updates and its number of objects."""
     tips = lines_of(*mirror.refs.values())
     reached = await _object_ids(mirror.path, "rev-list", "--objects", "--stdin", data=tips)
+    # A temporary repository from the packs of all but the outsiders shows what a clone has anyway.
     async with objects_without(peer, mirror, all_outsiders(mirror)) as path:
         listing = ("cat-file", "--batch-all-objects", "--batch-check=%(objectname)")
         available = await _object_ids(path, *listing)
-    files = encode_stand_ins(await stand_ins_for(mirror, reached))
-    if len(files) > limits.STAND_IN_FILES_MAX:
+    stand_in_files = encode_stand_ins(await stand_ins_for(mirror, reached))
+    if len(stand_in_files) > limits.STAND_IN_FILES_MAX:
         raise ApiError("limit", N_("The former maintainers have made too many pushes for this."))
     missing = reached - available
-    if not missing and _is_described(mirror, files):
+    if not missing and _is_described(mirror, stand_in_files):
         return [], 0
-    return await publish_republication(peer, mirror, available, files), len(missing)
+    return await publish_republication(peer, mirror, available, stand_in_files), len(missing)
 
 
 async def _object_ids(path: Path, *command: str, data: bytes = b"") -> set[bytes]:
@@ -103,31 +122,37 @@ async def _object_ids(path: Path, *command: str, data: bytes = b"") -> set[bytes
 
 
 async def stand_ins_for(mirror: Mirror, reached: set[bytes]) -> list[Update]:
-    """Return the updates of all but the maintainers, reduced to the ``reached`` objects.
+    """Return the updates of all but the present maintainers, reduced to the ``reached`` objects.
 
-    Of an update that does not count only the links remain, which order the others.
+    ``reached`` has the ids, in hex, of the objects that the refs reach. Of an update that does not
+    count only the links remain, which order the others. Anybody can publish any number of those, so
+    only the last ones are taken.
     """
     history = mirror.lineage[-1]
     updates = [update for update in history.updates if update.author not in history.trust.counted]
-    uncounted = [update.key for update in updates if not history.counts_update(update)]
-    linking = set(uncounted[-limits.LINKING_STAND_INS_MAX :])
+    uncounted_ids = [update.key for update in updates if not history.counts_update(update)]
+    linking_ids = set(uncounted_ids[-limits.LINKING_STAND_INS_MAX :])
     stand_ins = []
     for update in updates:
         if history.counts_update(update):
             stand_ins.append(replace(update, refs=await _reached_refs(mirror, update, reached)))
-        elif update.key in linking:
+        elif update.key in linking_ids:
             stand_ins.append(replace(update, refs={}, head=None))
     return stand_ins
 
 
 async def _reached_refs(mirror: Mirror, update: Update, reached: set[bytes]) -> Refs:
-    """Return the refs of an update without the values whose objects are not republished."""
+    """Return the refs of an update without the values whose objects are not republished.
+
+    A deletion, whose value is None, needs no objects and stays.
+    """
     refs: Refs = {}
     for name, sha in update.refs.items():
         if sha is None or sha.encode() in reached:
             refs[name] = sha
-        # With a threshold, a push that no ref reaches may still have approved the branch's value.
-        # An older commit must not take its place: that would be a vote for going back.
+        # With a threshold, a push that no ref reaches may still have approved the branch's value,
+        # by containing it. The stand-in then gets that value, or else that of a branch which keeps
+        # the loser of a conflict. An older commit would be a vote for going back.
         elif name.startswith(HEADS) and mirror.trust.threshold_of(update) > 1:
             losers = [ref for ref in mirror.refs if conflict_base(ref) == name]
             for value in filter(None, map(mirror.refs.get, (name, *losers))):
@@ -137,10 +162,10 @@ async def _reached_refs(mirror: Mirror, update: Update, reached: set[bytes]) -> 
     return refs
 
 
-def _is_described(mirror: Mirror, files: list[bytes]) -> bool:
+def _is_described(mirror: Mirror, stand_in_files: list[bytes]) -> bool:
     """Return whether a present maintainer's republication has these stand-ins already."""
     history = mirror.lineage[-1]
     republication = history.republication
     if republication is None or republication.author not in history.trust.counted:
         return False
-    return is_covered(history) and encode_stand_ins(republication.stand_ins) == files
+    return is_covered(history) and encode_stand_ins(republication.stand_ins) == stand_in_files

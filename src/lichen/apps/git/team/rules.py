@@ -1,9 +1,27 @@
 """Pure rules for who owns and maintains a repository, and who did so before.
 
-The owner's feed orders their lists. A list with ``until`` applies from then on: those whom it drops
-still count up to these sequences, and so does the threshold that it replaces. A list without
-``until`` applies to the whole history. A list with ``owner`` is its author's last one, and only the
-new owner's lists that name it in ``follows`` continue it.
+Anybody can push, but only the pushes of *maintainers* move refs, and only once as many of them as
+the *threshold* have pushed a commit. Any other push is a *proposal*. The *founder* is the first
+*owner*. The owner names the maintainers, and the *checkers* whose reviews show as checks, in
+*lists*: messages that each give the whole team.
+
+The owner's feed orders their lists. A *sequence* is a message's position in its author's feed.
+
+- A list without ``until`` applies to the whole history. Whom it drops has never counted.
+- A list with ``until`` applies from then on. It has the last sequence that the owner had of each
+  maintainer. Those whom it drops still count up to there, and so does the threshold that it
+  replaces.
+- ``cancel`` lowers the sequence up to which a former maintainer counts, as after a theft of their
+  key.
+- A list with ``owner`` hands the repository over. It is its author's last one, and only the new
+  owner's lists that name it in ``follows`` continue it.
+
+``until`` and ``cancel`` name people by ``mark_of``, the start of an id, so that a list fits into a
+message.
+
+``read_team`` turns the lists into a ``Team``, which is the same for everybody. ``trust_in`` adds
+the *viewer's* blocks and own list, and gives the ``Trust`` by which refs and issues are decided.
+``next_list`` writes the owner's next list for ``actions.py``.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -25,11 +43,11 @@ class Signed(Protocol):
 
     @property
     def author(self) -> FeedId:
-        """Its author."""
+        """The feed that has the message."""
 
     @property
     def sequence(self) -> int:
-        """Its sequence."""
+        """The message's position in that feed."""
 
 
 class Period(msgspec.Struct, frozen=True):
@@ -38,9 +56,9 @@ class Period(msgspec.Struct, frozen=True):
     threshold: int
     until: dict[FeedId, int]
     staying: tuple[FeedId, ...]
-    """The maintainers right after it. Only their open proposals count in the next period."""
+    """The maintainers right after the period. Only their open proposals count in the next one."""
     number: int
-    """The number of the list that ended it."""
+    """The number in ``Team.lists`` of the list that ended the period."""
 
 
 class Departure(msgspec.Struct, frozen=True):
@@ -48,9 +66,9 @@ class Departure(msgspec.Struct, frozen=True):
 
     last: int
     until: dict[FeedId, int]
-    """How far the owner had the feeds of the team then."""
+    """The last sequence that the owner had of each maintainer's feed at the removal."""
     number: int
-    """The number of the list that removed them."""
+    """The number in ``Team.lists`` of the list that removed the maintainer."""
     is_cancelled: bool = False
     """The owner has rejected the later messages, and not just missed them."""
 
@@ -60,12 +78,15 @@ class Team(msgspec.Struct):
 
     owner: FeedId
     lists: dict[MsgId, int] = {}
-    """The numbers of the lists that count, in order. The repository itself is number 0."""
+    """The ids of the lists that count, numbered in order. The repository itself is number 0."""
     latest: MaintainerList = MaintainerList()
+    """The last list that counts."""
     follows: MsgId | None = None
-    """The list that handed the repository over to ``owner``."""
+    """The list that handed the repository over to ``owner``; None if there was no hand-over."""
     former: dict[FeedId, Departure] = {}
+    """The maintainers who were removed from some point on, and have not been added again."""
     periods: list[Period] = []
+    """The earlier thresholds that still apply to their pushes, oldest first."""
     owners: dict[FeedId, int] = {}
     """The earlier owners in order, each with their last sequence as the owner."""
     released: tuple[FeedId, ...] = ()
@@ -83,64 +104,73 @@ class Team(msgspec.Struct):
 
     @property
     def threshold(self) -> int:
-        """The listed threshold, as far as the team can meet it."""
+        """The listed threshold, but at most the size of the team."""
         return min(self.latest.threshold or 1, len(self.people))
 
 
-def read_team(repo: MsgId, founder: FeedId, lists_of: Lists) -> Team:
+def read_team(repo_id: MsgId, founder: FeedId, lists_of: Lists) -> Team:
     """Apply the founder's lists up to a hand-over, then those of each later owner."""
-    last = [MaintainerList(), *lists_of(founder).values()][-1]
-    team = Team(founder, {repo: 0}, released=(founder, *last.people))
+    founders_last_list = [MaintainerList(), *lists_of(founder).values()][-1]
+    team = Team(founder, {repo_id: 0}, released=(founder, *founders_last_list.people))
     has_new_owner = True
     while has_new_owner:
         has_new_owner = False
-        for key, given in lists_of(team.owner).items():
-            if given.follows == team.follows:
-                has_new_owner = given.owner not in {None, team.owner}
-                _apply(team, given)
-                team.lists[key] = len(team.lists)
+        for list_id, owner_list in lists_of(team.owner).items():
+            # Skip what this person wrote as their own list, or during an earlier time as the owner.
+            if owner_list.follows == team.follows:
+                has_new_owner = owner_list.owner not in {None, team.owner}
+                _apply_list(team, owner_list)
+                team.lists[list_id] = len(team.lists)
                 if has_new_owner:
-                    team.follows = key
+                    team.follows = list_id
                     break
     return team
 
 
-def _apply(team: Team, given: MaintainerList) -> None:
-    before = team.people
-    threshold = team.threshold
+def _apply_list(team: Team, new_list: MaintainerList) -> None:
+    """Change a team by its owner's next list. The caller updates ``lists`` and ``follows``."""
+    old_people = team.people
+    old_threshold = team.threshold
     number = len(team.lists)
-    until = {feed: given.until.get(mark_of(feed), 0) for feed in before}
-    if given.owner and given.owner != team.owner:
+    until = {feed: new_list.until.get(mark_of(feed), 0) for feed in old_people}
+    if new_list.owner and new_list.owner != team.owner:
         team.owners[team.owner] = until[team.owner]
-        team.owner = given.owner
-    team.latest = given
-    if team.threshold != threshold and given.until:
-        left = {feed: each.last for feed, each in team.former.items()}
-        team.periods.append(Period(threshold, left | until, team.people, number))
-        del team.periods[:-PERIODS_MAX]
-    elif team.threshold != threshold:
+        team.owner = new_list.owner
+    team.latest = new_list
+    if team.threshold != old_threshold and new_list.until:
+        # What counts of former maintainers was pushed before this change too.
+        former_until = {feed: departure.last for feed, departure in team.former.items()}
+        team.periods.append(Period(old_threshold, former_until | until, team.people, number))
+        del team.periods[:-PERIODS_MAX]  # older pushes fall under the oldest threshold left
+    elif team.threshold != old_threshold:  # the new one applies to the whole history
         team.periods.clear()
-    if given.until:
-        team.former |= {feed: Departure(until[feed], until, number) for feed in before}
+    # Everybody departs here, and the loop below takes that back for those who are on the list.
+    if new_list.until:
+        team.former |= {feed: Departure(until[feed], until, number) for feed in old_people}
     for feed in team.people:
         team.former.pop(feed, None)
-    for feed, each in team.former.items() if given.cancel else ():
-        if (last := given.cancel.get(mark_of(feed))) is not None:
-            team.former[feed] = replace(each, last=min(last, each.last), is_cancelled=True)
+    if not new_list.cancel:
+        return
+    for feed, departure in team.former.items():
+        if (last := new_list.cancel.get(mark_of(feed))) is not None:
+            last = min(last, departure.last)
+            team.former[feed] = replace(departure, last=last, is_cancelled=True)
 
 
 class Trust(msgspec.Struct, frozen=True):
-    """Whose pushes count: the owner, people ``named`` by the owner or ``added`` by the viewer."""
+    """Whose pushes count for one viewer. The fields without a text are as in ``Team``."""
 
     owner: FeedId
     named: tuple[FeedId, ...]
+    """The other maintainers on the owner's list."""
     added: tuple[FeedId, ...]
+    """The people on the viewer's own list."""
     counted: tuple[FeedId, ...]
-    """All of them who are not blocked."""
+    """The owner, ``named`` and ``added``, except those whom the viewer blocks."""
     threshold: int
     checkers: tuple[FeedId, ...] = ()
     former: dict[FeedId, Departure] = {}
-    """A block does not undo their work: the others have built on it."""
+    """The former maintainers. A block does not undo their work: the others have built on it."""
     periods: tuple[Period, ...] = ()
     owners: dict[FeedId, int] = {}
     released: tuple[FeedId, ...] = ()
@@ -148,27 +178,34 @@ class Trust(msgspec.Struct, frozen=True):
 
     @property
     def ever(self) -> tuple[FeedId, ...]:
-        """Everybody of whom some message counts."""
-        return (*self.counted, *(feed for feed, each in self.former.items() if each.last))
+        """The present maintainers, and the former ones of whom some message counts."""
+        return (*self.counted, *(feed for feed, departure in self.former.items() if departure.last))
 
     @property
     def feeds(self) -> dict[FeedId, int]:
-        """The feeds that make up the repository, each with the last sequence known to count."""
-        found = dict.fromkeys(self.counted, 0)
-        found |= {feed: each.last for feed, each in self.former.items() if each.last}
+        """The feeds that make up the repository, each with the last sequence known to count.
+
+        That is 0 for a present maintainer, unless they were an owner before.
+        """
+        last_sequences = dict.fromkeys(self.counted, 0)
+        last_sequences |= {
+            feed: departure.last for feed, departure in self.former.items() if departure.last
+        }
         for feed, last in self.owners.items():  # their lists count, even if their pushes do not
-            found[feed] = max(last, found.get(feed, 0))
-        return found
+            last_sequences[feed] = max(last, last_sequences.get(feed, 0))
+        return last_sequences
 
     def is_cancelled(self, message: Signed) -> bool:
         """Return whether the owner has rejected a message of a former maintainer."""
-        left = self.former.get(message.author)
-        return left is not None and left.is_cancelled and message.sequence > left.last
+        departure = self.former.get(message.author)
+        return (
+            departure is not None and departure.is_cancelled and message.sequence > departure.last
+        )
 
     def counts(self, message: Signed) -> bool:
         """Return whether a message is a maintainer's, or was when it was written."""
-        left = self.former.get(message.author)
-        return message.sequence <= left.last if left else message.author in self.counted
+        departure = self.former.get(message.author)
+        return message.sequence <= departure.last if departure else message.author in self.counted
 
     def period_of(self, message: Signed) -> int:
         """Return the index of a message's period. The present one comes after ``periods``."""
@@ -187,25 +224,33 @@ class Trust(msgspec.Struct, frozen=True):
         return feed in self.counted if self.threshold == 1 else feed == self.owner
 
     def had_head(self, push: Signed) -> bool:
-        """Return whether a maintainer could set the default branch at the time of a push."""
-        is_owners = push.author == self.owner or push.sequence <= self.owners.get(push.author, 0)
-        return is_owners or self.threshold_of(push) == 1
+        """Return whether a maintainer could set the default branch at the time of a push.
+
+        The caller must check that the push ``counts``.
+        """
+        is_by_owner = push.author == self.owner or push.sequence <= self.owners.get(push.author, 0)
+        return is_by_owner or self.threshold_of(push) == 1
 
 
-def trust_in(team: Team, own: MaintainerList, is_blocked: Callable[[FeedId], bool]) -> Trust:
-    """Return whose pushes count for a viewer, whose ``own`` list applies to the whole history."""
+def trust_in(team: Team, own_list: MaintainerList, is_blocked: Callable[[FeedId], bool]) -> Trust:
+    """Return whose pushes count for a viewer.
+
+    ``own_list`` is the viewer's, and applies to the whole history. So a former maintainer on it
+    counts in full, and its threshold replaces those of all periods.
+    """
+    # A blocked owner's lists give no maintainers, checkers or threshold.
     if is_blocked(team.owner):
         team = Team(team.owner, team.lists)
-    people = dict.fromkeys((*team.people, *own.people))
+    people = dict.fromkeys((*team.people, *own_list.people))
     return Trust(
-        team.owner,
-        team.named,
-        own.people,
+        owner=team.owner,
+        named=team.named,
+        added=own_list.people,
         counted=tuple(feed for feed in people if not is_blocked(feed)),
-        threshold=min(own.threshold or team.latest.threshold or 1, len(people)),
+        threshold=min(own_list.threshold or team.latest.threshold or 1, len(people)),
         checkers=team.latest.checkers,
-        former={feed: each for feed, each in team.former.items() if feed not in people},
-        periods=() if own.threshold else tuple(team.periods),
+        former={feed: departure for feed, departure in team.former.items() if feed not in people},
+        periods=() if own_list.threshold else tuple(team.periods),
         owners=team.owners,
         released=team.released,
         lists=team.lists,
@@ -213,11 +258,15 @@ def trust_in(team: Team, own: MaintainerList, is_blocked: Callable[[FeedId], boo
 
 
 class Change(msgspec.Struct, frozen=True, kw_only=True):
-    """A change of a team. Unless it ``is_from_now``, it applies to the whole history."""
+    """A change of a team that the user asks for.
+
+    It applies to the whole history, unless it ``is_from_now``, cancels something, or hands over.
+    """
 
     add: Sequence[FeedId] = ()
     remove: Sequence[FeedId] = ()
     threshold: int | None = None
+    """The new threshold; None leaves it as it is."""
     is_from_now: bool = False
     cancel: Mapping[FeedId, int] = {}
     """Removes people, and lets their messages count only up to these sequences."""
@@ -229,49 +278,65 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
 
 def next_list(team: Team, change: Change, received: Callable[[FeedId], int]) -> MaintainerList:
     """Return the owner's list after a change. ``received`` says how far each feed is here."""
-    old = team.latest
+    old_list = team.latest
     is_from_now = change.is_from_now or bool(change.cancel or change.owner)
+    # A list omits its author, except in a hand-over. That names the old owner, who stays unless
+    # removed, and the new one, whom Lichen 0.4.0 so counts as a maintainer.
     added = [*change.add, *((change.owner, team.owner) if change.owner else ())]
     dropped = {*change.remove, *change.cancel, *(() if change.owner else [team.owner])}
     people = tuple(feed for feed in dict.fromkeys((*team.named, *added)) if feed not in dropped)
     everybody = {change.owner or team.owner, *people}
-    threshold = change.threshold or old.threshold
-    if is_from_now and threshold:  # or a later addition would raise it for the whole history
+    threshold = change.threshold or old_list.threshold
+    # From now on, list no more than the team can meet. Otherwise a later addition would raise the
+    # threshold for the whole history.
+    if is_from_now and threshold:
         threshold = min(change.threshold or team.threshold, len(everybody))
     until = {}
-    is_same = min(threshold or 1, len(everybody)) == team.threshold and everybody >= {*team.people}
-    if is_from_now and (change.owner or not is_same):
+    keeps_threshold = min(threshold or 1, len(everybody)) == team.threshold
+    keeps_people = everybody >= {*team.people}
+    # Without a removal, a new threshold or a hand-over, ``until`` would have nothing to preserve.
+    if is_from_now and (change.owner or not keeps_threshold or not keeps_people):
         until = {mark_of(feed): received(feed) for feed in team.people}
     cancel = {**change.cancel}
+    # A former maintainer is on no list, so only ``cancel`` can remove them for the whole history.
     if not is_from_now:
         cancel = {feed: 0 for feed in change.remove if feed in team.former}
-    checkers = dict.fromkeys((*old.checkers, *change.add_checkers))
+    checkers = dict.fromkeys((*old_list.checkers, *change.add_checkers))
     return MaintainerList(
-        people,
-        threshold,
+        people=people,
+        threshold=threshold,
         checkers=tuple(feed for feed in checkers if feed not in change.remove_checkers),
         until=until,
-        cancel={mark_of(feed): last for feed, last in cancel.items() if _cancels(team, feed, last)},
+        cancel={
+            mark_of(feed): last
+            for feed, last in cancel.items()
+            if _is_new_cancellation(team, feed, last)
+        },
         owner=change.owner,
         follows=team.follows,
     )
 
 
-def _cancels(team: Team, feed: FeedId, last: int) -> bool:
-    left = team.former.get(feed)
-    return left is None or not left.is_cancelled or last < left.last
+def _is_new_cancellation(team: Team, feed: FeedId, last: int) -> bool:
+    """Return whether cancelling a person's messages after the sequence ``last`` is a change."""
+    departure = team.former.get(feed)
+    return departure is None or not departure.is_cancelled or last < departure.last
 
 
-def is_new(team: Team, given: MaintainerList) -> bool:
+def is_new(team: Team, new_list: MaintainerList) -> bool:
     """Return whether a list of the owner would change anything."""
-    old = team.latest
-    return bool(given.until or given.cancel) or (
-        (given.people, given.threshold, given.checkers) != (team.named, old.threshold, old.checkers)
+    old_list = team.latest
+    return bool(new_list.until or new_list.cancel) or (
+        (new_list.people, new_list.threshold, new_list.checkers)
+        != (team.named, old_list.threshold, old_list.checkers)
     )
 
 
-def team_after(team: Team, given: MaintainerList) -> Team:
-    """Return what a team would be after a further list of its owner."""
+def team_after(team: Team, new_list: MaintainerList) -> Team:
+    """Return what a team would be after a further list of its owner, for a preview.
+
+    The list has no id yet, so ``lists`` and ``follows`` stay as they are. ``team`` is not changed.
+    """
     after = replace(team, former={**team.former}, periods=[*team.periods], owners={**team.owners})
-    _apply(after, given)
+    _apply_list(after, new_list)
     return after

@@ -1,4 +1,18 @@
-"""The methods for the team of a repository. ``api.py`` of the app documents them."""
+"""The methods ``git.who``, ``git.handOver`` and ``git.republish``, and warnings about a team.
+
+The app's ``api.py`` documents the methods, and its ``service.py`` includes ``METHODS`` in its
+table. The People tab shows ``team_warnings`` too.
+
+A repository's team is its *owner*, the *maintainers* whom the owner has ``named``, and the
+*checkers*, whose reviews show as checks. Only the owner can change it for everybody. A ``Mirror``
+is the repository's state on this peer, and its ``trust`` says whose pushes count. A push that does
+not move its ref is a *proposal*. A *republication* is a maintainer's copy of what clones need from
+former maintainers.
+
+A circle's repository is encrypted to the circle's private *group*, which gets a new key when
+somebody is removed for good. ``check_recps`` refuses a caller who asks for encryption in a public
+repository.
+"""
 
 import asyncio
 from collections.abc import Iterator
@@ -24,6 +38,7 @@ PROPOSALS_LISTED_MAX = 500
 
 
 async def _who(peer: Peer, request: api.Who) -> api.People:
+    """Return the people of a repository, after the change that the request asks for, if any."""
     check_ids(*request.add, *request.remove, *request.add_checkers, *request.remove_checkers)
     repo = await replication.open_indexed(peer, request.repo)
     request.check_recps(repo)
@@ -31,17 +46,23 @@ async def _who(peer: Peer, request: api.Who) -> api.People:
         add=request.add,
         remove=request.remove,
         threshold=request.threshold,
-        cancel=await actions.cancelling(peer, repo, request.cancel_from),
+        cancel=await actions.cancel_limits(peer, repo, request.cancel_from),
         add_checkers=request.add_checkers,
         remove_checkers=request.remove_checkers,
         is_from_now=request.from_now,
     )
-    lists = (change.add, change.remove, change.cancel, change.add_checkers, change.remove_checkers)
-    if any(lists) or change.threshold is not None:
+    changed_people = (
+        change.add,
+        change.remove,
+        change.cancel,
+        change.add_checkers,
+        change.remove_checkers,
+    )
+    if any(changed_people) or change.threshold is not None:
         outcome = await actions.change_team(peer, repo, change, is_dry_run=request.dry_run)
     else:
         outcome = Outcome(await open_mirror(peer, repo))
-    return await asyncio.to_thread(_people, peer, outcome)
+    return await asyncio.to_thread(_people_result, peer, outcome)
 
 
 async def _hand_over(peer: Peer, request: api.HandOver) -> api.People:
@@ -56,7 +77,7 @@ async def _hand_over(peer: Peer, request: api.HandOver) -> api.People:
         anyway=request.anyway,
         is_dry_run=request.dry_run,
     )
-    return await asyncio.to_thread(_people, peer, outcome)
+    return await asyncio.to_thread(_people_result, peer, outcome)
 
 
 async def _republish(peer: Peer, request: api.Republish) -> api.Republished:
@@ -65,17 +86,18 @@ async def _republish(peer: Peer, request: api.Republish) -> api.Republished:
     return await republish(peer, repo)
 
 
-def _people(peer: Peer, outcome: Outcome) -> api.People:
+def _people_result(peer: Peer, outcome: Outcome) -> api.People:
+    """Return the result of ``git.who`` or ``git.handOver``. Blocking."""
     mirror = outcome.mirror
     trust = mirror.trust
     is_republished = mirror.lineage[-1].is_republished
     proposals = list(mirror.resolved.proposals.items())[-PROPOSALS_LISTED_MAX:]
     return api.People(
-        trust.owner,
-        trust.named,
-        trust.added,
-        trust.counted,
-        trust.threshold,
+        owner=trust.owner,
+        named=trust.named,
+        added=trust.added,
+        counted=trust.counted,
+        threshold=trust.threshold,
         pushers=sorted({claim.author for claim in mirror.lineage[-1].claims}),
         proposals=[api.Proposal(**asdict(claim), ref=ref) for ref, claim in proposals],
         conflicts=mirror.resolved.conflicts,
@@ -87,17 +109,22 @@ def _people(peer: Peer, outcome: Outcome) -> api.People:
         readers=readers_of(peer, mirror.repo),
         moved=outcome.moved,
         notes=encode_phrases(outcome.notes),
+        # An earlier owner's feed is needed despite a republication, since their lists define the
+        # team.
         feeds=[feed for feed in trust.feeds if feed in trust.owners or not is_republished(feed)],
     )
 
 
 def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
-    """Yield what is wrong with the list of people, or follows from it. Thread-safe."""
+    """Yield warnings about people of the team who are gone or out of reach. Thread-safe."""
     trust = mirror.trust
     repo = mirror.repo
-    gone = {each.id for each in readers_of(peer, repo) if each.role == "removed"}
+    # Gone is whoever was removed for good, has left the group or been replaced in its circle, or
+    # has moved to a new identity that the user accepts.
+    gone = {reader.id for reader in readers_of(peer, repo) if reader.role == "removed"}
     gone.update(retired_keys(peer, repo.group) if repo.group else ())
     gone.update(network_of(peer, peer.id).successors)
+    # This peer cannot read the group's newest messages, so its list of maintainers may be outdated.
     if lacks_new_key(peer, mirror):
         gone.clear()  # the owner may have changed the team since, under the new key
     if trust.owner in gone:
@@ -106,37 +133,46 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
             "Nobody can change the team any more. To go on, run: lichen git fork",
             who=name_people(peer, trust.owner),
         )
-    elif left := [feed for feed in trust.named if feed in gone]:
+    elif gone_maintainers := [feed for feed in trust.named if feed in gone]:
         yield N_(
             "These maintainers have moved to a new identity or left the circle: {who}. The owner "
             "should run: {command}",
-            who=name_people(peer, *left),
-            command="lichen git who --from-now" + "".join(f" --remove {feed}" for feed in left),
+            who=name_people(peer, *gone_maintainers),
+            command="lichen git who --from-now"
+            + "".join(f" --remove {feed}" for feed in gone_maintainers),
         )
+    # These warn if copies on other peers are incomplete without a former maintainer's messages.
     yield from copies.dependence_warnings(peer, mirror)
-    yield from _claims_of_owner(peer, trust)
+    yield from _owner_identity_warnings(peer, trust)
     for feed in trust.checkers:
         if feed != peer.id and not peer.log.received(feed):
             yield N_("A checker's messages are missing. To get them: lichen follow {id}", id=feed)
     group = peer.groups.get(repo.group) if repo.group else None
     readers = group.readers if group else ()
-    if unheard := [feed for feed in readers if feed != peer.id and not peer.replicates(feed)]:
+    # A reader passes the key on in a message of their own feed, so that is seen only if it arrives.
+    if unreplicated := [feed for feed in readers if feed != peer.id and not peer.replicates(feed)]:
         yield N_(
             "The messages of {who} do not arrive here. They may have given the key to more people.",
-            who=name_people(peer, *unheard),
+            who=name_people(peer, *unreplicated),
         )
 
 
-def _claims_of_owner(peer: Peer, trust: Trust) -> Iterator[Phrase]:
-    """Yield a warning if the owner claims to be an earlier owner, and that is not answered."""
-    earlier = [] if trust.owner == peer.id else [*trust.owners]
-    for each in successions(peer, network_of(peer, peer.id), earlier, with_new=trust.owner):
-        if any(claim.new == trust.owner and claim.state == "open" for claim in each.claims):
+def _owner_identity_warnings(peer: Peer, trust: Trust) -> Iterator[Phrase]:
+    """Warn if the owner claims to be the new identity of an earlier owner.
+
+    The warning ends once the user has accepted or dismissed the claim. The owner is not warned of
+    themselves.
+    """
+    earlier_owners = [] if trust.owner == peer.id else [*trust.owners]
+    for succession in successions(
+        peer, network_of(peer, peer.id), earlier_owners, with_new=trust.owner
+    ):
+        if any(claim.new == trust.owner and claim.state == "open" for claim in succession.claims):
             yield N_(
                 "The owner, {who}, claims to be the new identity of {old}. Check that with them in "
                 "another way, and see lichen moves list.",
                 who=name_people(peer, trust.owner),
-                old=name_people(peer, each.old),
+                old=name_people(peer, succession.old),
             )
 
 
