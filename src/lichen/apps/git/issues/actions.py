@@ -178,7 +178,7 @@ async def edit(peer: Peer, request: api.Edit) -> api.Published:
                 "Both can change title and state."
             )
             raise ApiError("refused", N_("This change of yours would not count."), hint)
-        # The view behind Activity finds a person's messages by their mentions.
+        # Mention new assignees: that is how their Activity finds the issue.
         linked.mentions.extend(
             {"link": feed} for feed, is_set in change.assignees.items() if is_set
         )
@@ -380,6 +380,7 @@ async def _merge_commit(peer: Peer, issue: Issue, comparison: pulls.Comparison, 
         raise ApiError("refused", message, hint)
     # The commit is published, so it must not carry a name that the user has only given privately.
     name = (await peer.faces([peer.id]))[peer.id].public_name or ""
+    # Git refuses an empty name, and some that are only punctuation, such as "...".
     person = {
         "NAME": name if any(map(str.isalnum, name)) else peer.id[:9],
         "EMAIL": f"{segment_of(peer.id)}@ssb.invalid",

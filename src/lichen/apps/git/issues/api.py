@@ -40,7 +40,7 @@ class Published(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class LinkedIssue(msgspec.Struct, frozen=True):
-    """An issue that a pull request would close, or a pull request that would close an issue."""
+    """An issue or pull request that a closing keyword names, or a request with such a keyword."""
 
     id: MsgId
     title: str

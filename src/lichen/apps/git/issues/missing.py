@@ -5,7 +5,7 @@ fetched. That maintainer's comments and changes name the request's author, so th
 the feed too. Nothing here fetches anything: only the user decides that.
 
 Only maintainers' references count, since anybody else could fill the list with made-up ids. A
-former maintainer's count as far as their other messages do.
+former maintainer's references count up to the point from which the owner has removed them.
 
 The references are found through the view ``git_involved``. It has a row for each message about an
 issue (its ``subject``) and each person who wrote it or is named in it. Rows with ``is_list`` are

@@ -369,8 +369,8 @@ async def _proposable_branches(
 async def comment_form(visit: Visit) -> FormPage:
     """Return the discussion, with the form for a comment or review."""
     issue = await issue_at(visit)
-    # The revision and the base that a review is for: first from the link under a diff, and then
-    # from the form's hidden fields. Empty ones mean the present ones.
+    # The revision and the base that a review is for. The link under a diff puts them in the query,
+    # and the form sends them back in hidden fields. If empty, the present ones are meant.
     seen = visit.form.get("seen") or visit.query.get("seen", "")
     seen_base = visit.form.get("seen_base") or visit.query.get("seen_base", "")
     path = issue_path(issue.id)
@@ -381,8 +381,7 @@ async def comment_form(visit: Visit) -> FormPage:
         return f"{path}#m-{segment_of(str((await actions.comment(visit.peer, request)).id))}"
 
     description, named_issues = await asyncio.to_thread(fixes.linked_description, visit.peer, issue)
-    # Here ``before`` is an index into the events. ``span`` is the slice of them that the page
-    # shows.
+    # Here ``before`` is an index into the events, and ``span`` is the slice that the page shows.
     end = min(query_number(visit, "before") or EVERYTHING, len(issue.events))
     data = {
         "seen": seen,

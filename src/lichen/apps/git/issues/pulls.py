@@ -163,7 +163,10 @@ def _with_revisions(
 
 
 async def revisions(peer: Peer, issue: Issue) -> list[Revision]:
-    """Return the revisions of a pull request, oldest first; empty for an issue or unusable head."""
+    """Return the revisions of a pull request, oldest first.
+
+    The list is empty for an issue, if ``head_of`` gives None, or if no commit of the head is known.
+    """
     return (await asyncio.to_thread(read_revisions, peer, [issue])).get(issue.id, [])
 
 

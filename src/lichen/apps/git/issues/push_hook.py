@@ -378,7 +378,8 @@ async def _state_changes(
             item = encode_change(issue, IssueChange(open=False, object=commit))
             # ``label`` is git-ssb's member for the commit's title. It is not one of ``labels``.
             items.setdefault(issue.id, {**item, "label": commit_title})
-    # Reopen what a push has closed that then lost a conflict, unless this push merges it.
+    # The loser of a conflict may have closed issues. Reopen them if the branch still lacks the
+    # closing commits after this move.
     for conflict in mirror.resolved.conflicts:
         tip = move.tips.get(conflict.chosen.name) or conflict.chosen.sha
         for issue in await _closed_only_by_loser(peer, push, conflict, str(tip)):

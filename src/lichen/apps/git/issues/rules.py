@@ -198,8 +198,7 @@ def allowed_part(
     """
     if not issue.pull:
         change = msgspec.structs.replace(change, merged=None, draft=None, base=None)
-    # Once it is merged, the base is where it went. Only a maintainer's further merge can change
-    # that.
+    # A merged request's base is the branch that received it. Only another merge can change that.
     if issue.state == "merged" and not (change.merged and is_maintainer):
         change = msgspec.structs.replace(change, base=None)
     if author != issue.author:

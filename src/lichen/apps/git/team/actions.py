@@ -199,7 +199,10 @@ def _next_own_list(
 
 
 def _check_readers(peer: Peer, repo: Repo, people: Iterable[FeedId]) -> None:
-    """Refuse people who lack the key of a private repository: their messages could not count."""
+    """Refuse people whose messages could not be part of a private repository, for lack of its key.
+
+    That includes a host, who has the key only on behalf of somebody else.
+    """
     for feed in people:
         if not can_write(peer, repo, feed):
             message = N_(

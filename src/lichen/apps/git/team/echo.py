@@ -30,7 +30,8 @@ def echo_of(effects: Effects) -> tuple[Refs, Content]:
     """
     after = effects.after
     leavers = set(effects.leavers)
-    # ``former`` has those whose work counts up to some point. Without any, it is all or none.
+    # ``former`` has the people who were removed from some point on. If it is empty before and
+    # after, the leavers are removed for the whole history.
     if not (leavers and (after.trust.former or effects.before.trust.former)):
         return {}, {}  # older programs understand a list for the whole history
     members: Content = {}
@@ -49,7 +50,8 @@ def echo_of(effects: Effects) -> tuple[Refs, Content]:
     ref_names |= {
         conflict.ref for conflict in resolved.conflicts if conflict.other.name in ref_names
     }
-    # A ref that is ``behind`` has a newer value whose commits are missing. Ours is outdated.
+    # A ref that is ``behind`` has a newer value whose commits are missing. Repeating the value
+    # that this peer has would take the ref back for older programs.
     ref_names -= {claim.name for claim in resolved.behind}
     if ref_names and after.head in after.refs:
         members["head"] = after.head

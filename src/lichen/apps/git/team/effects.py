@@ -1,10 +1,10 @@
 """What a change of the team does to a repository, in sentences for the person who makes it.
 
-Only maintainers move refs, publish releases and change other people's issues. So removing one, or
-raising the *threshold* (how many of them must push a commit), can move branches back and reopen
-issues. ``actions.py`` builds the repository as it would be under the new list, and this module
-compares the two states. The sentences serve both a dry run and the real change. ``echo.py`` uses
-the comparison too.
+Only maintainers move refs, publish releases and change other people's issues. So removing one can
+move branches back and reopen issues. Raising the *threshold* (how many of them must push a commit)
+can move branches back too. ``actions.py`` builds the repository as it would be under the new list,
+and this module compares the two states. The sentences serve both a dry run and the real change.
+``echo.py`` uses the comparison too.
 
 A ``Mirror`` is one such state. Its ``trust`` has the owner, the maintainers ``named`` by the owner
 or ``added`` by the user, and the ``former`` ones, whose messages count up to some point.

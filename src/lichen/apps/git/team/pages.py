@@ -3,8 +3,8 @@
 The team is the *owner*, the *maintainers*, whose pushes move branches, and the *checkers*, whose
 reviews show as checks. The *threshold* is the number of maintainers who must push a commit.
 
-A removal, a new threshold and a hand-over can undo work or are final, so their forms lead to
-``show_change``, a dry run. Its button posts the same fields to ``change_people``.
+Removing a maintainer or changing the threshold can undo work, and a hand-over is final. So their
+forms lead to ``show_change``, a dry run. Its button posts the same fields to ``change_people``.
 
 The app's ``pages/routes.py`` calls these functions with the ``Visit``, one request, and the
 ``Mirror``, the repository's present state on this peer. The keys of the data are also those of a

@@ -78,8 +78,8 @@ def warn_unseen_by(peer: Peer, issue: Issue, assignees: Iterable[FeedId]) -> lis
     published, so only follows and answers count as signs. Thread-safe.
     """
     author = issue.author
-    # The members of a private group fetch each other's feeds, and a clone needs a maintainer's
-    # anyway.
+    # The members of a private group normally fetch each other's feeds. Anybody with a clone needs
+    # the maintainers' feeds anyway.
     if issue.repo.group or author in trust_of(peer, issue.repo).counted:
         return []
     participants = {peer.id, author, *(event.author for event in issue.events)}

@@ -68,7 +68,8 @@ def _members_of(peer: Peer, circles: list[Circle]) -> set[FeedId]:
         if any(origin.id in circle_ids for origin in community.origins):
             continue
         followed = followed_community(peer, circle)
-        # Those whom the continuation has replaced or has never had as members have not left it.
+        # The continuation drops only those who have left it or were removed. A member of the
+        # original whose key it has replaced, or whom it has never listed, stays.
         only_in_original = (
             key
             for key in community.here()
@@ -79,7 +80,7 @@ def _members_of(peer: Peer, circles: list[Circle]) -> set[FeedId]:
 
 
 def retired_keys(peer: Peer, group_id: str) -> set[FeedId]:
-    """Return the keys that have left a group, or that the user's circle has replaced.
+    """Return the keys that have left a group, were removed for good, or were replaced in a circle.
 
     A steward can declare that a member's new key replaces an old one. That is only the steward's
     word, so use this only for advice. The pushes of these keys still count.

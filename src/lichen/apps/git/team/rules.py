@@ -7,7 +7,7 @@ the *threshold* have pushed a commit. Any other push is a *proposal*. The *found
 
 The owner's feed orders their lists. A *sequence* is a message's position in its author's feed.
 
-- A list without ``until`` applies to the whole history. Whom it drops has never counted.
+- A list without ``until`` applies to the whole history. Nothing counts of those whom it drops.
 - A list with ``until`` applies from then on. It has the last sequence that the owner had of each
   maintainer. Those whom it drops still count up to there, and so does the threshold that it
   replaces.
@@ -280,15 +280,15 @@ def next_list(team: Team, change: Change, received: Callable[[FeedId], int]) -> 
     """Return the owner's list after a change. ``received`` says how far each feed is here."""
     old_list = team.latest
     is_from_now = change.is_from_now or bool(change.cancel or change.owner)
-    # A list omits its author, except in a hand-over. That names the old owner, who stays unless
-    # removed, and the new one, whom Lichen 0.4.0 so counts as a maintainer.
+    # A list omits its author, except in a hand-over. That lists the old owner, who stays unless
+    # removed, and the new one. Lichen 0.4.0 thus counts the founder's successor as a maintainer.
     added = [*change.add, *((change.owner, team.owner) if change.owner else ())]
     dropped = {*change.remove, *change.cancel, *(() if change.owner else [team.owner])}
     people = tuple(feed for feed in dict.fromkeys((*team.named, *added)) if feed not in dropped)
     everybody = {change.owner or team.owner, *people}
     threshold = change.threshold or old_list.threshold
-    # From now on, list no more than the team can meet. Otherwise a later addition would raise the
-    # threshold for the whole history.
+    # A change from now on lowers the listed threshold to the size of the team. Otherwise adding
+    # somebody later would raise the threshold again, for the whole history.
     if is_from_now and threshold:
         threshold = min(change.threshold or team.threshold, len(everybody))
     until = {}

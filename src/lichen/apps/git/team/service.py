@@ -116,7 +116,10 @@ def _people_result(peer: Peer, outcome: Outcome) -> api.People:
 
 
 def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
-    """Yield warnings about people of the team who are gone or out of reach. Thread-safe."""
+    """Yield warnings about people who are gone or out of reach, and about the owner's identity.
+
+    Thread-safe.
+    """
     trust = mirror.trust
     repo = mirror.repo
     # Gone is whoever was removed for good, has left the group or been replaced in its circle, or
@@ -124,9 +127,9 @@ def team_warnings(peer: Peer, mirror: Mirror) -> Iterator[Phrase]:
     gone = {reader.id for reader in readers_of(peer, repo) if reader.role == "removed"}
     gone.update(retired_keys(peer, repo.group) if repo.group else ())
     gone.update(network_of(peer, peer.id).successors)
-    # This peer cannot read the group's newest messages, so its list of maintainers may be outdated.
+    # The owner may have changed the team since, under a new key of the group that this peer lacks.
     if lacks_new_key(peer, mirror):
-        gone.clear()  # the owner may have changed the team since, under the new key
+        gone.clear()
     if trust.owner in gone:
         yield N_(
             "The owner, {who}, has moved to a new identity or left the circle without a hand-over. "
