@@ -1,5 +1,11 @@
 """Measures what a peer lacks of its circles and groups: messages, and rows in the views.
 
+``catch_up.py`` decides from these measurements whether the circles are too incomplete to show. A
+*view* is a set of tables into which the log's messages are *folded* (indexed). A *claim* is the
+length that a connected peer says that it has of a feed. The *minutes* are the record of a circle's
+members and keys, which its stewards write in their own feeds. A number that ends in ``_no`` is a
+position in this peer's log. "Many" messages are at least ``BEHIND_MIN``.
+
 Only the feeds of the owner and of present members count, so a sync of other feeds is no backlog.
 Nor can one member begin a catch-up by writing much, unless their feed has minutes.
 """
@@ -40,14 +46,16 @@ class CircleBacklog:
         self._log = context.store.log
         self._memberships = memberships
         self._circle_feeds = feeds
-        public = (each for each in views if isinstance(each, StatementsView))
-        # A view that defers messages would fold them at each measurement.
-        private = (e for e in private_views if not getattr(e, "is_deferrable", False))
-        self._views = {each.name: context.store.views for each in public}
-        self._views |= {each.name: memberships.private.views for each in private}
+        # Of the public views, only those of statements matter: they hold circles and polls.
+        public = (view for view in views if isinstance(view, StatementsView))
+        # A deferrable view folds in batches unless it is read, and each measurement would read it.
+        private = (view for view in private_views if not getattr(view, "is_deferrable", False))
+        self._views = {view.name: context.store.views for view in public}
+        """The name of each measured view, with the reader of the database that has it."""
+        self._views |= {view.name: memberships.private.views for view in private}
 
     def members(self) -> set[FeedId]:
-        """Return the other members, as far as the views know them."""
+        """Return the other members of the owner's groups and circles, as far as views know."""
         return {*self._memberships.fetched, *self._circle_feeds.needs.fellows}
 
     def stored(self, feeds: Iterable[FeedId]) -> int:
@@ -60,70 +68,101 @@ class CircleBacklog:
         return {feed: lacking[feed] for feed in lacking.keys() & self.members()} if lacking else {}
 
     def save_claims(self, feeds: Iterable[FeedId]) -> None:
-        """Remember the lengths that the connected peers claim for some feeds."""
+        """Save the lengths claimed for some feeds, so that pages can tell if they never come."""
         length_of = self._context.shell.core.claimed_length
         saved_claims.save_claims(self._context.store, {feed: length_of(feed) for feed in feeds})
 
     def save_unasked(self) -> None:
-        """Assume that every member has written, unless a member is connected who can be asked."""
+        """Save a claim of one message for each member, unless a member is connected.
+
+        A sync may break off before a feed was asked for, and nobody has then claimed a length for
+        it. With this claim, an empty feed still counts as missing. A connected member can be asked
+        instead.
+        """
         members = self.members()
-        if members.isdisjoint(each.peer for each in self._context.shell.core.snapshot().peers):
+        if members.isdisjoint(
+            connection.peer for connection in self._context.shell.core.snapshot().peers
+        ):
             saved_claims.save_claims(self._context.store, dict.fromkeys(members, 1))
 
     def lacks_claimed(self) -> bool:
-        """Return whether the feed of an unblocked member is shorter than a saved claim."""
+        """Return whether a member's feed that no block stops is shorter than a saved claim."""
         short = saved_claims.short_feeds(self._context.store)
         is_blocked = self._context.shell.core.is_stopped_by_block
         return bool(short) and not all(map(is_blocked, short & self.members()))
 
     def is_arriving(self) -> bool:
-        """Return whether many messages of members have just come, and many more are claimed."""
+        """Return whether many messages of members have just come, and many more are claimed.
+
+        "Just" is within ``catch_up.QUIET_S``.
+        """
         if sum(self._without_busiest(self.claimed()).values()) < BEHIND_MIN:
             return False
-        after = self._log.last_no_at((time.time() - catch_up.QUIET_S) * 1000)
-        if self._log.last_no - after < BEHIND_MIN:
+        recent_after_no = self._log.last_no_at((time.time() - catch_up.QUIET_S) * 1000)
+        # A cheap test first: too few recent messages of anybody cannot be enough of members.
+        if self._log.last_no - recent_after_no < BEHIND_MIN:
             return False
-        numbers_of = partial(self._log.numbers_of, after=after, before=EVERYTHING, limit=BEHIND_MIN)
+        numbers_of = partial(
+            self._log.numbers_of, after=recent_after_no, before=EVERYTHING, limit=BEHIND_MIN
+        )
         counts = (len(numbers_of(feed, newest_first=True)) for feed in self.members())
+        # The running total ends the queries as soon as enough messages are found.
         return any(total >= BEHIND_MIN for total in accumulate(counts))
 
     def is_unindexed(self) -> bool:
-        """Return whether a view that is far behind lacks a whole feed, or many messages."""
+        """Return whether a view that is far behind lacks a whole feed, or many messages.
+
+        Far is more than ``NEWEST_ROWS`` messages. Whoever reads a view waits for that many anyway.
+        """
         missing = self._without_busiest(dict(self._unindexed_feeds(NEWEST_ROWS)))
-        lacks_feed = any(number == self._log.received(feed) for feed, number in missing.items())
+        lacks_feed = any(lacking == self._log.received(feed) for feed, lacking in missing.items())
         return lacks_feed or sum(missing.values()) >= BEHIND_MIN
 
     def _without_busiest(self, missing: dict[FeedId, int]) -> dict[FeedId, int]:
-        """Leave out the ordinary member of whom most is missing."""
+        """Leave out the ordinary member of whom most is missing, so that none can stop a circle.
+
+        The owner and the feeds that the minutes depend on are not ordinary, and always count.
+        """
         if not missing:
             return missing
-        stewards = {feed for each in self._circle_feeds.needs.minutes for feed in each.lasts}
-        stewards = stewards or {each.creator for each in self._memberships.joined().values()}
+        stewards = {feed for minutes in self._circle_feeds.needs.minutes for feed in minutes.lasts}
+        # While no minutes are known, the creators of the groups stand in for the stewards.
+        stewards = stewards or {group.creator for group in self._memberships.joined().values()}
         ordinary = missing.keys() - stewards - {self._context.keyring.id}
         busiest = max(ordinary, key=missing.__getitem__, default=None)
-        return {feed: number for feed, number in missing.items() if feed != busiest}
+        return {feed: lacking for feed, lacking in missing.items() if feed != busiest}
 
     def last_no(self) -> int:
-        """Return where the log ends."""
+        """Return the position of the newest message in the log."""
         return self._log.last_no
 
     def unindexed(self, last_no: int) -> int:
-        """Return the mean backlog of the views; 0 if they have what members wrote up to there."""
+        """Return how many messages the views are behind the log, on average.
+
+        Return 0 if they cover the log up to ``last_no``, or lack nothing of the owner and the
+        members.
+        """
         last_no = min(last_no, self._log.last_no)
-        is_shown = all(views.shows(name, last_no) for name, views in self._views.items())
-        if is_shown or not any(self._unindexed_feeds(0)):
+        is_covered = all(views.shows(name, last_no) for name, views in self._views.items())
+        if is_covered or not any(self._unindexed_feeds(tolerated=0)):
             return 0
         return ceil(sum(map(self._behind, self._views)) / len(self._views))
 
     def _behind(self, name: str) -> int:
+        """Return how many of the log's messages a view has not folded, whoever wrote them."""
         return self._log.last_no - count(self._views[name].folded(name))
 
     def _unindexed_feeds(self, tolerated: int) -> Iterator[tuple[FeedId, int]]:
-        """Yield each feed of which a view lacks messages, with their number."""
-        # Most views cover the same intervals, and one of them stands for all.
+        """Yield the owner and each member of whom a view lacks messages, with their number.
+
+        Views that are at most ``tolerated`` messages behind the log are disregarded.
+        """
+        # Most views cover the same intervals of the log, and one of them stands for all.
         distinct = {views.folded(name): name for name, views in self._views.items()}
         names = [name for name in distinct.values() if self._behind(name) > tolerated]
-        for feed in (self._context.keyring.id, *self.members()) if names else ():
+        if not names:
+            return
+        for feed in (self._context.keyring.id, *self.members()):
             received = self._log.received(feed)
             indexed = min(self._views[name].indexed_to(name, feed) for name in names)
             if indexed < received:
@@ -139,7 +178,11 @@ class CircleBacklog:
         return self._context.store.wait_folded(*self._views)
 
     async def follow_minutes(self) -> bool:
-        """Apply the members and keys that the views name. Return whether all keys were tried."""
+        """Apply the members and keys that the views name. Return whether all keys were tried.
+
+        A newly found group key may open messages that are already stored, so those are folded
+        again.
+        """
         memberships = self._memberships
         memberships.refresh()
         await memberships.caught_up()

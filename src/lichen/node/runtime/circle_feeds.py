@@ -1,11 +1,24 @@
 """Has the core fetch the feeds of the owner's circles at any distance, and meet their members.
 
-They are extra feeds: their authors gain no trust, and the limit per feed applies. Those of private
+The core (``gossip``) decides what to replicate and whom to dial, and does not read circles. But
+members need each other's messages without following each other. So ``CircleFeeds`` reads the
+circles whenever they change, sums them up as ``Needs``, and tells the core what is different.
+
+These are extra feeds: their authors gain no trust, and the limit per feed applies. Those of private
 circles are hidden from strangers. The owner's block stops none of them, unless the owner has also
 removed its messages.
 
 The computers of private circles are met too, since a host need not be a member. A host also meets
 the computers of its members' circles, if it has agreed to serve these circles.
+
+    minutes       the record of a circle's members, in the feeds of its stewards
+    fellow        another member of one of the owner's circles
+    group         the shared key and chat of a private circle; a public circle has none
+    computer      a member's own peer, or that of the host who runs their peer
+    site          a host's web address, which members' computers dial
+    poster        a reusable link for asking to join a circle
+    continuation  a new circle that carries on an old one, usually founded by its deputy
+    to fold       to index stored messages in a view, from which circles are read
 """
 
 import asyncio
@@ -43,17 +56,20 @@ FEEDS_MAX = 1_000
 CHECK_S = 0.05
 """The shortest pause between two checks while messages arrive or are folded."""
 REST_FACTOR = 10
-"""The pause is this many times as long as the check took."""
+"""The pause is this many times as long as the check took, which limits the load."""
 REST_S_MAX = 5.0
+"""The longest pause."""
 NEWCOMER_REST_S_MAX = 0.2
-"""The same while a hosted member's page waits for their circle."""
+"""The longest pause while a new hosted member's page waits for their circle."""
 
 
 class Needs(msgspec.Struct, frozen=True):
-    """The feeds to fetch and the people to meet, each with whether a public circle names it."""
+    """What the owner's circles need of the network. Only ``CircleFeeds._read`` fills it in."""
 
     feeds: dict[FeedId, bool] = {}
+    """The feeds to fetch, each with whether a public circle names it."""
     fellows: dict[FeedId, bool] = {}
+    """The people and computers to meet, each with whether a public circle names it."""
     has_posters: bool = False
     """A circle that the owner is or was in has ever had a poster, or admitted somebody nearby."""
     hosts: dict[FeedId, FeedId] = {}
@@ -61,21 +77,23 @@ class Needs(msgspec.Struct, frozen=True):
     named_hosts: dict[FeedId, FeedId] = {}
     """The host that each person has named in their own feed. No steward can change that."""
     minutes: list[SharedMinutes] = []
+    """For each circle, the messages that its members give each other despite a block."""
     sites: dict[FeedId, tuple[str, ...]] = {}
-    """As ``SitesChanged.addresses``."""
+    """The addresses to dial for everybody who has ever offered a site; empty if none is due."""
     streets: list[Street] = []
     """The owner's present circles that have a host. A hosted peer has neither these nor sites."""
     applicants: set[FeedId] = set()
-    """Who has the key of a private circle, and waits to be admitted."""
+    """Who has the key of a private circle, and waits to be admitted. Empty for a hosted peer."""
     ever_members: set[FeedId] = set()
+    """The present and former members of the owner's circles. Empty for a hosted peer."""
     computers: set[FeedId] = set()
     """The other computers of the owner's private circles, and of the stewards who have yet to learn
     that the owner has left. For a hosted owner, only of the circles that the host serves.
     """
     hosted_members: set[FeedId] = set()
-    """The members of those circles who are listed at a host, even if they have moved out."""
+    """The members of private circles who are listed at a host, even if they have moved out."""
     serving_hosts: set[FeedId] = set()
-    """As ``FellowsChanged.serving_hosts``."""
+    """The computers that run the key of a member other than their owner."""
 
 
 class CircleFeeds:
@@ -100,12 +118,14 @@ class CircleFeeds:
         self._minutes = minutes
         self._groups = groups
         self._private = private
-        self._version: object = None
+        self._checked_version: object = None
         self._was_complete = False
+        """Whether the views had the whole log when the circles were last read."""
         self._is_online = False
         self._lock = asyncio.Lock()
         self._woken = asyncio.Event()
-        self._checked, self._changed = asyncio.Event(), asyncio.Event()
+        self._checked = asyncio.Event()
+        self._changed = asyncio.Event()
         self._loops = Loops(context.loops)
 
     async def start(self, *, is_online: bool) -> None:
@@ -124,7 +144,7 @@ class CircleFeeds:
         return self.needs.computers | self._computers_of_hosted
 
     def set_computers_of_hosted(self, computers: set[FeedId]) -> None:
-        """Name the ``Needs.computers`` of all members whom this peer hosts."""
+        """Have this host also meet the ``Needs.computers`` of all members whom it hosts."""
         others = computers - {self._context.keyring.id}
         if others != self._computers_of_hosted:
             self._computers_of_hosted = others
@@ -135,7 +155,7 @@ class CircleFeeds:
         self._woken.set()
 
     def next_check(self) -> asyncio.Event:
-        """Return an event that is set when more messages have arrived or are folded."""
+        """Return an event that is set after the next check, as when more messages are folded."""
         return self._checked
 
     def next_change(self) -> asyncio.Event:
@@ -143,10 +163,15 @@ class CircleFeeds:
         return self._changed
 
     async def settle(self) -> bool:
-        """Wait briefly until ``needs`` reflects the whole log; return whether it does."""
+        """Wait briefly until ``needs`` reflects the whole log; return whether it does.
+
+        It is for callers that cannot wait for the next check, which may be seconds away, or whose
+        peer is offline and does not watch the log.
+        """
         await self._circles.folded()
-        # Somebody without circles need not wait until the feeds of others are folded.
-        if not self.needs.feeds and await asyncio.to_thread(self._has_own_feed):
+        # Only own messages decide which circles the owner is in. So somebody without circles need
+        # not wait until the feeds of others are folded.
+        if not self.needs.feeds and await asyncio.to_thread(self._is_own_feed_folded):
             await self._groups.folded()  # a restored feed may have brought keys
             await self._check()
             if not self.needs.feeds:
@@ -157,7 +182,8 @@ class CircleFeeds:
         await self._check()
         return is_folded
 
-    def _has_own_feed(self) -> bool:
+    def _is_own_feed_folded(self) -> bool:
+        """Return whether both views of circles have all own messages."""
         store = self._context.store
         own = self._context.keyring.id
         files = (CIRCLES.public, store.views), (CIRCLES.private, self._private.views)
@@ -165,9 +191,11 @@ class CircleFeeds:
         return all(views.indexed_to(view.name, own) >= last for view, views in files)
 
     async def _watch(self) -> None:
+        """Check whenever the log grows or ``wake`` is called, with a rest after each check."""
         while True:
             self._woken.clear()
-            news = self._context.hub.growth(), self._woken
+            # Taken before the check, so that a message that arrives during it is not missed.
+            wakers = self._context.hub.growth(), self._woken
             began = time.monotonic()
             is_complete = self._circles.is_complete()
             await self._check()
@@ -177,17 +205,22 @@ class CircleFeeds:
             if self._context.store.local.setting(ADMISSIONS):
                 rest_s = min(rest_s, NEWCOMER_REST_S_MAX)
             await asyncio.sleep(min(max(CHECK_S, rest_s), REST_S_MAX))
-            # Waiting for the views instead would have them folded before those of open pages.
+            # While the views are behind, the loop polls. Waiting for them instead would have them
+            # folded before those of open pages.
             if is_complete:
-                await _any_of(news)
+                await _any_of(wakers)
 
     async def _check(self) -> None:
+        """Read the circles and tell the core, unless nothing has changed since the last time."""
         async with self._lock:
+            # The core has to know which blocked feeds were deleted, or it would fetch them again.
             report_removed(self._context)
             is_complete = self._circles.is_complete()
-            version = self._basis()
-            # A step may have waited for the rest of the log, even if that was only chat.
-            if version == self._version and (self._was_complete or not is_complete):
+            version = self._inputs_version()
+            # Whoever waits for ``next_change`` may need complete views. So their completion counts
+            # as a change, even if the rest of the log was only chat.
+            has_become_complete = is_complete and not self._was_complete
+            if version == self._checked_version and not has_become_complete:
                 return
             try:
                 needs = await asyncio.to_thread(self._read)
@@ -195,39 +228,51 @@ class CircleFeeds:
                 log.warning("circle-feeds", reason=str(error))
             else:
                 self._apply(needs)
-            self._version = version
+            self._checked_version = version
             self._was_complete = is_complete
             self._changed.set()
             self._changed = asyncio.Event()
 
-    def _basis(self) -> object:
+    def _inputs_version(self) -> object:
+        """Return a value that changes when the circles have to be read again.
+
+        It covers the minutes, the groups, and truncated feeds (``log.cuts``), but not chat
+        messages.
+        """
         store = self._context.store
         groups = self._private.views.changes("groups") if store.extra_views else 0
         graph = self._context.shell.core.graph
-        # The owner's block holds back the key of somebody who came by a poster.
+        # The owner's block holds back the key of somebody who came by a poster. So an unblock has
+        # to wake the work that waits for ``next_change``.
         relations = dict(graph.edges(self._context.keyring.id)) if self.needs.has_posters else {}
         return self._circles.version(), groups, store.log.cuts, relations
 
     def _read(self) -> Needs:
+        """Return the needs according to the views. It blocks, and runs in a thread."""
         own = self._context.keyring.id
         joined = self._circles.joined()
         needs = Needs(has_posters=any(map(_takes_requests, self._circles.of(own))))
 
         def add(feeds: Sequence[FeedId], fellows: Sequence[FeedId], *, is_public: bool) -> None:
-            for found, more in (needs.feeds, feeds), (needs.fellows, fellows):
-                found |= {feed: is_public or found.get(feed, False) for feed in more}
+            """Add feeds and fellows. One that any public circle names stays public."""
+            for known, added in (needs.feeds, feeds), (needs.fellows, fellows):
+                known |= {feed: is_public or known.get(feed, False) for feed in added}
 
         def add_computers(circle: Circle, members: Iterable[FeedId]) -> None:
+            """Add the computers of some members, if their circle is private."""
             if circle.group is None:
                 return
             computers = [circle.computer_of(member) for member in members]
             add((), computers, is_public=False)
+            # The host lets these computers in, and a hosted member could found a circle and list
+            # anybody. So the host itself must have agreed to serve it.
             terms = self._context.settings.hosted
             if terms is None or circle.is_served_by(terms.host):
                 needs.computers.update(computers)
 
         for circle in joined:
-            fellows = [*circle.remaining(), circle.steward]  # one who has left can hand it back
+            # A steward who has left still counts, because they can hand the circle back.
+            fellows = [*circle.remaining(), circle.steward]
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
             add_computers(circle, fellows)
             if circle.group is not None:
@@ -240,35 +285,48 @@ class CircleFeeds:
                 shared = _shared_minutes(old, fellows)
                 add([*shared.lasts], (), is_public=old.group is None)
                 needs.minutes.append(shared)
+        # The owner has left these, but is still listed in their minutes or holds their seat.
         for circle in self._circles.unfinished():
-            # The steward has to learn that the owner has left; an heir has to reach the others.
+            # The steward has to learn that the owner has left. If the circle was meanwhile handed
+            # over to the owner, the owner has to reach the others.
             fellows = circle.remaining() if circle.steward == own else [circle.steward]
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
             add_computers(circle, fellows)
         for circle in self._circles.of(own):
             add((), self._in_chat(circle), is_public=False)
             if circle.group and circle.steward != own and own in circle.leavers():
-                # Also after the owner has left the group, until the minutes record it.
+                # The steward is needed until the minutes record that the owner has left, even if
+                # the owner has left the group too.
                 add([circle.steward], [circle.steward], is_public=False)
                 add_computers(circle, [circle.steward])
-        for key, founder in self._circles.awaited().items():
-            public = self._minutes.read(own, _asked_in_public)
-            add([founder], [founder], is_public=key in public)
+        # The owner has joined these circles, but their first message is still to come from the
+        # founder.
+        for circle_id, founder in self._circles.awaited().items():
+            public_ids = self._minutes.read(own, _asked_in_public)
+            add([founder], [founder], is_public=circle_id in public_ids)
         needs.fellows.pop(own, None)
         needs.computers.discard(own)
         hosts = self._circles.hosts() if needs.fellows else {}
         needs.hosts.update({feed: host for feed, host in hosts.items() if feed in needs.fellows})
-        said = latest(each.introductions for each in self._circles.of(own))
-        needs.named_hosts.update({feed: each.host for feed, each in said.items() if each.host})
+        introductions = latest(circle.introductions for circle in self._circles.of(own))
+        needs.named_hosts.update(
+            {
+                feed: introduction.host
+                for feed, introduction in introductions.items()
+                if introduction.host
+            }
+        )
         if not self._context.settings.hosted:
             self._add_streets(needs, joined)
             self._add_sites(needs)
         return needs
 
     def _add_streets(self, needs: Needs, joined: Sequence[Circle]) -> None:
+        """Add the circles that have a host, and the people whom a site has to recognise."""
         for circle in joined:
             needs.ever_members.update(circle.ever_members)
             needs.applicants.update(circle.applicants() if circle.group else ())
+            # A circle whose continuation the owner has joined is represented by that one.
             if circle.host_offers and self._circles.continuation(circle) not in joined:
                 needs.streets.append(street_of(circle))
 
@@ -284,8 +342,8 @@ class CircleFeeds:
             if own in circle.removals.excluded or not is_inside:
                 continue
             # A deputy withdraws the old offer, maybe before the owner has followed them.
-            new = self._circles.continuation(circle)
-            sites = dialled_sites(circle) | (dialled_sites(new) if new else {})
+            continuation = self._circles.continuation(circle)
+            sites = dialled_sites(circle) | (dialled_sites(continuation) if continuation else {})
             for feed, origin in sites.items():
                 addresses = {*needs.sites.get(feed, ()), site_address(origin, feed)}
                 needs.sites[feed] = tuple(sorted(addresses))
@@ -303,15 +361,19 @@ class CircleFeeds:
         people = circle.ever_members - circle.removals.excluded
         if self._context.keyring.id not in people:
             return []
-        return [e for e in circle.feeds[:FEEDS_MAX] if e in people and not is_left(group, e)]
+        feeds = circle.feeds[:FEEDS_MAX]
+        return [feed for feed in feeds if feed in people and not is_left(group, feed)]
 
     def _apply(self, needs: Needs) -> None:
+        """Replace ``needs``, and deliver to the core the parts that have changed."""
         before = self._delivered
         deliver = self._context.shell.deliver
         self.needs = needs
         self._context.shell.copies.hosts = needs.hosts
         if needs.feeds != before.feeds:
             for holder, is_public in ("public circles", True), ("private circles", False):
+                # Each event replaces the last one of its holder. There is no quota beyond the limit
+                # per feed.
                 quotas = {feed: inf for feed in needs.feeds if needs.feeds[feed] == is_public}
                 deliver(FeedsSought(holder, quotas, inf, is_private=not is_public))
         event = _fellows_changed(needs)
@@ -325,7 +387,11 @@ class CircleFeeds:
         self._delivered = needs
 
     def _sites_changed(self, needs: Needs) -> SitesChanged:
-        hosts = {host for each in needs.streets for host in each.hosts}
+        """Return the event with sites, hosts and computers.
+
+        An offline peer gets no site to dial.
+        """
+        hosts = {host for street in needs.streets for host in street.hosts}
         if last_host := needs.named_hosts.get(self._context.keyring.id):
             hosts.add(last_host)
         sites = needs.sites if self._is_online else {}
@@ -349,22 +415,27 @@ def _fellows_changed(needs: Needs) -> FellowsChanged:
 
 def _shared_minutes(circle: Circle, readers: Sequence[FeedId]) -> SharedMinutes:
     """Return how much of which feeds it takes to read a circle's minutes."""
-    lasts = {each.statement.author: each.statement.sequence for each in circle.minutes}
+    lasts = {entry.statement.author: entry.statement.sequence for entry in circle.minutes}
+    # A silenced feed, such as that of somebody removed for good, still counts up to ``until``.
     for feed, until in islice(circle.removals.until.items(), FEEDS_MAX):
         lasts[feed] = max(until, lasts.get(feed, 0))
     return SharedMinutes(frozenset(readers), lasts)
 
 
 def _asked_in_public(feed: str, statements: Sequence[Statement]) -> list[object]:
-    """Return the circles that a feed has named in public requests."""
-    own = (each for each in statements if each.author == feed and each.type == MEMBER)
-    return [each.content.get("circle") for each in own if not each.readers]
+    """Return the ids of the circles that a feed has named in unencrypted requests to join."""
+    own = (
+        statement
+        for statement in statements
+        if statement.author == feed and statement.type == MEMBER
+    )
+    return [statement.content.get("circle") for statement in own if not statement.readers]
 
 
 async def _any_of(events: Sequence[asyncio.Event]) -> None:
-    waits = [asyncio.create_task(each.wait()) for each in events]
+    waits = [asyncio.create_task(event.wait()) for event in events]
     try:
         await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
     finally:
-        for each in waits:
-            each.cancel()
+        for wait in waits:
+            wait.cancel()

@@ -1,4 +1,8 @@
-"""The values that features exchange with the code below them. ``feature.py`` declares the hooks."""
+"""The values that features exchange with the code below them. ``feature.py`` declares the hooks.
+
+The API, commands and pages must not import a feature such as radio, hosting or recovery. They call
+the functions (*hooks*) in its declaration instead, which return the types of this module.
+"""
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple, Protocol
@@ -13,20 +17,21 @@ if TYPE_CHECKING:
 
 
 class Finding(msgspec.Struct, frozen=True):
-    """The result of one check, and the feeds that it concerns.
-
-    ``verdict`` is ``ok``, ``warn`` or ``fail``.
-    """
+    """The result of one check of ``lichen doctor``, and the feeds that it concerns."""
 
     check: str
+    """The name of the check."""
     verdict: str
+    """``ok``, ``warn`` or ``fail``."""
     words: str
+    """What was found, as a sentence for people."""
     remedy: str = ""
+    """What to do about it, or an empty text."""
     feeds: tuple[FeedId, ...] = ()
 
 
 class HealthProblem(Protocol):
-    """Something that the owner has to attend to."""
+    """Something that the owner has to attend to, which ``lichen health`` reports."""
 
     @property
     def is_failure(self) -> bool:
@@ -34,24 +39,24 @@ class HealthProblem(Protocol):
 
 
 class Broadcast(NamedTuple):
-    """The state of the modems, which send messages without a connection and confirm nothing."""
+    """The state of the radio modems, which send without a connection and confirm nothing."""
 
     is_open: bool = False
-    """At least one works."""
+    """At least one modem works."""
     sends_public: bool = False
     """At least one sends the owner's public messages."""
     sends_private: bool = False
     """At least one sends encrypted messages too."""
     has_call_sign: bool = False
-    """At least one of those that send must leave encrypted messages out."""
+    """At least one of those that send uses a call sign, so it must leave encrypted messages out."""
 
 
 class HostedSite(NamedTuple):
-    """Where a host's members sign in."""
+    """The web address at which a host's members sign in."""
 
     origin: str
     is_lent: bool
-    """A room lends the name to the owner's present key."""
+    """A room (a relay server) lends the site's name to the owner's present key."""
 
 
 class BackupSaver(Protocol):

@@ -1,8 +1,13 @@
 """The size limit per feed: a feed that has reached it is not fetched beyond it.
 
-Nothing is deleted, and stored messages are still served. The own feed, followed feeds, group
-members and feeds with an exempting tie are not limited. A feed is measured after it has grown, so
-messages in transit are still stored.
+Without it, a stranger's feed could fill the disk. ``FeedLimit`` measures the feeds that grow, and
+tells the core, which decides what to replicate, which of them to stop. Nothing is deleted, and
+stored messages are still served. A feed is measured after it has grown, so messages in transit are
+still stored.
+
+Not limited are the own feed, followed feeds, the members of private groups, the members whom this
+peer hosts, and feeds with an exempting *tie*: something that an app reports as depending on the
+feed, such as a shared account.
 """
 
 import asyncio
@@ -27,6 +32,7 @@ from lichen.store.pending_writes import track_writes
 from lichen.words import N_, Phrase
 
 SETTING = "feed_limit"
+"""The setting with the limit in bytes. It also names this module's events to the core."""
 STOPPED = "feeds_at_limit"
 """The setting that lists the stopped feeds, so that the next run stops them before connecting."""
 BYTES_DEFAULT = 200_000_000
@@ -40,7 +46,7 @@ CHECK_S = 0.05
 TIES_S = 5.0
 """The minimum time for which the exemption of a feed by a tie is cached."""
 REST_FACTOR = 20
-"""It is cached this many times as long as asking the apps took."""
+"""An exemption is cached this many times as long as asking the apps took, if that is longer."""
 
 
 class Tie(msgspec.Struct, frozen=True, rename="camel"):
@@ -86,28 +92,32 @@ class FeedLimit:
         with suppress(msgspec.ValidationError):  # never set
             saved = context.store.local.setting(STOPPED)
             self._stopped = msgspec.convert(saved, dict[FeedId, _Size])
-        self._seen = self._log.clock()
+        self._checked_lengths = self._log.clock()
+        """The number of messages of each feed at the last check."""
         self._cuts = self._log.cuts
+        """How often a feed had been truncated when ``_sizes`` was begun."""
         self._sizes = {
             feed: size
             for feed, size in self._stopped.items()
-            if size.sequence == self._seen.get(feed)
+            if size.sequence == self._checked_lengths.get(feed)
         }
+        """The sizes measured so far. A saved one is reused if its feed still has that length."""
         self._large = set(self._stopped)
         """The feeds at the limit, including those that a tie exempts."""
-        self._tied: dict[FeedId, tuple[bool, float]] = {}
+        self._exemptions: dict[FeedId, tuple[bool, float]] = {}
+        """Whether a tie exempts a feed, and the monotonic time until which that answer is used."""
         self._lock = asyncio.Lock()
         self._loops = Loops(context.loops)
 
     @property
     def bytes_max(self) -> int:
         """Return the limit; 0 for none."""
-        chosen = self._context.store.local.setting(SETTING)
-        return chosen if isinstance(chosen, int) else BYTES_DEFAULT
+        saved = self._context.store.local.setting(SETTING)
+        return saved if isinstance(saved, int) else BYTES_DEFAULT
 
     def feeds(self) -> list[FeedId]:
         """Return the feeds that the limit stops."""
-        return [feed for feed in self._stopped if self._is_subject(feed)]
+        return [feed for feed in self._stopped if self._is_limited(feed)]
 
     async def change(self, bytes_max: object) -> None:
         """Set the limit, 0 for none, and apply it to all feeds. Raises ApiError."""
@@ -118,11 +128,12 @@ class FeedLimit:
 
     async def sizes(self, feeds: Iterable[FeedId]) -> dict[FeedId, int]:
         """Return the size of each feed in bytes. Only messages not yet measured are read."""
+        # A feed was truncated, so a measured size may include messages that are gone.
         if self._cuts != self._log.cuts:
             self._cuts = self._log.cuts
             self._sizes = {}
         known = self._sizes
-        return await asyncio.to_thread(lambda: {feed: self._size(feed, known) for feed in feeds})
+        return await asyncio.to_thread(lambda: {feed: self._measure(feed, known) for feed in feeds})
 
     async def check(self, *, is_thorough: bool = False) -> None:
         """Apply the limit to the feeds that have grown, or with ``is_thorough`` to all."""
@@ -130,40 +141,42 @@ class FeedLimit:
             clock = self._log.clock()
             bytes_max = self.bytes_max or inf
             if is_thorough:
-                self._seen = {}
-                self._tied = {}
+                self._checked_lengths = {}
+                self._exemptions = {}
+            # A large feed is checked even if it has not grown, since its ties may have changed.
             due = [
                 feed
                 for feed, count in clock.items()
                 if count * MESSAGE_BYTES_MAX >= bytes_max
-                and (count != self._seen.get(feed) or feed in self._large)
-                and self._is_subject(feed)
+                and (count != self._checked_lengths.get(feed) or feed in self._large)
+                and self._is_limited(feed)
             ]
             sizes = await self.sizes(due) if due else {}
             self._large = {feed for feed in due if sizes[feed] >= bytes_max}
             large = sorted(self._large)
-            self._stop({
+            self._set_stopped({
                 feed: self._sizes.get(feed, _Size())
                 for feed in large
-                if not await self._is_tied(feed)
+                if not await self._is_exempt(feed)
             })  # fmt: skip
-            self._seen = clock
+            self._checked_lengths = clock
 
     async def start(self) -> None:
         """Stop the feeds that the last run stopped, unless exempt by now, and watch the log."""
         if self._stopped:
-            self._stop(self._stopped)
+            self._set_stopped(self._stopped)
             await self._check_safely()
         self._loops.start("feed-limit", N_("Limit per person"), self._watch)
 
     async def close(self) -> None:
-        """Stop watching, after a last check."""
+        """Stop watching, after a last check, so that the next run knows the stopped feeds."""
         if self._loops.is_running:
             await self._loops.close()
             await self._check_safely()
 
     async def _watch(self) -> None:
         while True:
+            # Taken before the check, so that a message that arrives during it is not missed.
             grown = self._context.hub.growth()
             await self._check_safely()
             await asyncio.sleep(CHECK_S)
@@ -176,7 +189,8 @@ class FeedLimit:
         except (StoreError, ApiError) as error:
             log.warning("feed-limit", reason=str(error))
 
-    def _size(self, feed: FeedId, known: dict[FeedId, _Size]) -> int:
+    def _measure(self, feed: FeedId, known: dict[FeedId, _Size]) -> int:
+        """Return a feed's size in bytes, and update it in ``known`` by reading its new messages."""
         size = known.get(feed, _Size())
         last = self._log.received(feed)
         if size.sequence < last:
@@ -184,33 +198,40 @@ class FeedLimit:
             size = known[feed] = _Size(last, size.size + more)
         return size.size
 
-    def _is_subject(self, feed: FeedId) -> bool:
+    def _is_limited(self, feed: FeedId) -> bool:
         """Return whether the limit applies to a feed, disregarding ties."""
         core = self._context.shell.core
         own = self._context.keyring.id
+        # Such a feed is not fetched anyway.
         if core.is_stopped_by_block(feed):
             return False
         edge = core.graph.value(own, feed)
         is_chosen = feed == own or edge == FOLLOW or feed in core.hosting.members
         return not (is_chosen or core.is_member(feed))
 
-    async def _is_tied(self, feed: FeedId) -> bool:
-        is_tied, until = self._tied.get(feed, (False, -inf))
+    async def _is_exempt(self, feed: FeedId) -> bool:
+        """Return whether a tie exempts a feed. Asking all apps can be slow, so it is cached."""
+        is_exempt, until = self._exemptions.get(feed, (False, -inf))
         if (began := time.monotonic()) >= until:
             ties = await self.ties_of(feed)
-            is_tied = any(tie.is_exempt for tie in ties)
+            is_exempt = any(tie.is_exempt for tie in ties)
             now = time.monotonic()
-            self._tied[feed] = is_tied, now + max(TIES_S, REST_FACTOR * (now - began))
-        return is_tied
+            self._exemptions[feed] = is_exempt, now + max(TIES_S, REST_FACTOR * (now - began))
+        return is_exempt
 
-    def _stop(self, feeds: dict[FeedId, _Size]) -> None:
+    def _set_stopped(self, feeds: dict[FeedId, _Size]) -> None:
+        """Make these the stopped feeds: tell the core, save them, and announce the new ones."""
         context = self._context
         before = self._stopped
         self._stopped = feeds
-        if feeds or before:  # even if unchanged: a failed audit resumes a feed
+        # Even if they are unchanged: the core resumes a feed in which the audit of signatures has
+        # found an invalid message.
+        if feeds or before:
             context.shell.deliver(FeedsSought(SETTING, {}, 0, stopped=tuple(feeds)))
         if feeds != before:
-            with track_writes():  # a full disk must not prevent listing and removing feeds
+            # Tracked apart from the running call, which a full disk would otherwise fail. It must
+            # stay possible to list and remove feeds then.
+            with track_writes():
                 context.store.local.set_setting(STOPPED, to_json(feeds) or None)
         for feed in feeds.keys() - before.keys():
             context.hub.notify("limited", feed=feed)

@@ -1,6 +1,16 @@
-"""The data folder of a peer, its secret file, and the settings of a run.
+"""The data folder of a peer (``Home``), its secret file, and the settings of a run.
 
-One directory holds everything: the secret, the log and its views, the lock and the local socket.
+One directory holds everything: the secret, the log and its views, the lock and the local socket,
+through which commands reach the running peer. ``Service`` calls the ``refuse_…`` functions before
+it opens a folder, and then ``open_identity``.
+
+Two different messages at one position of a feed end it for good (a *fork*). Most rules here prevent
+that: a folder belongs to one identity, a secret is never replaced, and a key that was made
+elsewhere is *guarded*, which blocks publishing until other peers confirm that its feed is complete.
+
+Marker files tell special folders apart. A *host* runs the peers of *hosted members*, each in a
+folder of its own. A host that moves to another computer leaves a *retired* folder behind. A *pub*
+is a server that stores feeds, and a *room* is one that only relays connections.
 """
 
 import base64
@@ -49,7 +59,7 @@ BLOB_LIMIT_DEFAULT = declared.BLOB_LIMIT.default
 BLOB_LIMIT_MAX = declared.BLOB_LIMIT_MAX
 # The path of a Unix socket can have 108 bytes on Linux, 104 elsewhere.
 SOCKET_PATH_BYTES_MAX = 100
-_TEMPORARY = ".new"
+_TEMPORARY_SUFFIX = ".new"
 MEMBER_FILE = "member.json"
 """Marks the data folder of a hosted member."""
 TERMS_FILE = "hosting/terms.json"
@@ -61,16 +71,24 @@ PAIR_WITH_NEW = N_(
     "in your browser here."
 )
 ONION_KEY_FILE = "onion.key"
+"""The file with the key of the peer's Tor address."""
 SESSIONS_SETTING = "web_sessions"
+"""The setting with the sessions of the browsers that are signed in."""
 COOKIE_SETTING = "web_cookie_id"
-"""The id that names the session cookie, if that is an earlier identity of this directory."""
+"""The setting with the id that names the session cookie, if that is not the own id.
+
+It has the earlier identity after a change of identity, so that browsers stay signed in.
+"""
 NEW_IDENTITY = "identity-being-made"
 """The setting that names a new identity until the log is bound to it.
 
 It is saved before the secret, and proves that nobody else can have published with that key.
 """
 OPENING_REFUSAL: ContextVar[ApiError | None] = ContextVar("opening_refusal", default=None)
-"""Set for a command that may only call a running peer, and so must never create an identity."""
+"""Set for a command that may only call a running peer, and so must never create an identity.
+
+The demo sets it, because its peers may end before a command connects.
+"""
 
 
 class Hosted(msgspec.Struct, frozen=True):
@@ -87,16 +105,25 @@ class Hosted(msgspec.Struct, frozen=True):
 
 
 class Settings(msgspec.Struct, frozen=True):
-    """The settings of one run. None means the saved value, or else the default."""
+    """The settings of one run. None means the saved value, or else the default.
+
+    "Saved" below means that a given value is written to local.db, and so holds for later runs too.
+    """
 
     port: int = PORT_DEFAULT
     host: str = ""
     """Interface to listen on; empty: all."""
     network_key: bytes | None = None
+    """Separates one Scuttlebutt network from another. None means that of the data folder."""
     hmac_key: bytes | None = None
+    """An additional key for signatures, which some networks use. None means that of the folder."""
     hops: int | None = None
+    """Up to how many follows away feeds are replicated; saved."""
     verify: Literal["chain", "all"] = declared.VERIFY.default
-    """Which signatures are verified on receipt: those that cannot wait for the audit, or all."""
+    """Which signatures are verified on receipt.
+
+    ``chain`` leaves those that can wait to a background audit, and ``all`` leaves none.
+    """
     has_lan: bool = False
     """Open the sockets for the local network. Only set for a peer that the user starts."""
     lan: str | None = None
@@ -122,6 +149,7 @@ class Settings(msgspec.Struct, frozen=True):
     blob_limit: int = BLOB_LIMIT_DEFAULT
     """Blobs of this many MiB or more are neither added nor fetched."""
     hosted: Hosted | None = None
+    """Set if this is the peer of a hosted member."""
 
 
 class Home(msgspec.Struct, frozen=True):
@@ -141,7 +169,7 @@ class Home(msgspec.Struct, frozen=True):
 
     @property
     def server_kind(self) -> Literal["pub", "room"] | None:
-        """Return the server whose folder this is, or None."""
+        """Return the kind of server whose folder this is; None for a person's folder."""
         name = server_file_in(self.directory)
         if name is None:
             return None
@@ -175,6 +203,7 @@ class Home(msgspec.Struct, frozen=True):
         is_short = len(os.fsencode(inside)) <= SOCKET_PATH_BYTES_MAX
         if not sockets.HAS_UNIX_SOCKETS or (is_short and supports_permissions(self.directory)):
             return inside
+        # Each data folder gets its own socket, which commands find by the same digest.
         digest = hashlib.sha256(os.fsencode(self.directory)).hexdigest()[:16]
         return sockets.short_folder() / f"lichen-{user_id()}" / f"{digest}.socket"
 
@@ -187,7 +216,10 @@ def find_home(flag: str | None = None) -> Home:
 
 
 def make_private_directory(path: Path) -> None:
-    """Create or restrict a directory for its owner. Raises ApiError if that is another user."""
+    """Create a directory that only this user can read, or restrict an existing one.
+
+    Raises ApiError if it cannot be made, belongs to another user, or is a symbolic link.
+    """
     try:
         make_folder(path)
         is_ours = stat.S_ISDIR(path.lstat().st_mode) and is_own(path)
@@ -252,14 +284,14 @@ def refuse_room(home: Home) -> None:
 def retirement_of(home: Home) -> ApiError | None:
     """Return the error that says what has become of a retired folder; None for any other."""
     try:
-        is_saved = (home.directory / RETIRED_FILE).stat().st_size > 0
+        has_last_backup = (home.directory / RETIRED_FILE).stat().st_size > 0
     except OSError:
         return None
-    if is_saved:
-        words = N_("This Lichen has moved to another computer, and sends nothing from here.")
-        return ApiError("refused", words, PAIR_WITH_NEW)
-    words = N_("This Lichen has stopped for good, but its last backup is not finished.")
-    return ApiError("refused", words, N_("Run: {command}", command="lichen host move"))
+    if has_last_backup:
+        message = N_("This Lichen has moved to another computer, and sends nothing from here.")
+        return ApiError("refused", message, PAIR_WITH_NEW)
+    message = N_("This Lichen has stopped for good, but its last backup is not finished.")
+    return ApiError("refused", message, N_("Run: {command}", command="lichen host move"))
 
 
 def refuse_retired(home: Home) -> None:
@@ -269,15 +301,15 @@ def refuse_retired(home: Home) -> None:
 
 
 def sharing_warning(home: Home) -> tuple[str, str] | None:
-    """Return a warning and its remedy if other computers may write to the data folder."""
+    """Return a warning and its remedy if other computers may write to the data folder, or None."""
     if service := drives.syncing_service(home.directory):
-        words = N_(
+        warning = N_(
             "Your data is in a folder that {service} copies to other computers. That can damage "
             "it, and split your messages into two versions for good.",
             service=service,
         )
     elif drives.file_system(home.directory) in drives.NETWORK_KINDS:
-        words = N_(
+        warning = N_(
             "Your data is on a network drive. That can damage it, and split your messages into "
             "two versions for good."
         )
@@ -288,14 +320,14 @@ def sharing_warning(home: Home) -> tuple[str, str] | None:
         "Encrypted backups are safe anywhere.",
         path=home.directory,
     )
-    return words, remedy
+    return warning, remedy
 
 
 def load_identity(home: Home) -> Identity | None:
     """Read the secret file; return None if there is none. Raises ApiError if it is unusable."""
     try:
         data = home.secret.read_bytes()
-        is_readable = is_exposed(home.secret)
+        is_readable_by_others = is_exposed(home.secret)
     except FileNotFoundError:
         return None
     except OSError as error:
@@ -304,7 +336,8 @@ def load_identity(home: Home) -> Identity | None:
             N_("The secret file {path} cannot be read: {words}.", path=home.secret, words=error),
             N_("Make it readable for you, or replace it with a copy."),
         ) from error
-    if is_readable and supports_permissions(home.secret):
+    # On a file system without permissions (FAT), the user could do nothing about it.
+    if is_readable_by_others and supports_permissions(home.secret):
         raise ApiError(
             "refused",
             N_("The secret file {path} can be read by other users.", path=home.secret),
@@ -337,7 +370,7 @@ def open_identity(
 ) -> tuple[Identity, bool]:
     """Load or create the identity and bind the log to it; also return whether it is new.
 
-    Raises ApiError or ``StoreError``.
+    ``draw`` makes the identity if the folder has none. Raises ApiError or ``StoreError``.
     """
     remove_temporary(home)
     identity = load_identity(home)
@@ -353,13 +386,14 @@ def open_identity(
             N_("Restore the secret from a copy; a new identity needs another folder (--home)."),
         )
     if identity is None:
-        # In this order, a crash leaves no doubt about the directory's owner.
+        # The setting comes first. After a crash before the log is bound, the next start can then
+        # tell this key from an imported one, and need not guard it.
         identity = draw()
         is_new = True
         store.local.set_setting(NEW_IDENTITY, identity.id, is_durable=True).result()
         write_secret(home, identity)
     elif store.own() is None and store.local.setting(NEW_IDENTITY) != identity.id:
-        # An imported key: its newest messages may be missing here.
+        # An imported key: its newest messages may be missing here, so publishing has to wait.
         store.local.save_guard(is_guarded=True).result()
     store.bind_own(identity.id)
     if store.local.setting(NEW_IDENTITY) is not None:
@@ -376,11 +410,12 @@ def write_secret(home: Home, identity: Identity) -> None:
         refuse_unfinished_restore(home.directory)
     if home.secret.exists():
         raise identity_exists(home)
-    temporary = home.secret.with_name(f"secret.{os.getpid()}{_TEMPORARY}")
+    temporary = home.secret.with_name(f"secret.{os.getpid()}{_TEMPORARY_SUFFIX}")
     remove_file(temporary)
     with new_file(temporary, 0o400) as file:
         file.write(encode_secret_file(identity).encode())
     try:
+        # Unlike a rename, this fails if another process has written a secret meanwhile.
         place_file(temporary, home.secret)
     except FileExistsError as error:
         raise identity_exists(home) from error
@@ -391,11 +426,12 @@ def write_secret(home: Home, identity: Identity) -> None:
 
 def remove_temporary(home: Home) -> None:
     """Remove the temporary files of a process that crashed while writing the secret."""
-    for temporary in home.directory.glob(f"secret.*{_TEMPORARY}"):
-        writer = temporary.name.split(".")[1]
+    for temporary in home.directory.glob(f"secret.*{_TEMPORARY_SUFFIX}"):
+        writer_pid = temporary.name.split(".")[1]
         import psutil  # noqa: PLC0415 (slow, and only after a crash)
 
-        if writer.isdigit() and not psutil.pid_exists(int(writer)):
+        # A process that still runs may be writing its file right now.
+        if writer_pid.isdigit() and not psutil.pid_exists(int(writer_pid)):
             remove_file(temporary)
 
 

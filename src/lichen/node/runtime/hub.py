@@ -1,7 +1,11 @@
 """Notifications about a running peer, for the terminal, local programs and live streams.
 
-A slow listener never slows the peer: its oldest unread notices are dropped. A small ingested batch
-gives a notice per message, a large one only a count. Every rejection and fork gives a notice.
+Each peer has one ``Hub``. A *notice* tells of an event, such as a connection or a new message. A
+listener is a callback, or reads a queue of its own. A slow reader never slows the peer: its oldest
+unread notices are dropped. A small batch of stored (*ingested*) messages gives a notice per
+message, a large one only a count. Every rejected message and every fork gives a notice.
+
+Background work that reads the log needs no notices. It waits for ``Hub.growth`` instead.
 """
 
 import asyncio
@@ -23,19 +27,25 @@ from lichen.store.store import Store
 from lichen.words import Phrase
 
 TEXT_CHARACTERS_MAX = 280
+"""How much of a public message's text its notice quotes."""
 
 
 class Notice(msgspec.Struct, frozen=True):
-    """One notification for the user. ``at`` is a Unix time in seconds."""
+    """One notification for the user. Which fields are set depends on the topic."""
 
     at: float
+    """A Unix time in seconds."""
     topic: str
+    """What has happened, such as ``message``, ``messages`` (a count), ``refused`` or ``fork``."""
     peer: FeedId | None = None
+    """The connected peer that it concerns, such as the one that passed a message on."""
     feed: FeedId | None = None
+    """The feed that it concerns, such as a message's author."""
     key: MsgId | None = None
     sequence: int = 0
     count: int = 0
     type: str = ""
+    """A message's type, or ``private`` if it has no readable one."""
     text: str = ""
     detail: str = ""
     audited: bool = True
@@ -52,9 +62,10 @@ class Hub:
     def __init__(self) -> None:
         self._callbacks: list[Callable[[Notice], None]] = []
         self._queues: dict[int, tuple[deque[Notice], asyncio.Event]] = {}
+        """The unread notices of each reader of ``notices``, and the event that wakes it."""
         self._grown = asyncio.Event()
         self.alerts: dict[str, ActivityItem] = {}
-        """The faults of the peer that Activity lists, by name. Change them with ``set_alert``."""
+        """The peer's lasting problems that the page Activity lists, by name; see ``set_alert``."""
 
     def listen(self, callback: Callable[[Notice], None]) -> None:
         """Register a callback that is called synchronously for every later notice."""
@@ -66,7 +77,7 @@ class Hub:
         return bool(self._callbacks or self._queues)
 
     def notify(self, topic: str, **members: object) -> None:
-        """Create a notice and deliver it."""
+        """Create a notice with these fields, and deliver it."""
         detail = members.get("detail")
         if isinstance(detail, Phrase):
             # Notices are sent to programs as JSON: plain text, plus the phrase for translation.
@@ -85,7 +96,7 @@ class Hub:
                 await anext(notices)
 
     async def notices(self) -> AsyncGenerator[Notice]:
-        """Yield every notice from now on."""
+        """Yield every notice from the first ``anext`` on. Close it to stop listening."""
         waiting: deque[Notice] = deque(maxlen=limits.NOTICES_WAITING_MAX)
         event = asyncio.Event()
         self._queues[id(waiting)] = (waiting, event)
@@ -108,17 +119,29 @@ class Hub:
             self.notify("alert")  # open pages follow notices
 
     def log_grew(self) -> None:
-        """Wake all tasks that wait for new messages."""
+        """Wake all tasks that wait for new messages.
+
+        It is also called without new messages, when those tasks have to look again for another
+        reason.
+        """
         self._grown.set()
+        # A new event instead of ``clear``, so that whoever holds the old one and waits later still
+        # wakes.
         self._grown = asyncio.Event()
 
     def growth(self) -> asyncio.Event:
-        """Return an event that is set when the log next grows. Get it before reading the log."""
+        """Return an event that is set when the log next grows.
+
+        Get it before reading the log, or a message that arrives in between would wake nobody.
+        """
         return self._grown
 
 
 def notify_ingested(hub: Hub, store: Store, result: IngestResult, peer: FeedId | None) -> None:
-    """Notify listeners of the new messages, rejections and forks in a batch from ``peer``."""
+    """Notify listeners of the new messages, rejections and forks in a stored batch.
+
+    ``peer`` has sent it, and is None if the batch came from no open connection.
+    """
     if not hub.has_listeners:
         return
     accepted = sum(grown.last - grown.first + 1 for grown in result.progress)
@@ -142,6 +165,7 @@ def notify_ingested(hub: Hub, store: Store, result: IngestResult, peer: FeedId |
         )
     for fork in result.forks:
         hub.notify("fork", peer=peer, feed=fork.first.author, sequence=fork.first.sequence)
+        # A fork of the own feed pauses publishing until the owner decides.
         if fork.first.author == store.own():
             hub.notify("paused", detail=OwnFeedForked(store.directory, fork.first.sequence).message)
 
@@ -163,10 +187,14 @@ def _notify_message(hub: Hub, stored: Stored, peer: FeedId | None, *, is_checked
 
 
 def content_of(stored: Stored) -> JsonValue:
-    """Return the content of a stored message: an object, or the ciphertext of a private one."""
+    """Return the content of a stored message: an object, or the ciphertext of a private one.
+
+    Return None if the message cannot be parsed.
+    """
     try:
         value = msgspec.json.decode(stored.data)
     except msgspec.DecodeError:
+        # The fast parser refuses some texts that JavaScript accepts, such as half a surrogate pair.
         try:
             value = parse_json(stored.data)
         except JsonError:

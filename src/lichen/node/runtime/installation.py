@@ -1,7 +1,9 @@
 """The installed program: whether an update has replaced it, and how to add an extra.
 
-A peer imports pages and methods on first use. After an update it would mix two versions, so it
-must be restarted.
+A peer imports pages and methods on first use. After an update it would mix two versions, so it must
+be restarted. The API, the web app and the health check ask ``is_replaced`` in order to say so.
+
+An *extra* is an optional set of dependencies, named in brackets in the install command.
 """
 
 from pathlib import Path
@@ -17,9 +19,9 @@ RESTART = N_(
 
 
 def _installed_at() -> tuple[int | None, int | None]:
-    """Return when the code and the installer's list of files were written.
+    """Return when the code and the installer's list of files were written; None if missing.
 
-    uv links the code from its cache, so only the list is new if an extra is added.
+    The installer uv links the code from its cache, so only the list is new if an extra is added.
     """
     code = Path(version.__file__)
     listing = code.parents[1] / f"lichen-{version.__version__}.dist-info" / "RECORD"
@@ -34,6 +36,7 @@ def _written_at(file: Path) -> int | None:
 
 
 _LOADED_AT = _installed_at()
+"""The times when this module was imported, which stands for the start of the process."""
 
 
 def is_replaced() -> bool:

@@ -1,7 +1,13 @@
 """The only owner of keys: nothing else of the running peer holds a secret.
 
 It signs own messages and announcements, decrypts private messages, and sets up handshakes. Its repr
-shows only the public id. The keys of identities from which the owner has moved only decrypt.
+shows only the public id.
+
+An owner can *move* to a new identity, for example after a theft. The keys of the earlier identities
+are kept, encrypted for the new one, so that old private messages stay readable. They sign nothing.
+
+An ``Opener`` decrypts for one identity, and a *seed* is the 32-byte secret from which an identity
+is computed. A *claim* is the exact text that a signature covers.
 """
 
 import hmac
@@ -31,12 +37,15 @@ from lichen.wire.beeps import PairKeys, pair_keys
 from lichen.wire.connection import Connection
 from lichen.wire.discovery import Announcement, encode_signed, parse_signed
 
-_EARLIER: Final = b"lichen key for earlier keys"
+_EARLIER_PURPOSE: Final = b"lichen key for earlier keys"
+"""The purpose for which the key that encrypts the earlier keys is derived."""
 _RECORD: Final = Struct(">32sQ")
 """An earlier key before encryption: its seed, and the last sequence that the owner wrote."""
 
 
 class _EarlierKey(Hidden, frozen=True):
+    """The secret of an earlier identity. ``Hidden`` keeps it out of every repr."""
+
     seed: bytes
     last_sequence: int
     opener: Opener
@@ -75,31 +84,37 @@ class Keyring:
     def unseal(self, text: str, author: FeedId, previous: MsgId | None) -> Unsealed | None:
         """Decrypt the content of a message; return None if it is for others. Thread-safe.
 
-        ``author`` and ``previous`` are those of the message.
+        ``author`` and ``previous`` are those of the message, to which a group's encryption is
+        bound. The result has ``is_earlier`` if only an earlier identity could open it.
         """
-        data = f'"{text}"'.encode("utf-8", "replace")
-        if (found := self._opener.open(data, author, previous)) is not None:
-            return found
-        for each in self._earlier:
-            if (found := each.opener.open(data, author, previous)) is not None:
-                return replace(found, is_earlier=True)
+        data = f'"{text}"'.encode("utf-8", "replace")  # an opener takes the content as JSON
+        if (unsealed := self._opener.open(data, author, previous)) is not None:
+            return unsealed
+        for earlier in self._earlier:
+            if (unsealed := earlier.opener.open(data, author, previous)) is not None:
+                return replace(unsealed, is_earlier=True)
         return None
 
     def open_sealed(self, box: bytes) -> bytes | None:
         """Open a sealed box of libsodium for any of ``own_ids``; None if it is for others."""
-        openers = (self._opener, *(each.opener for each in self._earlier))
+        openers = (self._opener, *(earlier.opener for earlier in self._earlier))
         return next(filter(None, (opener.open_sealed(box) for opener in openers)), None)
 
     def derive_keys(self, purpose: bytes) -> list[bytes]:
         """Derive a 32-byte key for a purpose from the secret of each of ``own_ids``."""
-        seeds = (self._identity.seed, *(each.seed for each in self._earlier))
+        seeds = (self._identity.seed, *(earlier.seed for earlier in self._earlier))
         return [_derive(seed, purpose) for seed in seeds]
 
     def seal_keys(self, new: Identity, last_sequence: int) -> str:
-        """Encrypt the own key and the earlier ones for ``add_earlier`` of a new identity."""
-        earlier = ((each.seed, each.last_sequence) for each in self._earlier)
-        records = (_RECORD.pack(*each) for each in [(self._identity.seed, last_sequence), *earlier])
-        box = box_for(new, _EARLIER).encrypt(b"".join(records))
+        """Encrypt the own key and the earlier ones for ``add_earlier`` of a new identity.
+
+        ``last_sequence`` is that of the last message that the owner has written with the own key.
+        """
+        earlier = ((key.seed, key.last_sequence) for key in self._earlier)
+        records = (
+            _RECORD.pack(*record) for record in [(self._identity.seed, last_sequence), *earlier]
+        )
+        box = box_for(new, _EARLIER_PURPOSE).encrypt(b"".join(records))
         return b2a_base64(box, newline=False).decode()
 
     def add_earlier(self, sealed: JsonValue) -> bool:
@@ -107,12 +122,14 @@ class Keyring:
         if not isinstance(sealed, str):
             return False
         try:
-            plain = box_for(self._identity, _EARLIER).decrypt(a2b_base64(sealed))
+            plain = box_for(self._identity, _EARLIER_PURPOSE).decrypt(a2b_base64(sealed))
         except ValueError, CryptoError:
             return False
-        found = [(generate_identity(seed), last) for seed, last in _RECORD.iter_unpack(plain)]
-        self.earlier = {each.id: last for each, last in found}
-        self._earlier = tuple(_EarlierKey(each.seed, last, Opener(each)) for each, last in found)
+        identities = [(generate_identity(seed), last) for seed, last in _RECORD.iter_unpack(plain)]
+        self.earlier = {identity.id: last for identity, last in identities}
+        self._earlier = tuple(
+            _EarlierKey(identity.seed, last, Opener(identity)) for identity, last in identities
+        )
         return True
 
     def add_group(self, group: Group) -> None:
@@ -120,11 +137,14 @@ class Keyring:
         self._opener.add_group(group)
 
     def add_later_key(self, key: LaterKey) -> None:
-        """Add a later key of a private group."""
+        """Add a key to which a private group has changed, as after a removal for good."""
         self._opener.add_later_key(key)
 
     def slots(self, feeds: Iterable[FeedId]) -> list[Recipient]:
-        """Return the recipient keys for feeds, which may include the owner. Raises ``BoxError``."""
+        """Return the keys with which to encrypt a message for feeds, which may include the owner.
+
+        Raises ``BoxError``.
+        """
         return self._opener.slots(feeds)
 
     def open_connection(self, remote: FeedId | None) -> Connection:
@@ -137,23 +157,26 @@ class Keyring:
         )
 
     def for_invite(self, seed: bytes) -> Keyring:
-        """Return the keys of an invite, for the same network."""
+        """Return a keyring for the identity whose seed is in an invite, in the same network."""
         return Keyring(generate_identity(seed), self._network_key)
 
     def sign_alias(self, room: FeedId, alias: str) -> str:
-        """Return the signature that registers an alias."""
+        """Return the signature that registers an alias: a web address in a room, a relay server."""
         return encode_signature(self._identity.sign(alias_claim(room, self.id, alias)))
 
     def sign_request(
         self, poster: FeedId, name: str, note: str, *, agreed_code: str = ""
     ) -> SignedRequest:
-        """Return the request to join the circle of a poster or of an open invitation."""
+        """Return the signed request to join a circle by a poster or an open invitation.
+
+        A poster is a reusable link, and ``poster`` is the id of its key.
+        """
         claim = request_claim(poster, self.id, name, note, agreed_code=agreed_code)
         signature = encode_signature(self._identity.sign(claim))
         return SignedRequest(poster, self.id, name, note, signature, agreed_code=agreed_code)
 
     def sign_for_site(self, origin: str) -> str:
-        """Return the signature that shows a host's site who calls."""
+        """Return the signature that shows a host's website at ``origin`` who calls."""
         return encode_signature(self._identity.sign(caller_claim(origin, self.id)))
 
     def sign_in(self, room: FeedId, room_challenge: str, own_challenge: str) -> str:
@@ -166,7 +189,11 @@ class Keyring:
         return encode_signed(address, self._identity, self._network_key)
 
     def beep_keys(self, feed: FeedId) -> PairKeys | None:
-        """Return the keys for beeps with a feed's computer; None if its id is not a usable key."""
+        """Return the keys for beeps with a feed's computer; None if its id is not a usable key.
+
+        A beep is a broadcast on the local network that only the computers of private circles
+        recognise.
+        """
         secret = self._opener.shared_secret(feed)
         return None if secret is None else pair_keys(secret, self._network_key, self.id, feed)
 

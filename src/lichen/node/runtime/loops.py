@@ -2,7 +2,12 @@
 
 A loop is an async function that runs until it returns or is cancelled. After an exception it is
 called again, so it must find its work in saved state, as after a start of the peer. Above all, it
-decides from the own feed what is left to sign.
+decides from the own feed what is left to sign, or it would publish a message twice. An installed
+app's work is not known to do so, and is therefore not restarted once it has signed something.
+
+``Loops`` is a group. Each part of a peer has its own, whose parent is the peer's, and a hosted
+member's has the host's as its parent. So closing a peer ends all its loops, and ``Loops.problems``
+gives ``lichen health``, ``lichen doctor`` and Home all that keep failing.
 """
 
 import asyncio
@@ -21,9 +26,9 @@ PAUSE_S_MIN = 1.0
 PAUSE_S_MAX = 60.0
 """The pause before a restart doubles with each failure, within these bounds."""
 FAILURES_MIN = 3
-"""So many failures are reported. Fewer are only logged, since a restart has helped."""
+"""A loop is reported after this many failures. Fewer are only logged: a restart has helped."""
 RECOVERY_S = 30.0
-"""A loop has recovered once it has run this much longer than it took to fail."""
+"""A loop has recovered once it has run this much longer than its shortest recent failed run."""
 FORGET_S = 900.0
 """A run this long clears the failures. It exceeds every loop's wait for its first round."""
 END_S_MAX = 5.0
@@ -34,12 +39,14 @@ _CURRENT: ContextVar[Loop | None] = ContextVar("loop", default=None)
 
 
 class Failure(NamedTuple):
-    """A loop that does not work. ``fault`` is the exception's class: its text may be private."""
+    """A loop that does not work."""
 
     name: str
     title: str
     fault: str
+    """The class of the exception. Its text is left out, because it may be private."""
     is_stopped: bool
+    """The loop is not repeatable and has signed something, so it is not restarted."""
     is_of_installed_app: bool = False
 
     @property
@@ -85,16 +92,25 @@ class Loop:
         self._is_repeatable = is_repeatable
         self._is_stopped = False
         self._began_at: float | None = None
+        """When the present run began; None between a failure and the restart."""
         self._failed_runs_s: deque[float] = deque(maxlen=FAILURES_MIN)
+        """How long each of the last failed runs had lasted."""
         self._pause_s = 0.0
         self._fault = ""
+        """The class of the last exception."""
 
     def failure(self) -> Failure | None:
         """Return what to report, or None if the loop works."""
         if not (self._is_stopped or self._keeps_failing()):
             return None
         name = f"member/{self.name}" if self.group.member else self.name
-        return Failure(name, self.title, self._fault, self._is_stopped, not self._is_repeatable)
+        return Failure(
+            name=name,
+            title=self.title,
+            fault=self._fault,
+            is_stopped=self._is_stopped,
+            is_of_installed_app=not self._is_repeatable,
+        )
 
     def _keeps_failing(self) -> bool:
         if len(self._failed_runs_s) < FAILURES_MIN:
@@ -106,7 +122,7 @@ class Loop:
         return 0.0 if self._began_at is None else monotonic() - self._began_at
 
     async def supervise(self) -> None:
-        """Call the function until it returns."""
+        """Call the function, and again after each failure, until the loop is over."""
         _CURRENT.set(self)
         while not await self._attempt():
             # In a task of its own, because a timeout cancels its task for a moment, and a loop
@@ -115,11 +131,12 @@ class Loop:
                 return
             if self.last_write is None:
                 continue
-            # A write outlives the failure. The next run must find it in the own feed.
+            # A write outlives the failure. The next run must find it in the own feed, or it would
+            # sign the same message again.
             await asyncio.wait([self.last_write])
             if not self._is_repeatable:
                 self._is_stopped = True
-                await self.ended.wait()
+                await self.ended.wait()  # the task stays, so that ``problems`` reports it
             if self.ended.is_set():
                 return
 
@@ -138,16 +155,17 @@ class Loop:
         except asyncio.CancelledError as error:
             if supervisor.cancelling():
                 raise
-            self._note(error)  # only something that it awaited was cancelled
+            self._record_failure(error)  # only something that it awaited was cancelled
         except Exception as error:  # noqa: BLE001 (logged and reported)
-            self._note(error)
+            self._record_failure(error)
         return self.ended.is_set() or supervisor.cancelling() > 0
 
     async def _run(self) -> None:
         await self._function()
         self.ended.set()  # at once, or ``start_once`` would leave new work to a loop that is over
 
-    def _note(self, error: BaseException) -> None:
+    def _record_failure(self, error: BaseException) -> None:
+        """Log a failure, and set the pause before the restart."""
         run_s = self._run_s()
         if run_s >= FORGET_S:
             self._failed_runs_s.clear()
@@ -155,8 +173,9 @@ class Loop:
         self._failed_runs_s.append(run_s)
         self._began_at = None
         self._pause_s = min(max(2 * self._pause_s, PAUSE_S_MIN), PAUSE_S_MAX)
-        whose = {"member": self.group.member} if self.group.member else {}
-        log.error("task-failed", task=self.name, **whose, exc_info=error)
+        member_field = {"member": self.group.member} if self.group.member else {}
+        log.error("task-failed", task=self.name, **member_field, exc_info=error)
+        # A task group wraps its errors, and the class of the wrapper would tell nothing.
         while isinstance(error, BaseExceptionGroup):
             error = error.exceptions[0]
         self._fault = type(error).__name__
@@ -196,8 +215,9 @@ class Loops:
     ) -> asyncio.Task[None]:
         """Run a function, and again after each failure. Cancelling the returned task ends that.
 
-        ``name`` is for the log, and ``title`` tells people what is affected. A function that is not
-        known to be repeatable is not called again once it has signed something.
+        ``name`` is for the log, and ``title`` tells people what is affected. ``context`` replaces
+        the caller's context variables. A function that is not known to be repeatable is not called
+        again once it has signed something.
         """
         loop = Loop(self, name, title, function, is_repeatable=is_repeatable)
         task = asyncio.create_task(loop.supervise(), context=context)
@@ -218,13 +238,16 @@ class Loops:
         return sorted({failure for _, loop in self._running() if (failure := loop.failure())})
 
     async def finish(self, timeout_s: float | None = None) -> bool:
-        """Restart nothing, and wait for the functions to return. Return whether all have."""
+        """Restart nothing, and wait for the functions to return. Return whether all have.
+
+        It does not interrupt them, so the caller must have told them to end in some other way.
+        """
         for loop in self._loops.values():
             loop.ended.set()
         if not self._loops:
             return True
-        _, late = await asyncio.wait(self._loops, timeout=timeout_s)
-        return not late
+        _, unfinished = await asyncio.wait(self._loops, timeout=timeout_s)
+        return not unfinished
 
     def cancel(self) -> None:
         """Cancel the loops without waiting for them."""
@@ -243,18 +266,22 @@ class Loops:
             self._parent._add(task, loop)
 
     def _running(self) -> Iterator[tuple[asyncio.Task[None], Loop]]:
+        """Yield the loops that run or wait for a restart, and are not being cancelled."""
         for task, loop in self._loops.items():
             if not (loop.ended.is_set() or task.cancelling()):
                 yield task, loop
 
 
 def current_loop() -> Loop | None:
-    """Return the loop that the running task works for."""
+    """Return the loop that the running task works for; None outside any."""
     return _CURRENT.get()
 
 
 def note_signing(written: asyncio.Future[Any]) -> None:
-    """Note that the calling loop, if there is one, has a message signed."""
+    """Note that the calling loop, if there is one, has a message signed.
+
+    The gate calls it with the pending write of each publication, for which a restart then waits.
+    """
     if loop := _CURRENT.get():
         loop.last_write = written
 
@@ -262,7 +289,10 @@ def note_signing(written: asyncio.Future[Any]) -> None:
 def start_job[Got](
     name: str, work: Coroutine[object, object, Got], *, context: Context | None = None
 ) -> asyncio.Task[Got]:
-    """Run work once in the background, and log its failure. The caller keeps the task."""
+    """Run work once in the background, and log its failure. It is not repeated.
+
+    The caller has to keep the task, since the event loop holds only a weak reference to it.
+    """
 
     def log_failure(task: asyncio.Task[Got]) -> None:
         if not task.cancelled() and (error := task.exception()):

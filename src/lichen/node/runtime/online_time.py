@@ -1,6 +1,10 @@
 """When this computer was connected to others, so that its own absence uses up no wait for them.
 
-It is saved like a host's uptime, but concerns every computer of a private circle.
+Before a private circle's question closes, it waits a while for members' computers that may have an
+answer. That wait is of no use while the closer's own computer is off or alone, so it begins again
+after an *absence*: more than a day without a connection (``gossip/exchange/uptime.py``).
+
+The record has the form of a host's uptime, but concerns every computer of a private circle.
 """
 
 import time
@@ -14,7 +18,7 @@ from lichen.words.words import HOUR_S
 
 SETTING = "online-time"
 SAVE_S = HOUR_S
-"""Between writes while nothing else changes, which would otherwise wear the disk."""
+"""The time between two writes while nothing else changes. More would wear the disk."""
 
 
 def note_online(local: Local) -> None:
@@ -27,7 +31,10 @@ def note_online(local: Local) -> None:
 
 
 def has_stayed(local: Local, since_s: float, for_s: float, now_s: float) -> bool:
-    """Return whether ``for_s`` seconds without an absence have passed since a Unix time."""
+    """Return whether ``for_s`` seconds without an absence have passed since a Unix time.
+
+    An absence that begins before they have passed starts the count again at its end.
+    """
     start_s = since_s
     for left_s, back_s in _saved(local).extended_to(now_s).absences:
         if left_s < start_s + for_s:

@@ -1,4 +1,9 @@
-"""Logs why a loop leaves a step to its next round, once for each change of reason."""
+"""Logs why a loop leaves a step to its next round, once for each change of reason.
+
+A background loop may fail at a step for an expected reason, such as a pause in publishing, and
+simply try again later. Logging every attempt would flood the log, and logging none would hide a
+step that is stuck. Each peer has one ``Postponed``, in its ``Context``.
+"""
 
 import errno
 from collections.abc import Iterator
@@ -17,7 +22,11 @@ class Postponed:
 
     @contextmanager
     def attempt(self, step: str, *more: type[Exception]) -> Iterator[None]:
-        """Suppress ApiError, ``StoreError`` and ``more``. The step's name must not be private."""
+        """Run a step, and suppress ApiError, ``StoreError`` and the errors in ``more``.
+
+        ``step`` is logged, so it must not be private. After a success, the same reason is logged
+        again.
+        """
         expected: tuple[type[Exception], ...] = (ApiError, *more)
         try:
             with store_errors():
@@ -34,7 +43,9 @@ class Postponed:
 def _reason_of(error: Exception) -> str:
     """Describe an error without its values, which can be the names of people and circles."""
     if isinstance(error, ApiError):
-        words = error.message
-        return f"{error.slug}: {words.template}" if isinstance(words, Phrase) else error.slug
+        message = error.message
+        # A phrase's template is its text before the values are filled in. The slug is the error's
+        # kind.
+        return f"{error.slug}: {message.template}" if isinstance(message, Phrase) else error.slug
     number = error.errno if isinstance(error, OSError) else None
     return errno.errorcode.get(number or 0, type(error).__name__)

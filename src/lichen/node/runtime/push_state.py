@@ -1,11 +1,17 @@
-"""What a peer remembers about push services while it runs: their tokens, and requests to wait."""
+"""What a peer remembers about push services while it runs: their tokens, and requests to wait.
+
+A notification reaches a device through the push service of its browser's maker. Each request has a
+signed *token* that identifies the sender, and a service may answer with ``Retry-After``.
+``node/interface/push.py`` sends the requests, and keeps this state in order to obey both rules.
+Nothing is saved. All times are Unix times.
+"""
 
 from collections.abc import Callable
 
 import msgspec
 
 TOKEN_REUSE_S = 6 * 3600
-"""Apple asks for at most one new token an hour. A token is valid for twice this time."""
+"""How long a token is reused: half of its validity. Apple allows one new token an hour."""
 RETRY_AFTER_S_MAX = 6 * 3600
 """The longest wait that a push service can ask for."""
 
@@ -14,13 +20,18 @@ class Channel(msgspec.Struct):
     """The state of sending to one device through one push service."""
 
     scope: tuple[str, ...]
-    """All that the token depends on."""
+    """All that the token depends on: whose key signs it, the site, and the service."""
     token: str = ""
     signed_s: float = 0
+    """When ``token`` was first used."""
     retry_s: float = 0
+    """When the pause that the service has asked for ends."""
 
     def choose_token(self, new: str, now_s: float) -> str:
-        """Return the token to send, which is ``new`` only if the last one is too old."""
+        """Return the token to send: the last one, or ``new`` if that is missing or too old.
+
+        One that seems to be from the future, after the clock was set back, is replaced too.
+        """
         if not self.token or not 0 <= now_s - self.signed_s < TOKEN_REUSE_S:
             self.token = new
             self.signed_s = now_s
@@ -45,10 +56,11 @@ class PushState:
     def __init__(self) -> None:
         self.channels: dict[str, Channel] = {}
         self.on_announce: Callable[[str, str, str], None] | None = None
+        """Notifies all devices of a sentence, with a path and a tag. The activity app sets it."""
 
     def channel(self, device_id: str, *scope: str) -> Channel:
         """Return a device's channel, which is new if its scope has changed."""
-        known = self.channels.get(device_id)
-        if known is None or known.scope != scope:
+        channel = self.channels.get(device_id)
+        if channel is None or channel.scope != scope:
             self.channels[device_id] = Channel(scope)
         return self.channels[device_id]

@@ -1,8 +1,12 @@
 """The quota of a hosted member: their own messages, uploads and drafts, not what they received.
 
-Uploads stop short of the quota, and of a full disk. One that nothing names stops counting
-(``net/blob_uploads.py``). Messages are limited by a rate, since each goes into the logs of all
-members. A full quota lowers that rate, but never to zero.
+A host runs the peers of its members on one disk, which none of them may use up. Every peer has a
+``Quota``, but only a member's refuses anything.
+
+Uploads stop short of the quota, and of a full disk. One that no message or draft names stops
+counting (``net/blob_uploads.py``). Messages are limited by a rate, since each goes into the logs of
+all members. A full quota lowers that rate, but never to zero, so that a member can still answer, or
+leave a circle.
 """
 
 import asyncio
@@ -25,7 +29,10 @@ _IS_METERED: ContextVar[bool] = ContextVar("metered", default=True)
 
 @contextmanager
 def unmetered() -> Iterator[None]:
-    """Exempt a block from the rate. It may only take back earlier messages, which were counted."""
+    """Exempt a block from the rate. It may only take back earlier messages, which were counted.
+
+    It is for somebody who moves away, and withdraws much at once.
+    """
     token = _IS_METERED.set(False)
     try:
         yield
@@ -43,7 +50,11 @@ def used_bytes(service: _Service) -> int:
 
 
 def uploaded_bytes(context: Context) -> int:
-    """Return the size of the blobs that a mark protects: for a member, those that they added."""
+    """Return the size of the blobs that a mark protects: for a member, those that they added.
+
+    A mark is a setting that keeps a blob (a file) from eviction. A *released* blob does not count,
+    since nothing names it.
+    """
     blobs = context.shell.blobs
     names = context.store.local.settings()
     marked = (BlobId(name.removeprefix(MARK)) for name in names if name.startswith(MARK))
@@ -51,7 +62,10 @@ def uploaded_bytes(context: Context) -> int:
 
 
 class Quota:
-    """Refuses the uploads and messages that exceed a member's terms. Other peers have no quota."""
+    """Refuses the uploads and messages that exceed a member's terms. Other peers have no quota.
+
+    ``review_uploads`` releases the uploads that nothing names, which may free space.
+    """
 
     def __init__(self, context: Context, review_uploads: Callable[[], Awaitable[object]]) -> None:
         self._context = context
@@ -59,30 +73,33 @@ class Quota:
         self._counted = 0, 0
         """A sequence of the own feed, and the size of the feed up to it."""
         self._credit_bytes = float(limits.DAILY_BYTES_MAX)
+        """What may still be published. It refills evenly up to a day's amount, and is not saved."""
         self._credited_at = time.monotonic()
 
     def used_bytes(self) -> int:
         """Return the size of own messages, uploads and drafts. Only new messages are read."""
         store = self._context.store
         own = self._context.keyring.id
-        (counted, size) = self._counted
+        (counted_sequence, size) = self._counted
         last = store.log.received(own)
-        if last > counted:
-            size += store.log.size(own, counted + 1, last)
+        if last > counted_sequence:
+            size += store.log.size(own, counted_sequence + 1, last)
             self._counted = last, size
         drafts = sum(len(draft.text.encode()) for draft in store.local.drafts.all().values())
         return size + drafts + uploaded_bytes(self._context)
 
     @asynccontextmanager
     async def admit_upload(self, size: int) -> AsyncIterator[None]:
-        """Hold space while a blob is added. Raises ApiError if there is none."""
+        """Hold space while a blob of ``size`` bytes is added. Raises ApiError if there is none."""
         hosted = self._context.settings.hosted
         assert hosted is not None, "only a member's uploads are limited"
-        others_bytes_max = hosted.quota_bytes * limits.UPLOADS_SHARE - size
-        if self.used_bytes() > others_bytes_max:
+        used_bytes_max = hosted.quota_bytes * limits.UPLOADS_SHARE - size
+        if self.used_bytes() > used_bytes_max:
             await self._review_uploads()
+        # The lock lasts until the blob is added, so that two uploads cannot count on the same free
+        # space.
         async with self._context.lock("upload"):
-            if self.used_bytes() > others_bytes_max:
+            if self.used_bytes() > used_bytes_max:
                 raise ApiError(
                     "limit",
                     N_(
@@ -104,14 +121,18 @@ class Quota:
             yield
 
     def admit_messages(self) -> None:
-        """Raise ApiError if a member has published too much lately."""
+        """Raise ApiError if a member has published too much lately. Call it before signing.
+
+        Any credit is enough. ``charge`` takes the real size afterwards, and may leave a debt.
+        """
         if (hosted := self._context.settings.hosted) is None or not _IS_METERED.get():
             return
         now = time.monotonic()
         is_full = self.used_bytes() >= hosted.quota_bytes
-        daily = limits.DAILY_BYTES_MIN if is_full else limits.DAILY_BYTES_MAX
-        earned = daily * (now - self._credited_at) / DAY_S
-        self._credit_bytes, self._credited_at = min(self._credit_bytes + earned, daily), now
+        daily_bytes = limits.DAILY_BYTES_MIN if is_full else limits.DAILY_BYTES_MAX
+        earned_bytes = daily_bytes * (now - self._credited_at) / DAY_S
+        self._credit_bytes = min(self._credit_bytes + earned_bytes, daily_bytes)
+        self._credited_at = now
         if self._credit_bytes > 0:
             return
         if is_full:

@@ -1,6 +1,8 @@
 """The lengths that other peers claimed for members' feeds during a catch-up, in local.db.
 
-They outlast the connection and a restart, so that pages can tell of an interrupted sync.
+A peer that fetches many messages of its circles (a *catch-up*) gives up when they stop arriving.
+Its counts may then be too low. The claims outlast the connection and a restart, so that pages can
+say so until the feeds are as long as was claimed. ``circle_backlog.py`` saves and reads them.
 """
 
 import time
@@ -21,10 +23,15 @@ KEPT_S = 7 * 86_400.0
 class _Claim(msgspec.Struct, frozen=True):
     length: int
     made_s: float
+    """The Unix time at which the claim was saved."""
 
 
 def save_claims(store: Store, lengths: Mapping[FeedId, int]) -> None:
-    """Save the claims that exceed what is stored and what was claimed before."""
+    """Save the claims that exceed what is stored and what was claimed before.
+
+    A repeated claim thus causes no write, and does not last longer. Each write also drops the
+    claims that are met or have expired.
+    """
     saved = _unmet(store) if lengths else {}
     higher = {
         feed: _Claim(length, time.time())
@@ -41,8 +48,10 @@ def short_feeds(store: Store) -> set[FeedId]:
 
 
 def _unmet(store: Store) -> dict[FeedId, _Claim]:
+    """Return the saved claims that are neither met nor expired; none if they are unreadable."""
     with suppress(msgspec.ValidationError):
         saved = msgspec.convert(store.local.setting(SETTING) or {}, dict[FeedId, _Claim])
+        # ``abs`` also expires a claim that was saved while the clock was far ahead.
         return {
             feed: claim
             for feed, claim in saved.items()

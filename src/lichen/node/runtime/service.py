@@ -1,7 +1,22 @@
 """``Service`` opens a data folder, starts the core and the listeners, and closes them again.
 
-Without ``listen`` it is the same peer without a network. Commands use it that way on a data
-folder that no other process has locked.
+It creates all parts of one peer in order. The *store* has the databases. The *core* decides what to
+send to whom without any I/O, and the *shell* performs that on sockets and the store. *Apps* add
+kinds of messages and get a narrow ``Peer``. *Features* add to the peer itself, and get the whole
+``Service``. A host runs one more ``Service`` for each *hosted member*, in the same process.
+
+Its life is ``open``, ``listen``, ``run_until_stopped`` and ``close``. Without ``listen`` it is the
+same peer without a network. Commands use it that way on a data folder that no other process has
+locked. Whatever is started registers how to close it, and is closed in reverse order, also if a
+later step fails.
+
+A publication passes these steps:
+
+    publish             leaves out empty objects, which Go peers cannot verify
+    publish_as_given    checks a call's wish for privacy, and for the keys of private files
+    public_network      asks for a form's consent, and has ``groups`` prepare the encryption
+    publish_sealed      has the gate decide whether the key may sign without forking the feed
+    _publish            signs, stores, and tells the core
 """
 
 import asyncio
@@ -158,19 +173,24 @@ class Service:
         self.autostart: Autostart | None = None  # set by ``lichen start``
         self.started_at = time.time()
         self.is_clean_start = True
+        """The last run on this data folder was closed properly."""
         self.is_new_identity = False
+        """The identity was created when this run opened the folder."""
         self.is_restarting = False
         self._api = api
         self._started = AsyncExitStack()
+        """How to close all that has been started; see ``_close_later``."""
         self._has_core = False
-        """The store's threads report while it opens, which is before the other parts exist."""
+        """False while the store's threads may already report, but the core does not exist yet."""
         self._clocks = read_clocks()
+        """The clocks at the start, from which ``started_at`` is corrected if the time is set."""
         self._monitor: NetworkMonitor | None = None
         self._sync_rate = RateMeter()
         self._audit_rate = RateMeter()
         self._stopped = asyncio.Event()
         self._peers: dict[str, Peer] = {}
         self._private_rows = PrivateRows()
+        """Decrypts messages for the views in private.db. ``_open_store`` replaces it."""
         self._store_events = StoreEvents(context, self.groups.memberships, WRITE_RETRY_S)
 
     @cached_property
@@ -180,7 +200,7 @@ class Service:
 
     @property
     def hops_max(self) -> int:
-        """Return how far feeds are replicated."""
+        """Return up to how many follows away feeds are replicated."""
         return self.context.hops_max
 
     @cached_property
@@ -200,12 +220,13 @@ class Service:
         return PublicNetwork(self.context, peer.private.facts, peer.circles, self.groups)
 
     def peer_for(self, app: str) -> Peer:
-        """Return an app's ``Peer``, which is created once."""
+        """Return an app's ``Peer``, which is created once. The name "" gives one for no app."""
         if app not in self._peers:
-            its = [each for each in self.apps if each.name == app]
-            views = [view.name for each in its for view in each.views]
-            private_views = [view.name for each in its for view in each.private_views]
-            as_given = not all(map(is_built_in, its))
+            matching = [candidate for candidate in self.apps if candidate.name == app]
+            views = [view.name for match in matching for view in match.views]
+            private_views = [view.name for match in matching for view in match.private_views]
+            # Only an installed app knows whether its empty objects mean something.
+            as_given = not all(map(is_built_in, matching))
             self._peers[app] = Peer(self, app, views, private_views, as_given=as_given)
         return self._peers[app]
 
@@ -218,7 +239,8 @@ class Service:
         """Open the data folder and start the core; ``is_online`` lets it dial.
 
         Raises ApiError if the directory is locked, unreadable or of a newer version, or for a wrong
-        network key or a damaged secret. A retired directory opens only offline.
+        network key or a damaged secret. A retired directory, whose host has moved to another
+        computer, opens only offline.
         """
         refuse_opening()
         refuse_room(self.home)
@@ -235,6 +257,8 @@ class Service:
             self.store = self.context.store = self._open_store()
             opened.callback(self._close_store)
             self.store.hold_folding()  # a backlog would slow the start down
+            # An imported folder of ssb-server may get newer own messages, so the gate checks it
+            # before signing.
             self.predecessors = Predecessors(self.context)
             self.gate.register(self.predecessors)
             if is_online:
@@ -243,6 +267,8 @@ class Service:
             self._private_rows.open_with(partial(decrypt, self.keyring), self.store.is_receiving)
             opened.push_async_callback(self.groups.memberships.close)
             opened.push_async_callback(self._stop_work)
+            # After a change of identity, the new key's first messages are signed before the core
+            # starts.
             await finish_move(self.context)
             await self._start_run(is_online)
             await self.check_holds()
@@ -253,12 +279,13 @@ class Service:
             backlog = CircleBacklog(self.context, memberships, self.circle_feeds, *views)
             self.context.catch_up.start(backlog)
             self.store.hold_folding(is_held=False)
-            opened.pop_all()
+            opened.pop_all()  # the callbacks are only for a failure; ``close`` does the same later
 
     async def listen(self, *, is_brief: bool = False) -> None:
         """Open the network listeners and the local socket. Raises ApiError.
 
-        A peer that runs for one command (``is_brief``) leaves router and modems alone.
+        A peer that runs for one command (``is_brief``) leaves the router and the radio modems
+        alone.
         """
         self.listeners = Listeners(self.context, partial(self._api.session, self))
         self.context.is_listening = True
@@ -269,12 +296,14 @@ class Service:
         await self.listeners.open()
         self.context.port = self.listeners.port
         self.blob_quota.watch()
+        # A member learns of changes of clock and network from the host's monitor.
         if not self.settings.hosted:
             self._monitor = NetworkMonitor(self.on_machine_event, self.shell.remote_hosts)
             self._monitor.start()
         if self.settings.has_lan and not self.settings.hosted:
             self.local_network = Lan(self.context, self.listeners, self._computers_to_beep_for)
             self.local_network.beeps.stewards = self._stewards_to_beep_for
+        # A copy, since a part may create another on first use.
         for part in list(self.parts.values()):
             await part.start()
         self.candidates.start()
@@ -284,22 +313,30 @@ class Service:
             await self.local_network.apply(saved_choice(self.context))
 
     def _computers_to_beep_for(self) -> list[FeedId]:
-        """Return the computers of private circles that may recognise this one nearby."""
+        """Return the computers of private circles that may recognise this one nearby.
+
+        A beep is a broadcast on the local network that means nothing to anybody else.
+        """
         # Somebody who moves out is listed at their host until they can publish, and for that they
         # must first meet the circle's computers.
-        here = {self.keyring.id, *self.shell.core.own_feed.same_host}
-        computers = self.circle_feeds.computers() | (self.circle_feeds.needs.hosted_members - here)
+        on_this_computer = {self.keyring.id, *self.shell.core.own_feed.same_host}
+        computers = self.circle_feeds.computers() | (
+            self.circle_feeds.needs.hosted_members - on_this_computer
+        )
         return self._unblocked(computers)
 
     def _stewards_to_beep_for(self) -> list[FeedId]:
-        """Return the stewards of the open invitations whose answer the owner waits for."""
+        """Return the stewards of the open invitations whose answer the owner waits for.
+
+        An open invitation lets the computers on a Wi-Fi ask to join a circle.
+        """
         circles = [application.circle for application in applications(self.context)]
         return self._unblocked(
             {circle.inviter for circle in circles if circle.is_nearby and not circle.refusal}
         )
 
     def _unblocked(self, feeds: set[FeedId]) -> list[FeedId]:
-        """Leave out those whom the owner blocks, also in private."""
+        """Leave out those whom the owner blocks, also in private. Beeps show where one is."""
         graph = self.shell.core.graph
         return [feed for feed in feeds if graph.value(self.keyring.id, feed) != BLOCK]
 
@@ -312,6 +349,7 @@ class Service:
             await asyncio.get_running_loop().run_in_executor(None, self._close_store)
 
     def _close_later(self, *closers: Callable[[], Awaitable[object]]) -> None:
+        """Have ``_stop_work`` call these, the last one first."""
         for close in closers:
             self._started.push_async_callback(close)
 
@@ -328,7 +366,7 @@ class Service:
                 started.push_async_callback(part.close)
 
     def in_turn(self) -> AbstractContextManager[None]:
-        """Mark a block as this peer's work, which takes turns with that of other members."""
+        """Mark a block as this peer's work, so that hosted members share the threads fairly."""
         return for_member(self.home.directory if self.settings.hosted else None)
 
     def _close_store(self) -> None:
@@ -345,12 +383,15 @@ class Service:
         self.stop()
 
     def stop_for_repair(self) -> None:
-        """Restart after a repair of the data folder."""
+        """Announce a pause, and restart. The data folder is repaired between the two runs."""
         self.hub.notify("aside")
         self.restart()
 
     async def check_holds(self) -> None:
-        """Let the features update their holds. Opening does so before anything can publish."""
+        """Let the features decide whether to pause signing, as after a host's absence.
+
+        Opening does so before anything can publish.
+        """
         for feature in used_features(self):
             if feature.check_hold is not None:
                 await feature.check_hold(self)
@@ -362,10 +403,11 @@ class Service:
     async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
         """Sign contents as the next own messages; return once they are durable.
 
-        Public ones lose their empty objects. Raises ApiError if a content is refused, or publishing
-        is paused or guarded.
+        A ``Sequel`` makes its content from the messages signed before it in the same call. Public
+        contents lose their empty objects. Raises ApiError if a content is refused, or if publishing
+        is blocked because it could fork the feed.
         """
-        return await self.publish_as_given([composed(each) for each in contents])
+        return await self.publish_as_given([composed(content) for content in contents])
 
     async def publish_as_given(
         self, contents: Sequence[JsonValue | Sequel[JsonValue]]
@@ -376,13 +418,16 @@ class Service:
             return await self.public_network.publish(checked)
 
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
-        """Like ``publish``, for JSON texts and for letters whose keys are given."""
+        """Like ``publish``, for JSON texts and for letters: contents with their encryption keys."""
+        # A form from a browser's outbox is an item. Its id is stored with the messages, so that a
+        # repeat publishes nothing.
         item = pending_item(self.keyring.id)
         with noting_obstacle(item):
             request = await self.gate.prepare(texts)
             if texts:
-                heed_signing()
-                require_warning(self.store)
+                heed_signing()  # refuses, for example, a call that has asked for a dry run
+                require_warning(self.store)  # before the first message after a restore
+            # Even if the caller is cancelled, the core has to learn of what was signed.
             return await finish(self._publish(texts, request, item))
 
     async def _publish(
@@ -402,7 +447,11 @@ class Service:
                 item.is_published = True
             note_published()
             self.quota.charge(messages)
+            # After a restore, background work signs nothing until the owner has published. That
+            # wait ends here.
             self.shell.automatic.resume()
+            # An encrypted content is a string. Only those have to be searched for private follows
+            # and blocks.
             is_public = all(message.content.startswith(b"{") for message in messages)
             first = messages[0]
             last = messages[-1]
@@ -431,13 +480,20 @@ class Service:
         return self.listeners.addresses() if self.listeners else []
 
     def awaits_first_message(self, store: Store) -> bool:
-        """Return whether this is the own store, and can sign its first message after a return."""
+        """Return whether this is the own store, and can sign its first message after a return.
+
+        A return is a restore, an import or a copy. ``first_message.py`` then warns the person
+        first. It passes the store that is about to sign, because a host has several.
+        """
         if store is not self.store or store.pause or self.shell.is_guarded:
             return False
         return self.shell.automatic.awaits_owner
 
     def catching_up(self) -> Backlog | None:
-        """Return how far this peer is behind the connected ones, or None if it is not."""
+        """Return how far this peer is behind the connected ones; None if that is negligible.
+
+        It counts all wanted feeds, unlike ``context.catch_up``, which is about circles.
+        """
         behind = self.shell.core.snapshot().messages_behind
         return self._sync_rate.measure(self.store.log.last_no, behind)
 
@@ -452,7 +508,7 @@ class Service:
 
     def _on_audit(self, news: AuditNews) -> None:
         if self._has_core:
-            self.auditing()
+            self.auditing()  # takes a sample, so that the next question about progress gets a rate
         self._store_events.on_audit(news)
 
     async def set_lan(self, mode: str | None) -> None:
@@ -462,7 +518,7 @@ class Service:
             await self.local_network.apply(saved_choice(self.context))
 
     def private_path(self, opened: Opened) -> str | None:
-        """Return the path of the first app's page that shows a private message. Blocks."""
+        """Return the path of the first app's page that shows a private message, or None. Blocks."""
         paths = (
             app.private_path(self.peer_for(app.name), opened)
             for app in self.apps
@@ -471,21 +527,25 @@ class Service:
         return next(filter(None, paths), None)
 
     async def _ties_of(self, feed: FeedId) -> list[Tie]:
-        """Collect the ties from all apps, as far as they are folded, skipping apps that fail."""
-        found: list[Tie] = []
+        """Return what depends on a feed in any app, which may exempt it from the limit per feed.
+
+        The apps answer from their views as they are. One that fails is skipped, unless the store
+        has failed.
+        """
+        ties: list[Tie] = []
         for app in self.apps:
             if app.ties is None:
                 continue
             try:
-                found += await asyncio.to_thread(app.ties, self.peer_for(app.name), feed)
+                ties += await asyncio.to_thread(app.ties, self.peer_for(app.name), feed)
             except StoreError:
                 raise
             except Exception:  # an installed app must not disable the limit per feed
                 log.exception("app-ties-failed", app=app.name)
-        return found
+        return ties
 
     async def unsettled(self, group: str) -> list[Phrase]:
-        """Collect the owner's open matters in a group from all apps."""
+        """Return a sentence for each of the owner's open matters in a group, such as a debt."""
         return [
             sentence
             for app in self.apps
@@ -494,7 +554,7 @@ class Service:
         ]
 
     async def unsettled_of(self, group: str, feed: FeedId) -> list[Phrase]:
-        """Collect somebody else's open matters in a group from all apps."""
+        """Return a sentence for each of somebody else's open matters in a group."""
         return [
             sentence
             for app in self.apps
@@ -503,10 +563,13 @@ class Service:
         ]
 
     def _open_store(self) -> Store:
+        """Open or create the store and the identity, and set the format and the keyring."""
+        # The binding has the keys of the network to which an existing log belongs.
         try:
             bound = read_binding(self.home.directory)
         except Unreadable:
             bound = None  # opening the store raises the error, or finds another process creating it
+        # A folder of ssb-server has no binding yet, but its config names the network.
         if bound is None and has_javascript_log(self.home.directory):
             from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
 
@@ -514,11 +577,14 @@ class Service:
         bound = bound or Binding(network_key_default(), None)
         network_key = self.settings.network_key or bound.network_key
         hmac_key = self.settings.hmac_key or bound.hmac_key
+        # A member's store is one of many in the process. It gets small caches and few threads, and
+        # shares with the others which signatures were found valid.
         is_small = self.settings.hosted is not None
-        kind = (
-            later("lichen.store.verification.sharing:SharedFormat") if is_small else ClassicFormat
-        )
-        self.format = self.context.format = kind(hmac_key)
+        if is_small:
+            format_class = later("lichen.store.verification.sharing:SharedFormat")
+        else:
+            format_class = ClassicFormat
+        self.format = self.context.format = format_class(hmac_key)
         rows = self._private_rows = PrivateRows(has_one_thread=is_small)
         with ExitStack() as opened:
             opened.callback(rows.close)
@@ -536,7 +602,7 @@ class Service:
                         partial(self._on_private_rows, asyncio.get_running_loop()),
                     )
                 ],
-                on_notice=lambda words: log.warning("store", words=words),
+                on_notice=lambda text: log.warning("store", words=text),
                 on_audit=self._on_audit,
                 on_trouble=self._store_events.on_trouble,
                 is_small=is_small,
@@ -544,6 +610,8 @@ class Service:
             opened.callback(store.close)
             store.health.on_damage = self._store_events.on_damage
             identity, self.is_new_identity = open_identity(self.home, store, self.draw_identity)
+            # Older and imported identities were promised that their peer is silent on the local
+            # network.
             if self.is_new_identity:
                 store.local.set_setting(BEEPS_BY_DEFAULT, True)
             opened.pop_all()
@@ -576,6 +644,7 @@ class Service:
             listener(event)
 
     async def _start_run(self, is_online: bool) -> None:
+        """Apply the settings of this run, start the core, and create the parts that need it."""
         self.is_clean_start = self.store.local.begin_run()
         self.context.hops_max = HOPS.read(self.store.local)
         if self.settings.hops is not None:
@@ -607,19 +676,21 @@ class Service:
         await self.circle_feeds.start(is_online=is_online)
 
     async def _start_core(self, is_online: bool) -> None:
+        """Create the core and the shell, and give the core its saved state."""
         rng = random.Random(os.urandom(16))  # noqa: S311 (for back-off, not for keys)
         private = PrivateContacts(self.keyring, self.store)
+        # The core must know whom the owner blocks, also in private, before it connects to anybody.
         with opening(self.home.directory / LOG_FILE):
             contacts = await asyncio.to_thread(lambda: self.store.contacts() + private.load())
         guard = self.store.local.guard()
         saved = self.store.local.addresses() if is_online else []
         core = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
-        blob_limit = self.settings.blob_limit << 20
+        blob_limit = self.settings.blob_limit << 20  # from MiB to bytes
         self.shell = self.context.shell = Shell(self.store, self.keyring, core, self.hub)
         close_loops = partial(self.context.loops.close, END_S_MAX)
         self._close_later(self.shell.stop, close_loops, self.groups.memberships.close)
         self.shell.on_own_searched = private.note
-        self.shell.blobs.bytes_max = blob_limit - 1
+        self.shell.blobs.bytes_max = blob_limit - 1  # a blob of exactly the limit is too large
         self.blob_refusals = BlobRefusals(
             self.store.local, is_blocked=lambda feed: self.context.relation(feed) == BLOCK
         )
@@ -628,6 +699,8 @@ class Service:
         if hosted := self.settings.hosted:
             self.store.blobs.share_disk(hosted.shared_blobs, DISK_RESERVE_BYTES)
             self.shell.blobs._admit = self.quota.admit_upload
+        # In place, because the dialer has this list, and the transport for tunnels at its end has
+        # to stay.
         self.shell.transports[: len(TRANSPORTS)] = transports_over(self.route)
         self.shell.is_guarded = guard.is_guarded
         self.candidates = Candidates(self.context)

@@ -1,9 +1,18 @@
 """The shell around the core: it delivers events to the core and performs its effects.
 
+The *core* (``gossip.Node``) makes the protocol's decisions, such as retries, back-off, timeouts and
+the choice of peers, but does no I/O. It takes *events*, and returns *effects*: what to send, dial,
+store or save. ``Service`` creates one shell for each peer, and other parts attach themselves
+through its callbacks.
+
 There is one inbox. Each event is handled completely before the next, effects are performed in
-order, and sockets are flushed once the inbox is empty. Protocol decisions, such as retries,
-back-off, timeouts and the choice of peers, belong to the core. It runs on the listening clock
-(``node/net/listening.py``).
+order, and sockets are flushed once the inbox is empty. The core runs on the listening clock
+(``node/net/listening.py``), which stands still during a *stall*: a time in which no socket is read.
+
+A *link* is one socket or tunnel, and reports to the shell as its ``LinkOwner``. The core knows it
+by a ``ConnectionId`` once its handshake is over. To *ingest* is to validate and store messages. The
+*guard* blocks publishing while the own feed may be incomplete here, since a new message could then
+fork it. A *receipt* says how much of the own feed another peer has.
 """
 
 import asyncio
@@ -52,7 +61,11 @@ from lichen.store.store import Store
 from lichen.wire.events import Command, MuxrpcEvent
 
 ELSEWHERE = ConnectionId(-1)
-"""Radio or a bundle. No session has it; own messages from it raise the guard, as from a peer."""
+"""Stands for the connection of messages that came by other ways, such as radio or a bundle.
+
+No session has it. Own messages from it raise the guard, as from a peer, whereas the connection None
+would pass them off as published here.
+"""
 OWN_AT_ONCE = 10
 """Fewer new own messages than this are decrypted in the event loop: a thread would add delay."""
 
@@ -66,13 +79,19 @@ class Shell:
         self.core = core
         self.hub = hub
         self.accept_local: Callable[[Link], None] | None = None
+        """Takes over the link of a local program. None unless the peer listens."""
         self.guests: Guests | None = None
+        """Serves the links that are made with the key of an invite. They never reach the core."""
         self.transports = list(TRANSPORTS)
         self.restricted: Callable[[str], Sequence[Transport] | None] = lambda _address: None
-        """Returns the transports for an address known only from a message, else None."""
+        """Returns the transports for an address that a message or a friend has named.
+
+        Others choose such an address, so not all may be dialled. None means no restriction.
+        """
         self.site_transports: Callable[[str], Sequence[Transport] | None] = self.restricted
         """Returns the transports for a saved address that may be the site of a circle."""
         self.is_guarded = True
+        """Whether the guard is up. ``Service`` sets the saved state before the core starts."""
         self.automatic = AutomaticSigning(store.local, keyring.id)
         self.handshakes = Handshakes()
         self.links_max = limits.CONNECTIONS_MAX
@@ -86,31 +105,39 @@ class Shell:
         self._is_handling = False
         self._remotes: dict[ConnectionId, Remote] = {}
         self._connections: dict[Link, ConnectionId] = {}
-        self._connection_last = 0
+        self._last_connection_id = 0
         self._timer: Deadline | None = None
         self._dialer = Dialer(keyring, self, self.handshakes, self._dial_failed, self.transports)
         self._waiters: dict[FeedId, list[asyncio.Future[None]]] = {}
+        """The calls of ``connected`` that wait for each peer."""
         self._all_lost: asyncio.Event | None = None
+        """Exists during ``stop``, and is set when the last link has closed."""
         self._readers = ThreadPoolExecutor(max_workers=1, thread_name_prefix="read")
         self._sender = Sender(self._remotes, store, self._readers, self.deliver)
         self.relays = Relays(self)
         self.transports.append(tunnel_transport(self.relays))
-        self.blobs = PeerBlobs(store, self._deliver_of_blob)
+        self.blobs = PeerBlobs(store, self._deliver_blob_event)
         self.blobs.moved_at = core.blobs_moved_at
         self.blob_listeners: list[Callable[[events.BlobStored], None]] = []
         self.ingest_listeners: list[Callable[[IngestResult, FeedId | None], None]] = []
         """Called with each stored batch, and the peer that sent it."""
         self.copies = Copies(store, self.core, keyring.id)
         self.on_own_messages: Callable[[int, int], None] = lambda _first, _last: None
+        """Called with the first and the last sequence of new own messages."""
         self.on_own_contacts: Callable[[], None] = lambda: None
+        """Called after the owner has followed or blocked somebody, or undone that."""
         self.on_own_searched: Callable[[Interval, Sequence[Contact]], None] = lambda *_: None
         """Called with the sequences of new own messages, and the private contacts in them."""
         self.on_incoming: Callable[[Link], None] = lambda _link: None
+        """Called with each peer that has dialled in."""
         self.on_handled: Callable[[], None] = lambda: None
         """Called after events, which may have changed the log or what is replicated."""
         self._phone_clocks = PhoneClocks()
         self.host: Shell | None = None
-        """The shell of this peer's host. ``HostLinks`` sets it, and the callbacks below."""
+        """The shell of the host, if this peer is a hosted member. ``HostLinks`` sets it.
+
+        It also sets the three callbacks below, by which host and members learn of each other.
+        """
         self.on_interests: Callable[[], None] = lambda: None
         self.on_receipt: Callable[[effects.ReportReceipt], None] = lambda _receipt: None
         self.on_ingested: Callable[[IngestResult], None] = lambda _result: None
@@ -126,6 +153,8 @@ class Shell:
         if self._is_stopped:
             return
         self._inbox.append(event)
+        # An effect has caused this event. The loop below is running, and takes it after the earlier
+        # ones.
         if self._is_handling:
             return
         self._is_handling = True
@@ -145,7 +174,7 @@ class Shell:
         for effect in self.core.handle(event, now):
             self._perform(effect)
 
-    def _deliver_of_blob(self, event: Event) -> None:
+    def _deliver_blob_event(self, event: Event) -> None:
         self.deliver(event)
         if isinstance(event, events.BlobStored):
             for listener in self.blob_listeners:
@@ -154,7 +183,12 @@ class Shell:
     def ingested(
         self, result: IngestResult, connection: ConnectionId | None, *, is_public: bool = False
     ) -> None:
-        """Report an ingest to core and listeners; ``is_public``: it has nothing to decrypt."""
+        """Report stored messages to the core and the listeners.
+
+        ``connection`` is where they came from, or None if they came from none, as when they are
+        published here. ``is_public`` says that none is encrypted, which spares the search for
+        private contacts.
+        """
         if self._is_stopped:
             return
         self.deliver(
@@ -203,10 +237,11 @@ class Shell:
             report(partial(list, contacts))
             return
         future = self._readers.submit(list, contacts)
+        # ``report`` gets a function, so that it can handle the errors of reading in both cases.
         future.add_done_callback(lambda done: self._loop.call_soon_threadsafe(report, done.result))
 
     def _report_contacts(self, sequences: Interval, read: Callable[[], list[Contact]]) -> None:
-        """Report contacts that are in no view to the core."""
+        """Report private follows and blocks to the core. No view has them, and no ingest tells."""
         try:
             contacts = read()
         except StoreError as error:
@@ -218,7 +253,10 @@ class Shell:
             self.on_own_contacts()
 
     def audited(self, news: AuditNews) -> None:
-        """Report a result of the signature audit to the core, after the ingests before it."""
+        """Report a result of the signature audit to the core, after the ingests before it.
+
+        The audit verifies in the background the signatures that were not verified on receipt.
+        """
         event: Event
         if isinstance(news, FeedsAudited):
             event = events.Audited(news.feeds)
@@ -232,12 +270,20 @@ class Shell:
         self.resume_duties()
 
     def resume_duties(self) -> None:
-        """Let background work sign again, unless the guard is up, and wake it."""
+        """Let background work sign again, unless the guard is up, and wake it.
+
+        After the guard was lifted, such work waits until the owner has published or confirmed.
+        """
         self.automatic.resume()
         self.hub.log_grew()
 
     def sendable(self, feed: FeedId) -> int:
-        """Return the last sequence of a feed that may be passed on. Safe from any thread."""
+        """Return the last sequence of a feed that may be passed on. Safe from any thread.
+
+        Only verified messages are passed on. The own feed is withheld altogether while it is
+        guarded, or a peer with too few messages would come to confirm it, and while it is forked,
+        or more peers would get a branch that the owner may give up.
+        """
         is_in_doubt = self.is_guarded or self.store.log.is_forked(feed)
         return 0 if is_in_doubt and feed == self.keyring.id else self.store.log.audited(feed)
 
@@ -250,6 +296,7 @@ class Shell:
             waiter: asyncio.Future[None] = self._loop.create_future()
             self._waiters.setdefault(peer, []).append(waiter)
             await waiter
+        # The user has chosen this peer, so its name and picture are fetched.
         self.deliver(events.IntroductionWanted(peer, is_anew=True))
 
     def link_of(self, connection: ConnectionId) -> Link:
@@ -257,7 +304,7 @@ class Shell:
         return self._remotes[connection].link
 
     def send_now(self, connection: ConnectionId, command: Command) -> None:
-        """Send on a relayed call, after what the core has sent."""
+        """Send on a call that the core has relayed to the shell, after what the core has sent."""
         if connection in self._remotes:
             self._sender.send(connection, command)
             self.link_of(connection).flush()
@@ -278,7 +325,7 @@ class Shell:
 
     @property
     def is_crowded(self) -> bool:
-        """Return whether the limit of connections is reached."""
+        """Return whether the limit of connections is reached. A host's members do not count."""
         in_process = sum(link.address == events.IN_PROCESS for link in self._connections)
         return self.link_count - in_process >= self.links_max
 
@@ -309,7 +356,11 @@ class Shell:
     # LinkOwner
 
     def identified(self, link: Link, peer: FeedId) -> bool:
-        """Ask the core whether this peer may connect; programs with the own key always may."""
+        """Return whether a peer whose key the handshake has shown may connect, and limit its calls.
+
+        Programs with the own key and the peers of the same host always may. For others but guests,
+        the core decides.
+        """
         if peer == self.keyring.id:
             link.allow_calls(limits.LOCAL_CALLS_MAX)
             return True
@@ -336,14 +387,22 @@ class Shell:
         if self.guests is not None and self.guests.expects(link.peer):
             self.guests.ready(link)
             return
-        self._connection_last += 1
-        connection = ConnectionId(self._connection_last)
+        self._last_connection_id += 1
+        connection = ConnectionId(self._last_connection_id)
         self._remotes[connection] = Remote(connection, link)
         self._connections[link] = connection
         link.report_arriving()
-        self._settle(link.peer, None)
+        self._wake_waiters(link.peer, None)
         if link.address == events.IN_PROCESS:  # it needs neither a saved clock nor receipts
-            self.deliver(events.Connected(connection, link.peer, link.is_client, link.address, {}))
+            self.deliver(
+                events.Connected(
+                    connection=connection,
+                    peer=link.peer,
+                    is_client=link.is_client,
+                    address=link.address,
+                    saved_clock={},
+                )
+            )
             self._recall_fork(connection, link.peer)
             return
         self.deliver(
@@ -364,6 +423,7 @@ class Shell:
             self.on_incoming(link)
 
     def _recall_fork(self, connection: ConnectionId, peer: FeedId) -> None:
+        """If a new peer's feed is forked, give the core the proof, to send to that author."""
         with suppress(StoreError):  # the store reports its trouble itself
             if self.store.log.is_forked(peer) and (fork := self.store.log.fork(peer)):
                 self.deliver(events.ForkRecalled(connection, fork.first, fork.second))
@@ -409,7 +469,7 @@ class Shell:
             case effects.Dial():
                 self._dial(effect.address, effect.peer)
             case effects.Reached():
-                self._settle(effect.peer, None)
+                self._wake_waiters(effect.peer, None)
             case effects.CallOpened() | effects.Relay() | effects.ReportIntroducers():
                 self.relays.perform(effect)
             case effects.ReportInterests():
@@ -443,13 +503,16 @@ class Shell:
                 self._control_link(effect)
 
     def _dial(self, address: str, peer: FeedId) -> None:
+        """Dial an address with the transports that its source allows."""
         is_site = may_be_site(address) and self.store.local.address(address) is not None
         choose = self.site_transports if is_site else self.restricted
         self._dialer.begin(address, peer, choose(address))
 
     def _save_guard(self, effect: effects.SaveGuard) -> None:
         if not effect.is_guarded:
-            self.automatic.hold()  # first, so that the guard's flush covers it
+            # The guard's evidence is no proof, so background work goes on waiting for the owner.
+            # This is saved first, so that the flush of the guard's state covers it.
+            self.automatic.hold()
         self.is_guarded = effect.is_guarded
         self.store.local.save_guard(effect.is_guarded, effect.asked_peers)
 
@@ -471,6 +534,7 @@ class Shell:
     def _ingest(self, effect: effects.Ingest) -> None:
         remote = self._remotes.get(effect.connection)
         is_in_process = remote is not None and remote.link.address == events.IN_PROCESS
+        # A host passes on only verified messages, so its member need not verify them again.
         future = self.store.ingest(
             effect.batch,
             source=effect.source,
@@ -483,24 +547,27 @@ class Shell:
     def _report_ingest(
         self, connection: ConnectionId, count: int, done: Future[IngestResult]
     ) -> None:
+        """Queue the result of an ingest of ``count`` messages for the core."""
         try:
             result = done.result()
         except StoreError as error:
             failure = events.IngestFailed(connection, count, str(error))
             self._store_results.add(partial(self.deliver, failure))
             return
-        # A pub may get a thousand results at once, and sends each of them to a thousand members.
+        # Paced: a pub may get a thousand results at once, and sends each to a thousand members.
         self._store_results.add(partial(self.ingested, result, connection))
-        # Own messages from a peer raise the guard, which must not wait while we could sign.
+        # Own messages from a peer raise the guard. That must not wait in the queue, because
+        # something could be signed meanwhile.
         if any(grown.feed == self.keyring.id for grown in result.progress):
             self._store_results.run_all()
 
     def _dial_failed(self, address: str, peer: FeedId, reason: str) -> None:
         self.deliver(events.DialFailed(address, reason))
         if not self._dialer.is_dialling(peer):  # at another address
-            self._settle(peer, reason)
+            self._wake_waiters(peer, reason)
 
-    def _settle(self, peer: FeedId, reason: str | None) -> None:
+    def _wake_waiters(self, peer: FeedId, reason: str | None) -> None:
+        """End the calls of ``connected`` for a peer. They fail unless ``reason`` is None."""
         for waiter in self._waiters.pop(peer, ()):
             if waiter.done():
                 continue

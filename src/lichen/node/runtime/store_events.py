@@ -1,4 +1,10 @@
-"""Forwards events from the store's threads to the core and the hub, in the event loop."""
+"""Forwards events from the store's threads to the core and the hub, in the event loop.
+
+The store writes and verifies in threads of its own, but the core (which makes the protocol's
+decisions) and the hub (which notifies the user) may only be used in the event loop. ``Service``
+gives the store the ``on_…`` callbacks of this module, which any thread may call. They can come
+while the store still opens, when the context has no shell yet.
+"""
 
 import asyncio
 from collections.abc import Callable
@@ -23,12 +29,15 @@ class StoreEvents:
         self._loop = asyncio.get_running_loop()
         self._is_closing = False
         self._retrying: asyncio.TimerHandle | None = None
-        # The callbacks for the store's threads.
-        soon: Callable[..., Any] = self._loop.call_soon_threadsafe
-        self.on_private_rows = partial(soon, self._refresh_groups)
-        self.on_audit = partial(soon, self._report_audit)
-        self.on_damage = partial(soon, self._report_damage)
-        self.on_trouble = partial(soon, self._report_trouble)
+        in_loop: Callable[..., Any] = self._loop.call_soon_threadsafe
+        self.on_private_rows = partial(in_loop, self._refresh_groups)
+        """Decrypted messages were indexed, which may have changed the owner's groups."""
+        self.on_audit = partial(in_loop, self._report_audit)
+        """The background verification of signatures has a result."""
+        self.on_damage = partial(in_loop, self._report_damage)
+        """A database was found to be damaged."""
+        self.on_trouble = partial(in_loop, self._report_trouble)
+        """Writing fails, as on a full disk; or, with None, it works again."""
 
     def close(self) -> None:
         """Start no more work on the store, because the peer is closing."""
@@ -55,7 +64,10 @@ class StoreEvents:
             self._retrying = self._loop.call_later(self._retry_s, self._try_writing)
 
     def _try_writing(self) -> None:
-        """Retry unsaved local changes; the core requests messages again by itself."""
+        """Retry the unsaved changes of local.db, until all are saved and writing works.
+
+        Received messages need no retry here: the core requests them again by itself.
+        """
         self._retrying = None
         if self._is_closing:
             return

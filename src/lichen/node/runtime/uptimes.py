@@ -1,4 +1,10 @@
-"""The uptimes of hosts in local.db: that of this computer, and those that others have told."""
+"""The uptimes of hosts in local.db: that of this computer, and those that others have told.
+
+Hosted members can write only while their host runs. So whoever closes a question has to know
+whether a host was absent, and its members could not answer. An ``Uptime`` has a host's absences,
+and the time until which that list is known to hold. The time after that counts as an interruption,
+so an outdated record is safe.
+"""
 
 import time
 
@@ -23,13 +29,17 @@ def parse_uptime(saved: JsonValue) -> Uptime | None:
 
 
 def read_uptime(local: Local, host: FeedId | None = None) -> Uptime | None:
-    """Return the uptime of another host, or of this computer. Thread-safe."""
+    """Return the uptime of another host, or for None of this computer. Thread-safe.
+
+    Return None if none is saved.
+    """
     return parse_uptime(local.setting(_setting_of(host)))
 
 
 def save_uptime(local: Local, uptime: Uptime | None, host: FeedId | None = None) -> None:
-    """Replace the uptime of another host, or of this computer."""
-    if uptime is not None:  # a time in the future would conceal the next absence
+    """Replace the uptime of another host, or of this computer. An uptime of None deletes it."""
+    if uptime is not None:
+        # Cut it off at the present, since a time in the future would conceal the next absence.
         uptime = uptime.extended_to(min(uptime.until_s, time.time()))
     if uptime != read_uptime(local, host):
         with track_writes():  # a full disk must not fail the call that happens to cause this
