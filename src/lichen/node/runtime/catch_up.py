@@ -124,6 +124,7 @@ class CatchUp:
         self._loop_thread: int | None = None
         self._task: asyncio.Task[None] | None = None
         self._expected: Mapping[FeedId, int] = {}
+        """The length of each feed at the owner's host; see ``expect``."""
         self._awaits_claimed = False
         """Messages have arrived in bulk during this catch-up, so claimed ones count as missing."""
         self._progressed_at = -inf
@@ -142,7 +143,7 @@ class CatchUp:
         self.check()
 
     async def close(self) -> None:
-        """Stop measuring."""
+        """Stop measuring. A running catch-up ends, although its work is not done."""
         self._backlog = None
         if self._task is not None:
             self._task.cancel()
@@ -188,9 +189,8 @@ class CatchUp:
     async def require(self) -> None:
         """Wait until the peer has caught up. Raises NotYetError if that takes too long.
 
-        That is after ``COMMAND_S_MAX``, or after one short wait within ``waiting_briefly``, or when
-        the peer closes. Background work is refused at once, since it has decided on what it read
-        before.
+        That is after ``COMMAND_S_MAX``, or after one short wait within ``waiting_briefly``.
+        Background work is refused at once, since it has decided on what it read before.
         """
         if self.check() and not is_automatic():
             with suppress(TimeoutError):

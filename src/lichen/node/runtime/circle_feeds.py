@@ -389,7 +389,8 @@ class CircleFeeds:
     def _sites_changed(self, needs: Needs) -> SitesChanged:
         """Return the event with sites, hosts and computers.
 
-        An offline peer gets no site to dial.
+        An offline peer gets no site to dial. The hosts and computers are for the publishing guard:
+        after a restore, peers that were found through a circle count only once all have answered.
         """
         hosts = {host for street in needs.streets for host in street.hosts}
         if last_host := needs.named_hosts.get(self._context.keyring.id):

@@ -73,8 +73,8 @@ HOPS = Setting("hops", int, 2, range(HOPS_MAX + 1))
 LAN = Setting("lan", str, "listen", ("announce", "circles", "listen", "off"))
 """What the peer does on the local network. ``circles`` shows it only to its private circles.
 
-An identity that was created in its data folder has that default. Others keep ``listen``, because
-they were promised that their peer stays silent.
+``circles`` is the default of an identity that a version after 0.5.0 has created in its data folder.
+Others keep ``listen``, because their owners were promised that the peer stays silent.
 """
 PROXY = Setting("proxy", str, "off")
 """The address of a SOCKS5 proxy, ``tor`` or ``off``."""

@@ -89,7 +89,7 @@ class BackupPart(NamedTuple):
     folder: str
     """Its name in the data folder. If there is no such folder, nothing is saved."""
     setting: str
-    """The setting that says that the feature was in use, so a restore can miss this part."""
+    """Says whether the feature was in use, so that a restore can tell if this part is missing."""
     saver: "Callable[[Path, Path, str, Keyring], hooks.BackupSaver]"
     """Takes the data folder, the folder of the backups, its marker, and the owner's keys."""
     restore: (

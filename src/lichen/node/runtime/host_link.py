@@ -150,7 +150,7 @@ class HostLinks:
     async def holds_all(self, member: Service) -> None:
         """Wait until every own message of a member is on the host's disk, and can be passed on.
 
-        It is for a member who moves out. It has no timeout, and would wait for ever for a member
+        It is for a member who moves out. It has no timeout, and can wait for ever for a member
         whose publishing guard is up, since that one sends no own messages. Raises ApiError if a
         disk fails.
         """

@@ -4,7 +4,8 @@ It signs own messages and announcements, decrypts private messages, and sets up 
 shows only the public id.
 
 An owner can *move* to a new identity, for example after a theft. The keys of the earlier identities
-are kept, encrypted for the new one, so that old private messages stay readable. They sign nothing.
+are kept, encrypted for the new one, so that old private messages stay readable. They sign no
+messages.
 
 An ``Opener`` decrypts for one identity, and a *seed* is the 32-byte secret from which an identity
 is computed. A *claim* is the exact text that a signature covers.

@@ -2,8 +2,8 @@
 
 A notification reaches a device through the push service of its browser's maker. Each request has a
 signed *token* that identifies the sender, and a service may answer with ``Retry-After``.
-``node/interface/push.py`` sends the requests, and keeps this state in order to obey both rules.
-Nothing is saved. All times are Unix times.
+``node/interface/push.py`` sends the requests, and uses this state to reuse a token and to wait as
+long as it was asked to. Nothing is saved. All times are Unix times.
 """
 
 from collections.abc import Callable

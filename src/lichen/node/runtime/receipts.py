@@ -2,8 +2,8 @@
 
 The protocol has no acknowledgements. So the core asks each peer for the newest own message that it
 claims to have, and compares the id. The result is a *receipt*: a sequence up to which that peer has
-the own feed. The shell saves it here, and pages read from it whether a message has left this
-computer or reached its reader.
+the own feed. If the peer does not answer, its claim serves as the receipt. The shell saves it here,
+and pages read from it whether a message has left this computer or reached its reader.
 
 If the own feed has forked into two *branches*, a peer that has the other one accepts no more of
 this one, which is saved too. A *host* runs the peers of its members in one process, so a hosted
@@ -146,7 +146,7 @@ class Copies:
 
     def save(self, peer: FeedId, sequence: int) -> None:
         """Save that a peer has the own feed up to a sequence. It replaces even a higher receipt."""
-        # Changed copies replace the dictionaries, since other threads read them.
+        # Each dictionary is replaced instead of changed, since other threads read it.
         held = {**self._held, peer: sequence}
         if len(held) > PEERS_MAX:
             self._drop_one(held)

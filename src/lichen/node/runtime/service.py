@@ -13,8 +13,9 @@ later step fails.
 A publication passes these steps:
 
     publish             leaves out empty objects, which Go peers cannot verify
-    publish_as_given    checks a call's wish for privacy, and for the keys of private files
-    public_network      asks for a form's consent, and has ``groups`` prepare the encryption
+    publish_as_given    checks for the readers that a call asks for, and for keys of private files
+    public_network      checks a form's consent, and whether a call asks for privacy
+    groups              prepares the encryption
     publish_sealed      has the gate decide whether the key may sign without forking the feed
     _publish            signs, stores, and tells the core
 """

@@ -241,7 +241,10 @@ class Shell:
         future.add_done_callback(lambda done: self._loop.call_soon_threadsafe(report, done.result))
 
     def _report_contacts(self, sequences: Interval, read: Callable[[], list[Contact]]) -> None:
-        """Report private follows and blocks to the core. No view has them, and no ingest tells."""
+        """Report private follows and blocks to the core.
+
+        They are encrypted, so neither a view nor the result of an ingest has them.
+        """
         try:
             contacts = read()
         except StoreError as error:
@@ -280,9 +283,10 @@ class Shell:
     def sendable(self, feed: FeedId) -> int:
         """Return the last sequence of a feed that may be passed on. Safe from any thread.
 
-        Only verified messages are passed on. The own feed is withheld altogether while it is
-        guarded, or a peer with too few messages would come to confirm it, and while it is forked,
-        or more peers would get a branch that the owner may give up.
+        Only verified messages are passed on. The result is 0 for the own feed while it is guarded:
+        a peer that got the newest message from here would count as confirming that the feed is
+        complete. It is also 0 while the own feed is forked, since the owner may give this branch
+        up.
         """
         is_in_doubt = self.is_guarded or self.store.log.is_forked(feed)
         return 0 if is_in_doubt and feed == self.keyring.id else self.store.log.audited(feed)
