@@ -1,15 +1,24 @@
 """Amounts: exact decimals with a unit, as stored in messages, typed and displayed.
 
-In a message, an amount is ``{"value": "1.5", "unit": "h"}``. Nothing is rounded without asking.
+In a message, an amount is ``{"value": "1.5", "unit": "h"}``. The unit is a key of ``units.UNITS``,
+where ``one`` means pieces, or a currency code. Tables store the value in thousandths. A currency's
+*coin* is its smallest unit, such as the cent.
+
+The market's forms and methods call the ``parse_`` functions, which round nothing without asking.
+They return a ``Reading``: the amount, a question (``Ambiguous``) or a refusal (``Unreadable``). The
+user answers a question by typing the amount again, so questions show each amount in a form that has
+one reading.
 
 Typed digits such as ``1,250`` have two readings, because languages use the point and the comma
-differently. Two rules choose between them:
+differently. ``numerals.split`` returns both as *numerals*, with the *name*: the words or symbols
+around the number. Two rules choose between the numerals:
 
 1. A text that Lichen prints in the reader's language means what Lichen meant by it.
 2. A reading with more decimal places than the currency's coin gives way to the other one. The
    exception is a tenth of a cent in the reader's own notation, which accounts can hold.
 
 If several readings remain, also of ``$`` or pounds, all are returned for the user to choose from.
+``docs/reference/input.md`` has examples.
 """
 
 import re
@@ -30,17 +39,22 @@ from lichen.words import LANGUAGES, N_, Phrase, Words, words_for
 SCALE = 1000
 """Three decimal places: enough for the grams of a kilogram and the minor unit of any currency."""
 VALUE_MAX = 999_999_999
-"""In thousandths, nine million times this amount still fits into an SQLite integer."""
+"""The largest value. In thousandths, nine million of these still fit an SQLite integer."""
 TYPED_CHARACTERS_MAX = 60
 """Twice the length of the longest amount with the longest unit name."""
 CHOICES_MAX = 3
 """How many currencies a question lists as examples."""
 
 _VALUE = re.compile(r"-?[0-9]{1,9}(\.[0-9]{1,3})?")
+"""A value in a message: up to nine digits, and up to three decimal places."""
 _PER = r"per|pro|je|par|por|an?(?!\$)|die|each|apiece|لكل"
+"""The words that make a rate, as in ``10 € an hour``. The ``A`` of ``A$`` is not one."""
 _RATE = re.compile(rf"(?i)(.*?) ?(?:/|\b(?:{_PER})\b) ?(.*)")
+"""A name such as ``€/h``. The groups are the unit that is paid, and the unit that is paid for."""
 _ARITHMETIC = re.compile(r"[+*\xd7]\D{0,2}\d")
+"""What follows the first number in a sum or product, such as ``+46`` in ``40+46``."""
 _METRES = {"ar": "متر", "de": "Meter", "es": "metros", "fr": "mètres", "pt": "metros"}
+"""The unit ``m`` in full, by language. ``parse_price`` asks whether a bare ``m`` is minutes."""
 
 
 class Amount(Struct, frozen=True):
@@ -51,7 +65,7 @@ class Amount(Struct, frozen=True):
 
     @property
     def thousandths(self) -> int:
-        """Return the value as the tables store it."""
+        """Return the value in thousandths of the unit, as the tables store it."""
         return int(self.value * SCALE)
 
 
@@ -60,7 +74,7 @@ class Ambiguous(Struct, frozen=True):
 
     readings: tuple[Amount, ...]
     question: str = ""
-    """A phrase for the user, if the readings alone do not explain the question."""
+    """A phrase for the user. If it is empty, ``question_of`` builds one from the readings."""
 
 
 class Unreadable(Struct, frozen=True):
@@ -74,12 +88,15 @@ Reading = Amount | Ambiguous | Unreadable
 
 
 def amount_of(thousandths: int, unit: str) -> Amount:
-    """Return the amount for a value as the tables store it."""
+    """Return the amount for a value in thousandths, as the tables store it."""
     return Amount(Decimal(thousandths) / SCALE, unit)
 
 
 def read_amount(plain: object, *, is_signed: bool = False) -> Amount | None:
-    """Parse an amount in a message, or return None. Unless signed, it must be above zero."""
+    """Parse an amount in the content of a message, or return None if it is malformed.
+
+    Zero and negative values count as malformed, unless ``is_signed``.
+    """
     if not isinstance(plain, dict):
         return None
     value = plain.get("value")
@@ -101,12 +118,19 @@ def encode_amount(amount: Amount) -> dict[str, JsonValue]:
 
 
 def convert(amount: Amount, unit: str) -> Amount | Unreadable:
-    """Return an amount in another unit of its dimension, if that is exact."""
+    """Return an amount in another unit, such as hours in minutes.
+
+    Returns ``Unreadable`` if the units measure different things, or the result is too large or
+    would need rounding.
+    """
     return _exact(Fraction(amount.value), amount.unit, unit, "en")
 
 
 def rounded(amount: Amount, unit: str) -> Amount | None:
-    """Return the nearest amount above zero in another unit; None if it has another dimension."""
+    """Return an amount in another unit, rounded to thousandths but never to zero.
+
+    Returns None if the units measure different things, as two different currencies do.
+    """
     factor = factor_of(amount.unit, unit)
     return None if factor is None else _nearest(Fraction(amount.value) * factor, unit)
 
@@ -122,28 +146,36 @@ def parse_amount(
 ) -> Reading:
     """Parse typed text, and convert it to ``unit`` if one is given.
 
-    A number without a unit is in ``bare``, or else in ``unit``.
+    A number without a unit is in ``bare``, or else in ``unit``, or else counts pieces. ``bare`` is
+    for an account that counts minutes, but in which ``2`` means two hours.
     """
     numerals, name = _split(text, language)
     if not numerals:
         return Unreadable(N_("Write an amount such as 3, 2 h, ½ kg or 20 EUR."))
-    if numerals[0].value < 0 or not (numerals[0].value or may_be_zero):
+    first_value = numerals[0].value
+    if first_value < 0 or (first_value == 0 and not may_be_zero):
         return Unreadable(N_("An amount must be more than zero."))
     measure = _measure(name, unit) if name else (Fraction(1), bare or unit or "one")
     if measure is None:
-        return _doubt(numerals, name, unit, language)
-    size, named = measure
-    is_printed = _is_printed(text, numerals[0].value, named, language)
-    values = [numerals[0].value] if is_printed else _real_values(numerals, named)
-    results = [_exact(value * size, named, unit, language) for value in values]
-    amounts = tuple(dict.fromkeys(result for result in results if isinstance(result, Amount)))
-    return Ambiguous(amounts) if len(amounts) > 1 else results[0]
+        return _ask_about_unit(numerals, name, unit, language)
+    size, typed_unit = measure
+    is_printed = _is_printed(text, first_value, typed_unit, language)
+    values = [first_value] if is_printed else _plausible_values(numerals, typed_unit)
+    readings = [_exact(value * size, typed_unit, unit, language) for value in values]
+    amounts = tuple(dict.fromkeys(reading for reading in readings if isinstance(reading, Amount)))
+    # If the likeliest reading is refused, a single other one does not silently take its place.
+    return Ambiguous(amounts) if len(amounts) > 1 else readings[0]
 
 
 def parse_price(
     text: str, language: str, quantity: Amount | None = None, *, may_be_zero: bool = False
 ) -> Reading:
-    """Parse a limit or the price of a quantity. Here ``30m`` more likely means minutes."""
+    """Parse a credit limit, or the price of all of ``quantity``.
+
+    Unlike in ``parse_amount``, ``30m`` gives a question, since in a price it more likely means
+    minutes than metres. A rate such as ``10 €/h`` gives a question with the total, if ``quantity``
+    allows computing that. Things such as ``6 eggs`` are refused.
+    """
     numerals, name = _split(text, language)
     if numerals and (value := numerals[0].value) > 0:
         if name.lower().removesuffix(".") == "m":
@@ -155,7 +187,7 @@ def parse_price(
             )
             return Ambiguous((total,), question)
         if thing := thing_in(text, language):
-            return _no_unit(thing)
+            return _refuse_unit(thing)
     return parse_amount(text, language, may_be_zero=may_be_zero)
 
 
@@ -167,7 +199,11 @@ def parse_money(
     may_be_zero: bool = False,
     may_be_negative: bool = False,
 ) -> Reading:
-    """Parse money that can be paid in coins. ``currency`` applies if the text names no other."""
+    """Parse money that can be paid in whole coins. Other units and finer values are refused.
+
+    ``currency`` applies to a bare number, and settles a symbol such as ``$`` that it shares with
+    others. If it is empty, the text must name its currency.
+    """
     numerals, name = _split(text, language)
     if not numerals:
         return Unreadable(N_("Write an amount such as 12.50 or 20 EUR."))
@@ -179,51 +215,58 @@ def parse_money(
     if not name:
         if not units.is_currency(currency):
             return Unreadable(N_("Write the amount with its currency, such as 20 EUR."))
-        return _in_coins(_real_values(numerals, currency), currency, language)
-    # Here pounds are no weight.
+        return _in_coins(_plausible_values(numerals, currency), currency, language)
+    # "12 pounds" may be a weight elsewhere, but here it can only be money.
     pounds = [unit for _size, unit in units.guesses_for(name) if units.is_currency(unit)]
     codes = currencies_called(name, currency) or pounds
     if not codes:
         reason = N_("“{name}” is no currency. Write a code such as EUR or USD.", name=name)
-        return _no_total(name) or Unreadable(reason)
+        return _refuse_sum_or_rate(name) or Unreadable(reason)
     if len(codes) > 1:
         return _which_currency(numerals, name, codes, language)
     code = codes[0]
     is_printed = _is_payable(value, code) and _is_printed(text, value, code, language)
-    return _in_coins([value] if is_printed else _real_values(numerals, code), code, language)
+    return _in_coins([value] if is_printed else _plausible_values(numerals, code), code, language)
 
 
 def thing_in(text: str, language: str) -> str:
-    """Return what a text such as ``6 eggs`` counts; empty if it names a unit or nothing."""
+    """Return ``eggs`` for ``6 eggs``; empty if the text names a unit, a rate or nothing."""
     name = _split(text, language)[1]
-    first = name.partition(" ")[0]
-    is_other = units.is_unit_name(first) or currencies_called(name) or _RATE.fullmatch(name)
-    return name if units.is_thing(name) and not is_other else ""
+    first_word = name.partition(" ")[0]
+    is_unit_or_rate = (
+        units.is_unit_name(first_word) or currencies_called(name) or _RATE.fullmatch(name)
+    )
+    return name if units.is_thing(name) and not is_unit_or_rate else ""
 
 
 def format_amount(amount: Amount, words: Words) -> str:
-    """Format an amount for display; 60 minutes or more become hours and minutes."""
+    """Format an amount for display; 60 minutes or more become hours and minutes.
+
+    ``words`` is the reader's translator. Its ``isolate`` keeps the sign, the number and the unit in
+    order within right-to-left text.
+    """
     text = " ".join(_format_part(value, unit, words) for value, unit in _parts(amount))
     return words.isolate(f"-{text}" if amount.value < 0 else text)
 
 
 def format_coins(amount: Amount, words: Words) -> str:
     """Format money without its currency, with all decimal places of the coin: ``86.00``."""
-    return words.isolate(_with_coins(amount, *_marks(words.language)))
+    return words.isolate(_with_coins(amount, *_separators(words.language)))
 
 
 def format_money(amount: Amount, words: Words) -> str:
     """Format money with all decimal places of the coin, and the currency: ``86.00 EUR``."""
-    return words.isolate(f"{_with_coins(amount, *_marks(words.language))} {amount.unit}")
+    return words.isolate(f"{_with_coins(amount, *_separators(words.language))} {amount.unit}")
 
 
 def phrase_of(amount: Amount) -> Phrase:
     """Return the absolute amount as a phrase, to be formatted in the reader's language later."""
     parts = _parts(amount)
     template = " ".join(
-        f"{{n{place}}}{_padding(value, unit)} {unit}" for place, (value, unit) in enumerate(parts)
+        f"{{n{index}}}{_padding(value, unit)} {unit}" for index, (value, unit) in enumerate(parts)
     )
-    values = {f"n{place}": _number(value) for place, (value, _unit) in enumerate(parts)}
+    values = {f"n{index}": _phrase_number(value) for index, (value, _unit) in enumerate(parts)}
+    # The template is "{n0} h {n1} min", for example. Pieces are shown without their unit.
     return Phrase(template.removesuffix(" one"), values)
 
 
@@ -233,9 +276,13 @@ def format_unit(unit: str, words: Words) -> str:
 
 
 def typed(amount: Amount, language: str, *, is_price: bool = False) -> str:
-    """Return a text for an input field that parses to exactly this amount."""
+    """Return a text for an input field that parses to exactly this amount.
+
+    Pass ``is_price`` if ``parse_price`` will read the field, so that metres are written in full.
+    """
     mark = decimal_mark(language)
     number = encode_value(amount.value).replace(".", mark) + _padding(amount.value, amount.unit)
+    # "1.125" could also be read as thousands, but "1.1250" cannot.
     if len(split(number, mark)[0]) > 1:
         number += "0"
     unit = _METRES.get(language, "metres") if is_price and amount.unit == "m" else amount.unit
@@ -247,29 +294,35 @@ def typed_coins(amount: Amount, language: str) -> str:
     return _with_coins(amount, decimal_mark(language), group="")
 
 
-def question_of(found: Ambiguous, language: str) -> str:
+def question_of(ambiguous: Ambiguous, language: str) -> str:
     """Return a question that lists the readings, each as it can be typed."""
-    if found.question:
-        return found.question
-    *some, last = (typed(in_hours(each), language, is_price=True) for each in found.readings)
-    if not some:
+    if ambiguous.question:
+        return ambiguous.question
+    *others, last = (
+        typed(in_hours(reading), language, is_price=True) for reading in ambiguous.readings
+    )
+    if not others:
         return N_("That is about {near}. Is that close enough? Write it that way.", near=last)
-    return N_("Do you mean {one} or {other}? Write it that way.", one=" / ".join(some), other=last)
+    return N_(
+        "Do you mean {one} or {other}? Write it that way.", one=" / ".join(others), other=last
+    )
 
 
 def decimal_mark(language: str) -> str:
     """Return the decimal separator of a language."""
-    return _marks(language)[0]
+    return _separators(language)[0]
 
 
 def _parts(amount: Amount) -> list[tuple[Decimal, str]]:
+    """Return the values and units to display, without the sign: 80 min is 1 h and 20 min."""
     hours, minutes = divmod(abs(amount.value), UNITS["h"].size)
     if amount.unit != "min" or not hours:
         return [(abs(amount.value), amount.unit)]
     return [(hours, "h"), (minutes, "min")] if minutes else [(hours, "h")]
 
 
-def _number(value: Decimal) -> float:
+def _phrase_number(value: Decimal) -> float:
+    """Return a value as a type that a ``Phrase`` can hold, and formats as a number."""
     return int(value) if value == int(value) else float(value)
 
 
@@ -279,27 +332,31 @@ def _padding(value: Decimal, unit: str) -> str:
 
 
 def _coin_places(currency: str) -> int:
-    """Return the decimal places of a currency's coin, as far as an amount can hold them."""
+    """Return the decimal places of a currency's coin, but at most the three of an amount."""
     return min(units.decimal_places(currency), 3)
 
 
 def _with_coins(amount: Amount, mark: str, group: str) -> str:
+    """Return the signed number of some money, with at least the decimal places of its coin."""
     sign = "-" if amount.value < 0 else ""
     return sign + _digits(abs(amount.value), _coin_places(amount.unit), mark, group)
 
 
 def _format_part(value: Decimal, unit: str, words: Words) -> str:
     places = 2 if _padding(value, unit) else 0
-    return f"{_digits(value, places, *_marks(words.language))} {format_unit(unit, words)}".rstrip()
+    number = _digits(value, places, *_separators(words.language))
+    return f"{number} {format_unit(unit, words)}".rstrip()
 
 
 def _digits(value: Decimal, places_min: int, mark: str, group: str) -> str:
+    """Write a value of zero or more, with the decimal ``mark`` and ``group`` between thousands."""
     whole, _, decimals = encode_value(value).partition(".")
     decimals = decimals.ljust(places_min, "0")
     return f"{int(whole):,}".replace(",", group) + (decimals and mark + decimals)
 
 
 def _split(text: str, language: str) -> tuple[list[Numeral], str]:
+    """Return the numerals and the name in a text; no numerals if it is too long or no amount."""
     return split(text, decimal_mark(language)) if len(text) <= TYPED_CHARACTERS_MAX else ([], "")
 
 
@@ -311,9 +368,13 @@ def _is_printed(text: str, value: Fraction, unit: str, language: str) -> bool:
     return normalise(text) in map(normalise, printed)
 
 
-def _real_values(numerals: list[Numeral], unit: str) -> list[Fraction]:
-    """Return the values that a number can have in a unit, judging by the unit's coin if any."""
+def _plausible_values(numerals: list[Numeral], unit: str) -> list[Fraction]:
+    """Return the values that a number can have in a unit, the likeliest first.
+
+    For a currency this applies the second rule of the module. For other units all values remain.
+    """
     values = [numeral.value for numeral in numerals]
+    # A doubtful numeral assumes a typing slip, as in "12,5000". The coin cannot settle that.
     if not units.is_currency(unit) or any(numeral.is_doubtful for numeral in numerals):
         return values
     coin_places = _coin_places(unit)
@@ -321,9 +382,11 @@ def _real_values(numerals: list[Numeral], unit: str) -> list[Fraction]:
     # "KD 1.250" is how an English receipt writes a dinar and a quarter.
     if in_own_language.places == coin_places:
         return values[:1]
-    # Accounts hold tenths of a cent, so in English "3.333 €" need not mean thousands.
+    # Accounts hold tenths of a cent, so in English "3.333 €" need not mean thousands. But rupiahs
+    # have no cents in cash, so 27.555 of them are thousands.
     if units.has_cents_in_cash(unit) and not _is_payable(values[0], unit):
         return values
+    # If every reading is finer than the coin, all remain, for the caller to accept or refuse.
     return [numeral.value for numeral in numerals if numeral.places <= coin_places] or values
 
 
@@ -334,12 +397,16 @@ def _is_payable(value: Fraction, currency: str) -> bool:
 
 
 def _in_coins(values: list[Fraction], currency: str, language: str) -> Reading:
-    """Return the money for the values that a text can have, or why coins cannot pay it."""
+    """Return the money for the values that a text can have, the likeliest of which is first.
+
+    If whole coins cannot pay that first value, the refusal suggests rounded amounts, unless the
+    currency has no decimal places.
+    """
     value = values[0]
     if _is_payable(value, currency):
-        results = [_exact(value, currency, None, language) for value in values]
-        amounts = tuple(result for result in results if isinstance(result, Amount))
-        return Ambiguous(amounts) if len(amounts) > 1 else results[0]
+        readings = [_exact(value, currency, None, language) for value in values]
+        amounts = tuple(reading for reading in readings if isinstance(reading, Amount))
+        return Ambiguous(amounts) if len(amounts) > 1 else readings[0]
     places = _coin_places(currency)
     if not places:
         return Unreadable(N_("{currency} has no decimal places.", currency=currency))
@@ -355,48 +422,56 @@ def _in_coins(values: list[Fraction], currency: str, language: str) -> Reading:
 
 
 def _measure(name: str, unit: str | None) -> Measure | None:
-    """Return the measure that the words around a number name, given the expected unit."""
+    """Return what the words around a number stand for: ``(10, "ml")`` for ``cl``.
+
+    ``unit`` is the expected unit, if any. Returns None if the name has no single, exact meaning.
+    """
     if measure := units.measure_in(name, unit):
         return measure
     if _RATE.fullmatch(name):
         return None
+    # "pounds" is unclear by itself, but not where GBP is expected.
     if unit and (Fraction(1), unit) in units.guesses_for(name):
         return Fraction(1), unit
     if unit in {None, "one"} and thing_in(f"1 {name}", "en"):
         return Fraction(1), "one"
     # Goods may follow, as in "2 kg apples". After a time or price, words can change the meaning.
-    first, _, rest = name.partition(" ")
-    measure = measure_of(first)
-    is_named = units.is_thing(rest) and not re.match(rf"{AND} ", rest)
-    is_goods = measure and measure[1] in {"one", "g", "kg", "ml", "l"}
-    return measure if is_goods and is_named else None
+    first_word, _, rest = name.partition(" ")
+    measure = measure_of(first_word)
+    # A rest that begins with "and" continues the amount, so it must not be dropped.
+    is_rest_a_thing = units.is_thing(rest) and not re.match(rf"{AND} ", rest)
+    is_unit_of_goods = measure and measure[1] in {"one", "g", "kg", "ml", "l"}
+    return measure if is_unit_of_goods and is_rest_a_thing else None
 
 
-def _doubt(
+def _ask_about_unit(
     numerals: list[Numeral], name: str, unit: str | None, language: str
 ) -> Ambiguous | Unreadable:
     """Return the question or error for a unit name without one exact meaning."""
-    if refusal := _no_total(name):
+    if refusal := _refuse_sum_or_rate(name):
         return refusal
-    first = name.partition(" ")[0]
-    codes = currencies_called(first)
-    is_shared = len(codes) > 1
-    if unit is None and is_shared:
-        return _which_currency(numerals, first, codes, language)
+    first_word = name.partition(" ")[0]
+    codes = currencies_called(first_word)
+    is_shared_symbol = len(codes) > 1
+    if unit is None and is_shared_symbol:
+        return _which_currency(numerals, first_word, codes, language)
     value = numerals[0].value
+    # Pounds and ounces are offered as whole grams, and "pounds" also as GBP.
     guesses = [
-        _nearest(Fraction(round(value * size) or 1) if named == "g" else value, named)
-        for size, named in units.guesses_for(first)
+        _nearest(Fraction(round(value * size) or 1) if guessed_unit == "g" else value, guessed_unit)
+        for size, guessed_unit in units.guesses_for(first_word)
     ]
+    # A guess drops out if it cannot be converted to the expected unit.
     if fitting := tuple(filter(None, (rounded(guess, unit or guess.unit) for guess in guesses))):
         return Ambiguous(fitting)
-    if unit and (guesses or is_shared):
-        return Unreadable(N_("This is counted in {unit}, not {other}.", unit=unit, other=first))
-    return _no_unit(name)
+    if unit and (guesses or is_shared_symbol):
+        reason = N_("This is counted in {unit}, not {other}.", unit=unit, other=first_word)
+        return Unreadable(reason)
+    return _refuse_unit(name)
 
 
-def _no_total(name: str) -> Unreadable | None:
-    """Return the error if the words around a number make it part of a sum, or a rate."""
+def _refuse_sum_or_rate(name: str) -> Unreadable | None:
+    """Return the refusal if the words around a number make it a sum or a rate; else None."""
     if _ARITHMETIC.search(name):
         return Unreadable(N_("Lichen does not calculate. Write the total as one amount."))
     if _RATE.fullmatch(name):
@@ -407,8 +482,9 @@ def _no_total(name: str) -> Unreadable | None:
 def _which_currency(
     numerals: list[Numeral], name: str, codes: list[str], language: str
 ) -> Ambiguous:
+    """Return the question for a name such as ``$``, which may mean any of ``codes``."""
     readings = tuple(
-        _nearest(_real_values(numerals, code)[0], code) for code in codes[:CHOICES_MAX]
+        _nearest(_plausible_values(numerals, code)[0], code) for code in codes[:CHOICES_MAX]
     )
     question = N_(
         "Which currency do you mean by “{name}”? Write its code, such as {examples}.",
@@ -418,7 +494,8 @@ def _which_currency(
     return Ambiguous(readings, question)
 
 
-def _no_unit(name: str) -> Unreadable:
+def _refuse_unit(name: str) -> Unreadable:
+    # The first of ``UNITS`` is "one", for which people type a bare number.
     known = ", ".join([*list(UNITS)[1:], "EUR", "USD", "…"])
     return Unreadable(N_("“{name}” is no unit. Use: {units}", name=name, units=known))
 
@@ -426,22 +503,35 @@ def _no_unit(name: str) -> Unreadable:
 def _total(value: Fraction, name: str, quantity: Amount) -> Amount | None:
     """Return the cost of a quantity at a rate such as ``€/h``, or None if it does not apply."""
     rate = _RATE.fullmatch(name)
-    paid, per = (measure_of(rate[1]), measure_of(rate[2] or "x")) if rate else (None, None)
-    if not (paid and per and (factor := factor_of(quantity.unit, per[1]))):
+    if not rate:
         return None
-    return _nearest(value * paid[0] * Fraction(quantity.value) * factor / per[0], paid[1])
+    paid = measure_of(rate[1])
+    # In "2 € each" nothing follows. "x" is a name for pieces.
+    per = measure_of(rate[2] or "x")
+    if not (paid and per):
+        return None
+    paid_size, paid_unit = paid
+    per_size, per_unit = per
+    factor = factor_of(quantity.unit, per_unit)
+    if not factor:
+        return None
+    return _nearest(value * paid_size * Fraction(quantity.value) * factor / per_size, paid_unit)
 
 
-def _exact(value: Fraction, named: str, unit: str | None, language: str) -> Amount | Unreadable:
-    """Convert a value from the unit ``named`` to ``unit``, or to one that holds it exactly."""
-    unit = unit or ("min" if named == "h" and not _fits(value) else named)
-    factor = factor_of(named, unit)
+def _exact(value: Fraction, from_unit: str, unit: str | None, language: str) -> Amount | Unreadable:
+    """Convert a value from ``from_unit`` to ``unit`` without rounding, or say why that fails.
+
+    If ``unit`` is None, the value keeps its unit. Only hours that three decimal places cannot hold,
+    such as a third, become minutes.
+    """
+    unit = unit or ("min" if from_unit == "h" and not _is_in_thousandths(value) else from_unit)
+    factor = factor_of(from_unit, unit)
     if factor is None:
-        return Unreadable(N_("This is counted in {unit}, not {other}.", unit=unit, other=named))
+        return Unreadable(N_("This is counted in {unit}, not {other}.", unit=unit, other=from_unit))
     value *= factor
     if abs(value) > VALUE_MAX:
         return Unreadable(N_("An amount can be at most {most}.", most=VALUE_MAX))
-    if _fits(value):
+    if _is_in_thousandths(value):
         return amount_of(int(value * SCALE), unit)
     near = typed(_nearest(value, unit), language)
     if unit == "h" and (value * UNITS["h"].size).denominator == 1:
@@ -454,16 +544,18 @@ def _exact(value: Fraction, named: str, unit: str | None, language: str) -> Amou
     return Unreadable(N_("Use at most three decimal places, such as {near}.", near=near))
 
 
-def _fits(value: Fraction) -> bool:
+def _is_in_thousandths(value: Fraction) -> bool:
+    """Return whether a value has at most three decimal places."""
     return (value * SCALE).denominator == 1
 
 
 def _nearest(value: Fraction, unit: str) -> Amount:
+    """Round a value to thousandths. What would round to zero becomes one thousandth."""
     return amount_of(round(value * SCALE) or 1, unit)
 
 
 @cache
-def _marks(language: str) -> tuple[str, str]:
+def _separators(language: str) -> tuple[str, str]:
     """Return the decimal and thousands separators of a language."""
     from babel import localedata, numbers  # noqa: PLC0415 (slow to import)
 

@@ -1,4 +1,15 @@
-"""The market app: the views, methods and pages of its parts, and the paths of its pages."""
+"""The market app: the views, methods and pages of its parts, and the paths of its pages.
+
+The peer loads ``APP``, the declaration at the end. Each *part* is a subpackage: offers, the deals
+about them, mutual credit accounts, the bills that are split within an account, a private circle's
+expenses (whose bills need no account), and exports. ``lending`` has the pages for offers and deals
+within a circle. The README says more.
+
+This module is imported whether or not the *owner*, the peer's user, uses the market. So it refers
+to most of the parts through ``later``, which imports on first use, and the hooks that run for
+common pages look into the tables first. A *view* is a set of tables built from the log; a private
+one has decrypted messages. A ``Watch`` is a query that an open page runs again.
+"""
 
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
@@ -20,16 +31,19 @@ from lichen.sdk.web import Shown, Visit, Watch, message_of, segment_of
 from lichen.words import N_
 
 PARTS = ("offers", "deals", "accounts", "bills", "expenses", "export")
+"""The parts that have both methods and pages. ``lending`` has only pages."""
 _WATCHED_PARTS = ("offers", "deals", "accounts", "bills", "expenses", "lending")
+"""The parts whose pages declare ``WATCHES``."""
 LOANS_PATH = "/market/loans"
 
 
 def _import_all(name: str, parts: tuple[str, ...] = PARTS) -> list[Any]:
-    """Import ``module:NAME`` from each part."""
+    """Return the value ``name``, given as ``module:NAME``, from each of the parts."""
     return [resolve_name(f"lichen.apps.market.{part}.{name}") for part in parts]
 
 
 def _private_path(peer: Peer, opened: Opened) -> str | None:
+    """Return the page to which links to a decrypted message lead; None if the market has none."""
     if opened.group and opened.content.get("type") == OFFER:
         return offer_path(opened.stored.key)
     if opened.group and opened.content.get("type") in ExpensesView.types:
@@ -39,7 +53,12 @@ def _private_path(peer: Peer, opened: Opened) -> str | None:
 
 
 def _purpose_of(content: Mapping[str, JsonValue]) -> Purpose:
-    """Let loans and debts be settled. The note of a step may hold an address or a door code."""
+    """Say whether a content may be encrypted for a key that its person has moved away from.
+
+    A thief may have such a key, so only a ``continuation`` may, with a warning. That lets running
+    loans and debts be settled. A share of a bill begins something new, and the note of a step in a
+    deal may hold an address or a door code, so these are refused.
+    """
     if "account" in content and "bill" not in content:
         return "continuation"
     if "deal" in content:
@@ -49,37 +68,52 @@ def _purpose_of(content: Mapping[str, JsonValue]) -> Purpose:
 
 async def _count_waiting(visit: Visit) -> int:
     """Return the number for the menu: the sum of the watches ``market.PART.waiting``."""
-    counts = [await each.function(visit) for each in _WATCHES if each.name.endswith(".waiting")]
+    counts = [await watch.function(visit) for watch in _WATCHES if watch.name.endswith(".waiting")]
     return sum(counts)
 
 
 async def _count_use(visit: Visit) -> int:
-    """Return 1 if the owner has made an offer, a step in a deal or an account, else 0."""
+    """Return 1 if the owner has made an offer, a step in a deal or an account, else 0.
+
+    Until then the menu hides the market, unless it is switched on in Settings. Offers within a
+    circle are not looked at.
+    """
     peer = visit.peer
+    # A row has no ``received_no`` if only a later message about the offer is stored.
     offer = "SELECT 1 FROM market_offers WHERE author = ? AND received_no IS NOT NULL LIMIT 1"
     step = "SELECT 1 FROM market_deal_steps WHERE author = ? LIMIT 1"
     account = "SELECT 1 FROM market_limits WHERE member = ? LIMIT 1"
     public = peer.views
     private = peer.private.views
-    asked = ((public, offer), (public, step), (private, sql_for(step, False)), (private, account))
-    return int(any(views.read(sql, (peer.id,)) for views, sql in asked))
+    private_step = sql_for(step, is_public=False)
+    queries = ((public, offer), (public, step), (private, private_step), (private, account))
+    return int(any(views.read(sql, (peer.id,)) for views, sql in queries))
 
 
 async def _home_part(visit: Visit) -> Shown | None:
-    """Return open expenses and waiting bills. Without any, Home imports nothing of them."""
+    """Return the section of Home with open expenses and waiting bills; None without any.
+
+    While the tables have no bills or repayments, their modules are not even imported.
+    """
     private = visit.peer.private
     await private.folded(AccountsView.name)
     changes = private.views.changes(AccountsView.name), private.views.changes(ExpensesView.name)
-    may_have_cards, has_bills = cached(visit.peer, _may_have_parts, changes)
+    may_have_cards, may_have_expenses = cached(visit.peer, _may_have_parts, changes)
     part: Shown | None = await _show_bills(visit) if may_have_cards else None
-    if has_bills and visit.has_public_network:
+    # Without the public network, Home is a circle's page, and ``circle_part`` adds the expenses.
+    if may_have_expenses and visit.has_public_network:
         part = await _add_expenses(visit, part)
     return part
 
 
 def _may_have_parts(peer: Peer) -> tuple[bool, bool]:
-    """Return whether Home may have cards of accounts, and whether it may have rows of expenses."""
+    """Return whether Home may have cards of accounts, and whether it may have rows of expenses.
+
+    A card is for a share of a bill, or for a repayment that the owner has yet to answer.
+    """
+    # The condition is true for every row. It makes SQLite use the key, since no query may scan.
     any_share = "SELECT 1 FROM market_shares WHERE author > ''"
+    # Whoever gets a repayment is the payer of its entry. State 0 is "claimed": not answered yet.
     repaid = "SELECT 1 FROM market_entries WHERE payer = ? AND is_repayment AND state = 0"
     cards = peer.private.views.read(f"{any_share} UNION ALL {repaid} LIMIT 1", (peer.id,))
     return bool(cards), has_expenses(peer)
@@ -87,17 +121,23 @@ def _may_have_parts(peer: Peer) -> tuple[bool, bool]:
 
 @asynccontextmanager
 async def _work(peer: Peer) -> AsyncIterator[None]:
+    """While the peer runs, do in the background what ``_on_sync`` does once."""
     async with _gaps.replicate_while_running(peer), _reads.tell_while_running(peer):
         yield
 
 
 async def _on_sync(peer: Peer) -> object:
+    """Request the feeds that open balances and deals need, and announce support for expenses.
+
+    Shares in a circle's expenses count only after that announcement. ``lichen sync`` starts no
+    ``_work``, and instead calls this until the result repeats.
+    """
     return await _gaps.request_feeds(peer), await _reads.tell_on_sync(peer)
 
 
-def offer_path(key: str) -> str:
+def offer_path(offer_id: str) -> str:
     """Return the path of an offer or need."""
-    return f"/market/offers/{segment_of(key)}"
+    return f"/market/offers/{segment_of(offer_id)}"
 
 
 def circle_offers_path(circle: str) -> str:
@@ -105,18 +145,18 @@ def circle_offers_path(circle: str) -> str:
     return f"/market/circles/{segment_of(circle)}"
 
 
-def deal_path(key: str) -> str:
+def deal_path(deal_id: str) -> str:
     """Return the path of a deal."""
-    return f"/market/deals/{segment_of(key)}"
+    return f"/market/deals/{segment_of(deal_id)}"
 
 
-def account_path(key: str) -> str:
+def account_path(account_id: str) -> str:
     """Return the path of an account."""
-    return f"/market/accounts/{segment_of(key)}"
+    return f"/market/accounts/{segment_of(account_id)}"
 
 
 def bill_path(share: str) -> str:
-    """Return the path of a bill, given any of its shares."""
+    """Return the path of a bill in an account, given the id of any of its shares."""
     return f"/market/bills/{segment_of(share)}"
 
 
@@ -155,14 +195,18 @@ APP = App(
     private_views=(DealsView(is_public=False), AccountsView(), CircleOffersView(), ExpensesView()),
     methods=later(lambda: dict(chain(*map(dict.items, _import_all("service:METHODS"))))),
     pages=_PAGES,
-    # Listed one by one, so that a public token can still read the JSON twins of offers.
+    # By default all pages are private too, but a token without access to private data is then
+    # refused their JSON forms outright. With a list, it can still read those of public offers.
     private_pages=later(lambda: tuple(page.path for page in _PAGES)),
     private_path=_private_path,
     purpose_of=_purpose_of,
     activity=later("lichen.apps.market.news:items"),
     ties=later("lichen.apps.market.ties:ties_with"),
     watches=later(lambda: (_WAITING, _USED, *_WATCHES)),
-    places=(NavItem("/market", N_("Market"), "basket", 36, _WAITING.name, used=_USED.name),),
+    # The entry of the menu. ``watch`` gives the number beside it.
+    places=(
+        NavItem("/market", N_("Market"), "basket", rank=36, watch=_WAITING.name, used=_USED.name),
+    ),
     work=_work,
     on_sync=_on_sync,
     duties=later("lichen.apps.market.expenses.reads:duties"),
@@ -184,6 +228,8 @@ APP = App(
             ("private circle",),
         ),
     ),
+    # How messages of these types are shown outside the market's pages. A post in a chat can name a
+    # message as its card, but only if the kind has ``on_home``.
     kinds=(
         Kind(
             OFFER,
@@ -201,7 +247,7 @@ APP = App(
             N_("Entry"),
             lambda _content: "",
             "market/bills/kind.html",
-            on_home=True,  # only such a message can be the card of a post
+            on_home=True,
             read=later("lichen.apps.market.bills.cards:read_card"),
             caption=later("lichen.apps.market.bills.wording:caption"),
         ),
@@ -210,7 +256,7 @@ APP = App(
             N_("Bill"),
             later("lichen.apps.market.expenses.wording:title_of"),
             "market/expenses/kind.html",
-            on_home=True,  # only such a message can be the card of a post
+            on_home=True,
             read=later("lichen.apps.market.expenses.cards:read_card"),
             caption=later("lichen.apps.market.expenses.wording:caption"),
         ),

@@ -1,10 +1,15 @@
 """The codes, symbols and words that people and receipts use for currencies.
 
-Babel knows the codes, and the symbols and full names in the languages of Lichen. The tables here
-add short names and local symbols, and say which symbols are shared. Babel has the local symbols
-too, but loading all its locales takes seconds.
+The readers of typed amounts call ``currencies_called`` with the text beside a number. If it returns
+several codes, ``amounts`` asks the user which is meant. The *expected* currency is the one that the
+context suggests, such as that of an account.
 
-A name is looked up by its key, which has no capitals, spaces, dots, colons or brackets.
+Babel, a library of locale data, knows the codes, and the symbols and full names in the languages of
+Lichen. The tables here add short names and local symbols, and say which symbols are shared. Babel
+has the local symbols too, but loading all its locales takes seconds.
+
+A name is looked up by its *key*, which has no capitals, spaces, dots, colons or brackets. In the
+tables, keys and codes are separated by spaces.
 """
 
 import re
@@ -110,21 +115,28 @@ _IF_EXPECTED = {
     "сом": "KGS",
     "сўм": "UZS",
 }
-"""Keys that usually mean something else. They name these currencies only if one is expected."""
+"""Keys that usually mean something else, such as ``km``, or another currency, such as ``£``.
+
+Such a key names one of these currencies only if that currency is the expected one.
+"""
 _NEED_CAPITALS = frozenset(("ALL", "CUP", "PEN", "TOP", "MOP", "GEL", "Ft", "FT", "R", "Q"))
-"""Names that are ordinary words or units in any other spelling, such as ``cup`` and ``ft``."""
+"""Names that are ordinary words or units in any other spelling, such as ``cup`` and ``ft``.
+
+The other spellings name the currency only if it is the expected one.
+"""
 _ORDINARY_WORDS = frozenset(name.lower() for name in _NEED_CAPITALS)
 
 
 def currencies_called(name: str, expected: str = "") -> list[str]:
-    """Return the currencies that a name such as ``zł``, ``$`` or ``$ USD`` may mean.
+    """Return the codes of the currencies that a name such as ``zł`` or ``$ USD`` may mean.
 
-    If the expected currency is one of them, it is the only result.
+    The result is empty if the name is no currency's. If the name can mean the expected currency,
+    that is the only result.
     """
     if expected and _can_mean(name, expected):
         return [expected]
-    word = name.removesuffix(".")
-    if word.lower() in _ORDINARY_WORDS and word not in _NEED_CAPITALS:
+    undotted = name.removesuffix(".")
+    if undotted.lower() in _ORDINARY_WORDS and undotted not in _NEED_CAPITALS:
         return []
     if codes := _look_up(name):
         return codes
@@ -143,26 +155,29 @@ def known_codes() -> frozenset[str]:
 
 
 def _can_mean(name: str, code: str) -> bool:
+    """Return whether a name can stand for a currency, given that this one is expected."""
     keys = _keys(name)
-    return code.lower() in keys or code in _look_up(name) or code in _listed(_IF_EXPECTED, keys)
+    return code.lower() in keys or code in _look_up(name) or code in _codes_in(_IF_EXPECTED, keys)
 
 
 def _look_up(name: str) -> list[str]:
+    """Return the codes for a whole name: as a code, else from ``_NAMES``, else from Babel."""
     keys = _keys(name)
     if not keys[0]:
         return []
     if keys[0].upper() in known_codes():
         return [keys[0].upper()]
-    return _listed(_NAMES, keys) or _babel_names().get(keys[0], [])
+    return _codes_in(_NAMES, keys) or _babel_names().get(keys[0], [])
 
 
-def _listed(table: dict[str, str], keys: list[str]) -> list[str]:
+def _codes_in(table: dict[str, str], keys: list[str]) -> list[str]:
+    """Return a table's codes for the first of these keys that it has; empty if it has none."""
     rows = (codes for key in keys for names, codes in table.items() if key in names.split())
     return next(rows, "").split()
 
 
 def _keys(name: str) -> list[str]:
-    """Return the key of a name, and then the key without a plural ``s``."""
+    """Return a name's key and, if that has over two characters, the key without a final ``s``."""
     key = re.sub(r"[\s.:()\u200f]", "", unicodedata.normalize("NFKC", name).lower())
     return [key, key.removesuffix("s")] if len(key) > 2 else [key]
 
@@ -171,7 +186,8 @@ def _keys(name: str) -> list[str]:
 def _babel_names() -> dict[str, list[str]]:
     """Return the currencies by the keys of symbols such as ``MX$`` and names of several words.
 
-    Symbols of Latin letters and names of one word are left out: ``F`` and ``Gold`` are among them.
+    Symbols of Latin letters and names of one word are left out, since they would turn ordinary
+    words into money: ``F`` and ``Gold`` are among them.
     """
     from babel import Locale, numbers  # noqa: PLC0415 (slow to import)
 
@@ -179,6 +195,7 @@ def _babel_names() -> dict[str, list[str]]:
     for locale in map(Locale.parse, _LANGUAGES):
         for code in known_codes() - {"XXX"}:  # the code for "no currency"
             symbol = numbers.get_currency_symbol(code, locale)
+            # The name by itself, and as it follows the numbers 1 and 2.
             full_names = (numbers.get_currency_name(code, count, locale) for count in (None, 1, 2))
             names = [name for name in full_names if re.search("[ -]", name)]
             if not re.fullmatch("[A-Za-z.]+", symbol):

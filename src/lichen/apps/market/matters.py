@@ -1,6 +1,16 @@
 """What somebody would leave unsettled in a group: accounts, expenses and running loans.
 
-A person's earlier keys count as theirs. That rests on a steward's word, which is enough to warn.
+A *group* shares a key for private messages, and each private circle lives in one. Before the
+*owner*, this peer's user, leaves a group, the peer shows the sentences of ``open_in_group`` and
+asks for a confirmation. ``open_with_member`` does the same before a steward removes somebody for
+good, after which that person can read nothing new. ``ties.py`` reuses some of the sentences.
+
+A *book* is the expenses of a circle and its continuations, and ``book.home`` is the circle under
+which they are listed. A balance below zero is a debt. A ``Case`` is a deal as the owner sees it.
+
+A circle's steward can admit a new key in place of a member's *earlier* one, which may be lost. A
+person's earlier keys count as theirs here. That rests on the steward's word, which is enough to
+warn. Functions that take the peer and are not ``async`` read tables, and run in a thread.
 """
 
 import asyncio
@@ -29,7 +39,10 @@ from lichen.words import N_, Phrase
 
 
 class Matter(Phrase):
-    """A sentence about something unsettled, with the path of the page on which to settle it."""
+    """A sentence about something unsettled, with the path of the page on which to settle it.
+
+    It is a ``Phrase``, so a caller that offers no link treats it like any other sentence.
+    """
 
     __slots__ = ("path",)
 
@@ -38,13 +51,14 @@ class Matter(Phrase):
     @classmethod
     def at(cls, path: str, sentence: Phrase) -> Self:
         """Return a sentence with a path."""
-        made = cls(sentence.template, sentence.values, sentence.many, sentence.n)
-        made.path = path
-        return made
+        matter = cls(sentence.template, sentence.values, sentence.many, sentence.n)
+        matter.path = path
+        return matter
 
 
 async def open_in_group(peer: Peer, group: str) -> list[Phrase]:
     """Return a sentence for each of the owner's open matters, also under their earlier keys."""
+    # Wait briefly until the tables have the newest messages.
     await accounts.folded(peer)
     await deals.folded(peer)
     await books.folded(peer)
@@ -61,7 +75,10 @@ async def open_in_group(peer: Peer, group: str) -> list[Phrase]:
 
 
 async def open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
-    """Return a sentence for each open matter of a member, as far as the owner can read it."""
+    """Return a sentence for each open matter of a member, also under their earlier keys.
+
+    It knows the accounts and expenses that the owner can read, but only the owner's own loans.
+    """
     await accounts.folded(peer)
     await deals.folded(peer)
     await books.folded(peer)
@@ -72,22 +89,28 @@ async def open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]
 
 
 def open_in_account(peer: Peer, account: Account) -> list[Phrase]:
-    """Return what the owner has not settled in an account. Blocking."""
-    found = []
+    """Return sentences for the owner's balance in an account, and for their open entries.
+
+    The result is empty if all is settled.
+    """
+    sentences = []
     balance = account.balances[peer.id]
     name = _title_of(peer, account)
     amount = phrase_of(account.amount(abs(balance)))
     if balance < 0:
-        found.append(N_("You owe {amount} in the account “{name}”.", amount=amount, name=name))
+        sentences.append(N_("You owe {amount} in the account “{name}”.", amount=amount, name=name))
     elif balance > 0:
-        found.append(N_("You are owed {amount} in the account “{name}”.", amount=amount, name=name))
+        sentences.append(
+            N_("You are owed {amount} in the account “{name}”.", amount=amount, name=name)
+        )
+    # ``waiting`` has the open entries of all pages, so the shortest page will do.
     if accounts.statement_of(peer, account, count=1).waiting:
-        found.append(N_("The account “{name}” has open entries with you.", name=name))
-    return found
+        sentences.append(N_("The account “{name}” has open entries with you.", name=name))
+    return sentences
 
 
 def open_in_expenses(peer: Peer, book: Book) -> list[Phrase]:
-    """Return a sentence for each of the owner's balances in a book.
+    """Return a sentence for each currency in which the owner has a balance in a book.
 
     A key that was replaced gets none, since its successor has taken the balances over.
     """
@@ -136,7 +159,10 @@ def _unsettled_expenses(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
 
 
 def _title_of(peer: Peer, account: Account) -> str:
-    """Return an account's name, marked if a continuation may have an account of the same name."""
+    """Return an account's name, marked as old if it has stayed behind in a continued circle.
+
+    The continuation, the circle that carries on in its place, may have an account of the same name.
+    """
     title = account.title or N_("Account")
     return old_circle_title(title) if is_of_old_circle(peer, account) else title
 
@@ -156,6 +182,7 @@ def _old_accounts(peer: Peer, group: str, earlier: Collection[FeedId]) -> list[P
     for account in accounts.accounts_in_group(peer, group):
         name = _title_of(peer, account)
         path = account_path(account.id)
+        # Once the present key has agreed to the account and taken a balance over, this is zero.
         if balance := account.total_of(earlier):
             matters.append(Matter.at(path, _describe_old_balance(account.amount(balance), name)))
         if any(accounts.has_unanswered(peer, account, key) for key in earlier):
@@ -180,19 +207,18 @@ def _describe_old_balance(balance: Amount, name: str) -> Phrase:
 def _old_deals(peer: Peer, group: str, earlier: Collection[FeedId]) -> list[Phrase]:
     """Return the loans and other deals that the owner's earlier keys may have left unfinished.
 
-    The deals of a lost key cannot be read. Only the marks on its own offers show that it had any.
+    The deals of a lost key cannot be read. Only the *marks* on its own offers show that it had any:
+    an author marks an offer as promised when a deal uses it up. What the key borrowed is unknown.
     """
-    readable = {key: deals.deals_of(peer, key) for key in earlier}
-    unfinished = {
-        deal.terms.offer
-        for its_deals in readable.values()
-        for deal in its_deals
-        if stages.is_unfinished(deal)
+    readable_deals = [deal for key in earlier for deal in deals.deals_of(peer, key)]
+    unfinished_offer_ids = {
+        deal.terms.offer for deal in readable_deals if stages.is_unfinished(deal)
     }
-    known_marks = {deal.promise for its_deals in readable.values() for deal in its_deals}
+    # A mark whose deal can be read is judged by that deal, above.
+    known_marks = {deal.promise for deal in readable_deals}
     # Only the old key could remove a mark. Listing the thing again says that it is back.
     listed_again = {offer.title for offer in offers.own_offers(peer) if offer.group == group}
-    unfinished.update(
+    unfinished_offer_ids.update(
         offer.id
         for offer in offers.offers_by(peer, earlier)
         if offer.state == "open" and offer.title not in listed_again
@@ -206,13 +232,16 @@ def _old_deals(peer: Peer, group: str, earlier: Collection[FeedId]) -> list[Phra
                 title=offer.title or N_("Offer or need"),
             ),
         )
-        for offer in offers.read_offers(peer, sorted(unfinished)).values()
+        for offer in offers.read_offers(peer, sorted(unfinished_offer_ids)).values()
         if offer.group == group
     ]
 
 
 def _earlier_keys_of(peer: Peer, group: str, feed: FeedId) -> set[FeedId]:
-    """Return the keys whose place a key has in the owner's circles of a group."""
+    """Return the keys that ``feed`` has replaced in the owner's circles of a group.
+
+    The result is empty for a key that has itself been replaced.
+    """
     circles = (circle for circle in peer.circles.current() if circle.group == group)
     members = (peer.circles.community(circle).member(feed) for circle in circles)
     return {key for member in members if member.key == feed for key in member.earlier}
@@ -223,33 +252,45 @@ def _unsettled_accounts(peer: Peer, group: str, keys: Collection[FeedId]) -> lis
     return [
         N_("This person has not settled the account “{name}”.", name=_title_of(peer, account))
         for account in accounts.accounts_in_group(peer, group)
-        if any(account.balances.get(k) or accounts.has_unanswered(peer, account, k) for k in keys)
+        if any(
+            account.balances.get(key) or accounts.has_unanswered(peer, account, key) for key in keys
+        )
     ]
 
 
 async def _loans(
     peer: Peer, group: str, feed: FeedId, earlier: Collection[FeedId] = ()
 ) -> list[Phrase]:
-    """Return the owner's running loans with a key, and their running deals with earlier keys."""
-    found: list[Phrase] = []
+    """Return the owner's running deals about a group's offers, as far as they concern a person.
+
+    These are the loans in which ``feed`` is a party, so all of them if that is the owner, and the
+    deals of any kind with the person's ``earlier`` keys.
+    """
+    matters: list[Phrase] = []
     for case in await asyncio.to_thread(deals.my_cases, peer, time.time(), has_done=False):
         offer = case.offer
         terms = case.deal.terms
         other = case.deal.other(peer.id)
+        # A deal is in the section "past" once the owner has taken all their steps.
         is_running = case.stage in stages.RUNNING and case.section != "past"
-        is_theirs = other in earlier or (terms.mode == "lend" and case.deal.is_party(feed))
-        if is_running and is_theirs and offer and offer.group == group:
+        concerns_person = other in earlier or (terms.mode == "lend" and case.deal.is_party(feed))
+        if is_running and concerns_person and offer and offer.group == group:
             names = await names_in(peer, offer.circle, [other])
             sentence = _describe_loan(case, names[other], is_giver=terms.giver == peer.id)
-            found.append(Matter.at(offer_path(offer.id), sentence))
-    return found
+            matters.append(Matter.at(offer_path(offer.id), sentence))
+    return matters
 
 
 def _describe_loan(case: Case, name: str, *, is_giver: bool) -> Phrase:
-    """Return who has to do what, in the terms of the list that has the loan."""
+    """Return who has to do what in a deal. ``name`` is the other party's.
+
+    ``is_giver`` says that the owner lends or gives. The wording follows the list that has the deal.
+    """
     title = case.title
+    # The other party says that it is finished, and the owner, as its giver, has yet to.
     if case.stage == "reported":
         return N_("{name} waits for you to mark “{title}” as finished.", name=name, title=title)
+    # "promises" has the deals that are no loans, and answers to needs, which may be for anything.
     if case.section == "promises" and is_giver:
         return N_("You have promised “{title}” to {name}.", name=name, title=title)
     if case.section == "promises":

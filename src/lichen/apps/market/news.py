@@ -1,4 +1,14 @@
-"""The app's items in Activity: news of deals, accounts and expenses, and strangers' proposals."""
+"""The app's items in Activity: news of deals, accounts and expenses, and strangers' proposals.
+
+Activity is the page that lists what concerns the *owner*, this peer's user. Every page counts its
+items, so ``items`` is called often, and must cost little for somebody who does not use the market.
+Hence the early returns, and ``cached``, which calls a function again only if its other arguments or
+the people whom the owner knows have changed. Cached lists do not depend on the time, and old news
+is cut from them afterwards.
+
+A *request* is an account that an unknown person proposes, or a deal in which unknown people name
+the owner as a witness. Activity lists these apart, under Requests, and they do not expire.
+"""
 
 import asyncio
 from bisect import bisect_right
@@ -20,7 +30,7 @@ from lichen.sdk import ActivityItem, Peer, cached, network_of
 NEWS_MS = 30 * DAY_MS
 """How long the news of a deal or of expenses is listed."""
 EXPENSE_ITEMS_MAX = 400
-"""The newest items of expenses. Activity lists 500 of an app, and deals need room too."""
+"""The most items of expenses. Activity lists 500 of an app, and deals need room too."""
 _TIME = attrgetter("at_ms")
 
 
@@ -30,24 +40,33 @@ async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         AccountsView.name, deals.PRIVATE, CircleOffersView.name, ExpensesView.name
     )
 
-    def read() -> list[ActivityItem]:
-        basis = accounts.proposals(peer), deals.my_deals(peer)
-        if not any(basis) and not any(each.hidden for each in peer.circles.joined()):
-            return []
+    def recent_deals_and_requests() -> list[ActivityItem]:
+        proposals_and_deals = accounts.proposals(peer), deals.my_deals(peer)
+        # Without either, the only possible news is that a steward has hidden an offer of the owner.
+        if not any(proposals_and_deals):
+            is_anything_hidden = any(circle.hidden for circle in peer.circles.joined())
+            if not is_anything_hidden:
+                return []
         blocks = network_of(peer, peer.id).blocks
-        changes = (
+        offer_changes = (
             peer.views.changes(OffersView.name),
             peer.private.views.changes(CircleOffersView.name),
         )
-        found = cached(peer, _items, *basis, blocks, changes, peer.circles.version())
-        return [each for each in found if each.is_request or now_ms < each.at_ms + NEWS_MS]
+        basis = *proposals_and_deals, blocks, offer_changes, peer.circles.version()
+        all_items = cached(peer, _deal_news_and_requests, *basis)
+        return [item for item in all_items if item.is_request or now_ms < item.at_ms + NEWS_MS]
 
     return await asyncio.to_thread(
-        lambda: [*read(), *waiting_items(peer), *_recent_expenses(peer, now_ms)]
+        lambda: [
+            *recent_deals_and_requests(),
+            *waiting_items(peer),
+            *_recent_expenses(peer, now_ms),
+        ]
     )
 
 
 def _recent_expenses(peer: Peer, now_ms: float) -> list[ActivityItem]:
+    """Return the items of expenses that are younger than ``NEWS_MS``."""
     changes = peer.private.views.changes
     if not cached(peer, has_expenses, changes(ExpensesView.name)):
         return []
@@ -63,27 +82,33 @@ def _expense_items(peer: Peer) -> list[ActivityItem]:
     return sorted(expense_items(peer), key=_TIME)[-EXPENSE_ITEMS_MAX:]
 
 
-def _items(peer: Peer) -> list[ActivityItem]:
-    cases = deals.my_cases(peer, 0)
+def _deal_news_and_requests(peer: Peer) -> list[ActivityItem]:
+    """Return the requests, the latest news of each deal, and the owner's hidden offers."""
+    # The time affects only how urgent a deal is, which the news does not use.
+    cases = deals.my_cases(peer, now=0)
     blocks = network_of(peer, peer.id).blocks
+    # A scope is a circle that lists offers. A public offer has none.
     scopes = read_scopes(peer)
     news = []
-    for case in (each for each in cases if not each.is_request):
+    for case in cases:
+        if case.is_request:
+            continue
         scope = scope_of(scopes, case.offer)
+        # A lapse, such as a withdrawn offer or a party who has left, goes before the deal's steps.
         latest = lapse_of(peer, case, scope) or news_of(peer, case)
         # A block hides a person, not what becomes of a loan in a circle.
         if latest and (scope or latest.author not in blocks):
             news.append(latest)
-    news += [item for each in scopes for item in hidden_offers(peer, each)]
-    found = [
-        (each.key, PROPOSES, each.name, account_path(each.key))
-        for each in accounts.proposals(peer)
-        if each.is_request
+    news += [item for scope in scopes for item in hidden_offers(peer, scope)]
+    proposed = [
+        (proposal.key, PROPOSES, proposal.name, account_path(proposal.key))
+        for proposal in accounts.proposals(peer)
+        if proposal.is_request
     ]
-    found += [
-        (each.deal.id, NAMES_WITNESS, each.deal.terms.title, deal_path(each.deal.id))
-        for each in cases
-        if each.is_request and each.deal.state != "cancelled"
+    proposed += [
+        (case.deal.id, NAMES_WITNESS, case.deal.terms.title, deal_path(case.deal.id))
+        for case in cases
+        if case.is_request and case.deal.state != "cancelled"
     ]
     requests = [
         ActivityItem(
@@ -98,7 +123,7 @@ def _items(peer: Peer) -> list[ActivityItem]:
             is_request=True,
             kind="invitation",
         )
-        for key, sentence, text, path in found
+        for key, sentence, text, path in proposed
         if (stored := peer.log.get(key))
     ]
     return [*requests, *news]

@@ -1,14 +1,16 @@
 """Who pays whom, so that everybody in a circle is even.
 
-A *plan* is a set of payments that brings every balance to zero. People pay at different times, so
-a plan must hold while they do: making one proposed payment, or a part of one, changes no other.
+A *plan* is a set of payments that brings every balance to zero. Each member's peer computes it by
+itself, for a circle's expenses and for accounts, so the same input must give the same plan. People
+pay at different times, so a plan must hold while they do: making one proposed payment, or a part of
+one, changes no other.
 
 Pairs of people take turns, and in each turn the debtor pays as much as both balances allow. The
 order of the turns comes from the bills alone, the newest first, so no payment can change it, and
 people mostly pay whoever paid for them.
 
-Somebody who has left may never pay. So leavers settle first, and only with the people they dealt
-with: nobody else inherits the risk, unless one leaver owes another.
+A *leaver*, somebody who has left the circle, may never pay. So leavers settle first, and only with
+the people they dealt with: nobody else inherits the risk, unless one leaver owes another.
 
 Amounts are integers, in any step that the caller chooses. The functions here read nothing.
 """
@@ -27,6 +29,7 @@ class Turn(NamedTuple):
     """The people who dealt with each other in one bill. A repayment has no turn."""
 
     payer: FeedId
+    """Who paid the bill."""
     sharers: Collection[FeedId]
     """Who owes the payer through the bill, in an order that is the same on every peer."""
 
@@ -49,15 +52,19 @@ def settle_up(
     plan: Counter[Pair] = Counter()
 
     def pay(debtor: FeedId, creditor: FeedId, amount: int) -> None:
+        # Each pair is tried in both directions, and the wrong one has no amount above zero.
         if amount > 0:
             plan[debtor, creditor] += amount
             unsettled[debtor] += amount
             unsettled[creditor] -= amount
 
-    def pay_most(one: FeedId, other: FeedId) -> None:
-        pay(one, other, min(-unsettled[one], unsettled[other]))
-        pay(other, one, min(-unsettled[other], unsettled[one]))
+    def pay_most(first: FeedId, second: FeedId) -> None:
+        """If one of the two owes and the other is owed, bring at least one balance to zero."""
+        pay(first, second, min(-unsettled[first], unsettled[second]))
+        pay(second, first, min(-unsettled[second], unsettled[first]))
 
+    # A leaver pays or gets no more than the debt between the two, whatever the partner's balance
+    # is. So a partner may get money here, and pass it on below.
     for leaver in sorted(balances):
         if leaver not in present:
             for partner in _partners(leaver, turns, present):
@@ -74,6 +81,8 @@ def settle_up(
             if unsettled[sharer]:
                 pay_most(sharer, payer)
 
+    # What remains is between people who share no turn, who are paired in the order of their ids. On
+    # a Counter, + keeps the balances above zero, and - those below.
     creditors = sorted(+unsettled)
     for debtor in sorted(-unsettled):
         for creditor in creditors:
@@ -85,15 +94,15 @@ def _partners(
     leaver: FeedId, turns: Sequence[Turn], present: Collection[FeedId]
 ) -> Iterator[FeedId]:
     """Yield each present person once: first those of the leaver's bills, in the order of turns."""
-    waiting = set(present)
+    remaining = set(present)
     for payer, sharers in turns:
         if payer == leaver:
             for sharer in sharers:
-                if sharer in waiting:
-                    waiting.remove(sharer)
+                if sharer in remaining:
+                    remaining.remove(sharer)
                     yield sharer
-        elif payer in waiting and leaver in sharers:
-            waiting.remove(payer)
+        elif payer in remaining and leaver in sharers:
+            remaining.remove(payer)
             yield payer
     # The others may have dealt with the leaver through a repayment alone.
-    yield from sorted(waiting)
+    yield from sorted(remaining)

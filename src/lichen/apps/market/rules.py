@@ -1,8 +1,17 @@
 """Value Flows 1.0: its 19 actions, and what an economic event does to resources.
 
+Value Flows is a vocabulary for economies. An *event* has an *action*, such as ``transfer``, and
+goes from one *agent* (a person), the provider, to another, the receiver. It changes up to two
+*resources*, which have the *roles* ``from`` and ``to``. Owning and holding are counted apart: a
+lent ladder is still owned by its ``accountable``, but held by its ``custodian``.
+
+``deals/things.py`` turns the handovers of an offered thing into events, and calls ``reduce`` to
+learn who has it. That needs only a few of the actions. The pure functions here cover them all.
+
 ``apply`` computes the effects of one event. ``reduce`` computes the books of a set of events,
-ordered by their links and ids, never by clocks or arrival. An event never changes: a correction is
-another event with the difference. Stocks may be negative, as mutual credit requires.
+ordered by their links and ids, never by clocks or arrival, so that peers with the same events have
+the same books. An event never changes: a correction is another event with the difference. Stocks
+may be negative, as mutual credit requires.
 
 Lichen adds one rule to the vocabulary: only the person who owns or holds a resource can change it.
 """
@@ -26,20 +35,29 @@ class Action(Struct, frozen=True):
     creates: str
     """Which resource may be new: ``from`` is ``Event.resource``, ``to`` is ``to_resource``."""
     accounting: str
-    """The signs with which the quantity is added to these two resources."""
+    """The signs with which the quantity is added to what is owned, in ``from`` and then in ``to``.
+
+    So ``-+`` moves ownership from the first to the second, and ``00`` leaves it alone.
+    """
     onhand: str
+    """The same two signs for what is held."""
     location: str
-    """The affected resource: ``from``, ``to`` or a ``new`` one. Likewise for the next three."""
+    """Which resource gets the event's location: ``from``, ``to``, or a ``new`` one."""
     accountable: str
+    """Likewise, which resource passes into the ownership of the receiver."""
     stage: str
+    """Likewise, which resource gets the stage of the process that puts it out."""
     state: str
+    """Likewise, which resource gets the event's state."""
     contained: str
+    """``update`` packs ``from`` into the container ``to``, and ``remove`` unpacks ``from``."""
     implies: str
     """What is also transferred if provider and receiver differ: ``custody`` or ``all``."""
     pairs_with: str
+    """The matching action at the other end of a process. The books do not use this field."""
 
 
-# action          side   creates accounting onhand location accountable stage state, and the rest
+# The columns are the action's name and then the fields of ``Action``. A dot is an empty string.
 _TABLE = """
 produce           output from +0 +0 new  new from from .      all     .
 consume           input  .    -0 -0 .    .   .    from .      all     .
@@ -73,7 +91,7 @@ class Process(Struct, frozen=True):
 
     id: str
     based_on: str = ""
-    """Its specification, which becomes the stage of its outputs."""
+    """The kind of process, such as washing, which becomes the stage of its outputs."""
 
 
 class Event(Struct, frozen=True):
@@ -84,20 +102,29 @@ class Event(Struct, frozen=True):
     provider: str
     receiver: str
     quantity: Amount | None = None
+    """In a correction, the difference, which may be negative."""
     resource: str = ""
+    """The resource in the role ``from``; empty if the event has none."""
     to_resource: str = ""
-    """Equal to ``resource`` if a thing is transferred whole and retains its history."""
+    """The resource in the role ``to``; empty if the event has none.
+
+    It equals ``resource`` if a thing is transferred whole and retains its history.
+    """
     author: str = ""
     """Who signed it, if not the provider."""
     after: tuple[str, ...] = ()
-    """Events that came before it."""
+    """The ids of events that came before it. They must be known, but need not count."""
     corrects: str = ""
+    """The id of the event that it corrects, which may itself be a correction."""
     effort: Amount | None = None
+    """How much work or use it took, such as hours. It changes no resource."""
     input_of: Process | None = None
     output_of: Process | None = None
     conforms_to: str = ""
+    """What kind of thing a new resource is."""
     to_location: str = ""
     state: str = ""
+    """The condition in which it leaves a resource, as free text."""
 
 
 class Resource(Struct, frozen=True):
@@ -106,7 +133,9 @@ class Resource(Struct, frozen=True):
     id: str
     unit: str
     accountable: str
+    """Who owns it."""
     custodian: str
+    """Who holds it."""
     accounting: Decimal = Decimal(0)
     """How much is owned."""
     onhand: Decimal = Decimal(0)
@@ -122,7 +151,17 @@ class Refused(Struct, frozen=True):
     """The reason why an event has no effect."""
 
     reason: str
+    """One of these words:
+
+    - ``action``, ``quantity``, ``unit``, ``process``, ``resource``: that part of the event is
+      unknown or missing, or does not fit;
+    - ``not-theirs``: the wrong person has signed, or somebody else owns or holds the resource;
+    - ``part``: a part would change hands without becoming a resource of its own;
+    - ``correction``: it does not match its original, or makes the total negative;
+    - ``waiting``: an event that must come before it is missing, or they name each other.
+    """
     about: tuple[str, ...] = ()
+    """The action, units or ids that caused the refusal, if any."""
 
 
 class Books(Struct, frozen=True):
@@ -132,66 +171,82 @@ class Books(Struct, frozen=True):
     events: tuple[Event, ...]
     """The events that count, each after those that it names."""
     refused: dict[str, Refused]
+    """Why each other event does not count, by its id."""
 
 
 def apply(event: Event, resources: Mapping[str, Resource]) -> dict[str, Resource] | Refused:
-    """Return the resources that an event touches, as they are after it."""
+    """Return the resources that an event touches, by id and as they are after it, or a refusal.
+
+    ``resources`` is not changed. Whether a correction fits its original is checked by ``reduce``.
+    """
     action = ACTIONS.get(event.action)
     if action is None:
         return Refused("action", (event.action,))
     if refused := _check_form(event, action) or _check_resources(event, action, resources):
         return refused
     touched: dict[str, Resource] = {}
-    for index, (role, key) in enumerate((("from", event.resource), ("to", event.to_resource))):
-        if not key:
+    for index, (role, resource_id) in enumerate(_resources_by_role(event)):
+        if not resource_id:
             continue
-        old = touched.get(key) or resources.get(key)
-        now = old or _created(key, event, action, resources.get(event.resource))
+        # If one resource has both roles, the second round continues from the first.
+        existing = touched.get(resource_id) or resources.get(resource_id)
+        resource = existing or _created(resource_id, event, action, resources.get(event.resource))
         value = event.quantity.value if event.quantity else 0
-        now = replace(
-            now,
-            accounting=now.accounting + value * _SIGNS[action.accounting[index]],
-            onhand=now.onhand + value * _SIGNS[action.onhand[index]],
+        resource = replace(
+            resource,
+            accounting=resource.accounting + value * _SIGNS[action.accounting[index]],
+            onhand=resource.onhand + value * _SIGNS[action.onhand[index]],
         )
-        roles = {role} if old else {role, "new"}
-        touched[key] = now if event.corrects else _described(now, event, action, roles)
+        roles = {role} if existing else {role, "new"}
+        # A correction changes only quantities, not the owner, holder, location or state.
+        if not event.corrects:
+            resource = _described(resource, event, action, roles)
+        touched[resource_id] = resource
     return touched
 
 
 def reduce(events: Iterable[Event]) -> Books:
     """Return the books of these events, regardless of their order and of duplicates."""
-    known = {event.id: event for event in events}
+    events_by_id = {event.id: event for event in events}
     resources: dict[str, Resource] = {}
     counted: dict[str, Event] = {}
-    refused = dict.fromkeys(sorted(known), Refused("waiting"))
-    originals: dict[str, str] = {}
+    # An event that the loop does not reach keeps this reason.
+    refused = dict.fromkeys(sorted(events_by_id), Refused("waiting"))
+    # For each counted event, the first event of its chain of corrections, which may be itself.
+    original_ids: dict[str, str] = {}
+    # For each such original, its quantity and its effort after the corrections so far.
     totals: dict[str, list[Decimal]] = {}
-    for event in _in_causal_order(known):
-        original = originals.get(event.corrects, event.id)
-        amounts = zip(totals.get(original, [Decimal(0)] * 2), _amounts(event), strict=True)
+    for event in _in_causal_order(events_by_id):
+        original_id = original_ids.get(event.corrects, event.id)
+        amounts = zip(totals.get(original_id, [Decimal(0)] * 2), _amounts(event), strict=True)
         total = [before + (amount.value if amount else 0) for before, amount in amounts]
-        if event.corrects and (min(total) < 0 or not _fits(event, counted.get(original))):
+        if event.corrects and (min(total) < 0 or not _fits(event, counted.get(original_id))):
             refused[event.id] = Refused("correction", (event.corrects,))
         elif isinstance(touched := apply(event, resources), Refused):
             refused[event.id] = touched
         else:
             resources |= touched
             counted[event.id] = event
-            originals[event.id] = original
-            totals[original] = total
+            original_ids[event.id] = original_id
+            totals[original_id] = total
             del refused[event.id]
     return Books(resources, tuple(counted.values()), refused)
 
 
 def history(books: Books, resource: str) -> list[Event]:
     """Return the events of a resource and of what it came from, the oldest first."""
+    # Going back in time, this gathers the resources and processes that have led to the resource.
     sources: set[str | Process | None] = {resource}
-    found = []
+    newest_first = []
     for event in reversed(books.events):
         if not sources.isdisjoint((event.resource, event.to_resource, event.input_of)):
-            found.append(event)
+            newest_first.append(event)
             sources.update(filter(None, (event.resource, event.output_of)))
-    return found[::-1]
+    return newest_first[::-1]
+
+
+def _resources_by_role(event: Event) -> tuple[tuple[str, str], tuple[str, str]]:
+    return ("from", event.resource), ("to", event.to_resource)
 
 
 def _amounts(event: Event) -> tuple[Amount | None, Amount | None]:
@@ -199,15 +254,18 @@ def _amounts(event: Event) -> tuple[Amount | None, Amount | None]:
 
 
 def _check_form(event: Event, action: Action) -> Refused | None:
+    """Return the refusal of an event that is wrong whatever resources exist; else None."""
     needed = {"work": event.effort, "use": event.quantity or event.effort}
     if needed.get(event.action, event.quantity) is None:
         return Refused("quantity")
-    if not event.corrects and any(each.value <= 0 for each in _amounts(event) if each):
+    if not event.corrects and any(amount.value <= 0 for amount in _amounts(event) if amount):
         return Refused("quantity")
-    if (event.input_of and action.side not in {"input", "both"}) or (
-        event.output_of and action.side not in {"output", "both"}
-    ):
+    if event.input_of and action.side not in {"input", "both"}:
         return Refused("process")
+    if event.output_of and action.side not in {"output", "both"}:
+        return Refused("process")
+    # Packing needs another resource as the container. Of the other actions, only those that may
+    # create a second resource can name one.
     if action.contained == "update":
         if event.to_resource in {"", event.resource}:
             return Refused("resource", (event.to_resource,))
@@ -221,16 +279,24 @@ def _check_form(event: Event, action: Action) -> Refused | None:
 def _check_resources(
     event: Event, action: Action, resources: Mapping[str, Resource]
 ) -> Refused | None:
-    for role, key in (("from", event.resource), ("to", event.to_resource)):
-        found = resources.get(key)
-        if key and found is None and action.creates != role:
-            return Refused("resource", (key,))
-        is_package = role == "to" and action.contained
-        if found and event.quantity and found.unit != event.quantity.unit and not is_package:
-            return Refused("unit", (found.unit, event.quantity.unit))
+    """Return the refusal of an event that the present resources do not allow; else None."""
+    for role, resource_id in _resources_by_role(event):
+        resource = resources.get(resource_id)
+        if resource_id and resource is None and action.creates != role:
+            return Refused("resource", (resource_id,))
+        # The quantity is that of the contents, so a container may have another unit.
+        is_container = role == "to" and action.contained
+        if (
+            resource
+            and event.quantity
+            and resource.unit != event.quantity.unit
+            and not is_container
+        ):
+            return Refused("unit", (resource.unit, event.quantity.unit))
     source = resources.get(event.resource)
     target = resources.get(event.to_resource)
-    if action.implies == "all" and action.creates:  # what is produced goes to the receiver's stock
+    # This is ``produce``. Its only resource is the receiver's stock, so it is checked as a target.
+    if action.implies == "all" and action.creates:
         source, target = None, source
     value = event.quantity.value if event.quantity else 0
     # The agent who loses something must sign. A negative correction takes from the receiver.
@@ -240,22 +306,34 @@ def _check_resources(
     if source and not _may_change(event.provider, source, action):
         return Refused("not-theirs", (source.id,))
     if target and target is not source:
-        if not _may_change(event.provider if action.contained else event.receiver, target, action):
+        # A container must be the provider's, and any other target the receiver's.
+        agent = event.provider if action.contained else event.receiver
+        if not _may_change(agent, target, action):
             return Refused("not-theirs", (target.id,))
-    elif target and value != (target.onhand if action.accounting == "00" else target.accounting):
-        return Refused("part", (target.id,))
+    elif target:
+        # The resource itself changes hands. It has one owner and one holder, so all of it must go.
+        whole = target.onhand if action.accounting == "00" else target.accounting
+        if value != whole:
+            return Refused("part", (target.id,))
     return None
 
 
 def _may_change(agent: str, resource: Resource, action: Action) -> bool:
-    """Return whether the agent is the owner or, if ownership is unaffected, the holder."""
+    """Return whether an agent may apply an action to a resource.
+
+    Changing what is owned takes the owner, so a borrower cannot sell. Changing only what is held
+    takes the holder. If neither quantity changes, either of them may.
+    """
     if action.accounting != "00":
         return agent == resource.accountable
     return agent == resource.custodian or (action.onhand == "00" and agent == resource.accountable)
 
 
 def _fits(correction: Event, original: Event | None) -> bool:
-    """Return whether a correction matches its original in action, agents, resources and units."""
+    """Return whether a correction matches its original in action, agents, resources and units.
+
+    ``original`` is None if the corrected event does not count.
+    """
     if original is None:
         return False
     names = ("action", "provider", "receiver", "resource", "to_resource")
@@ -265,20 +343,29 @@ def _fits(correction: Event, original: Event | None) -> bool:
     )
 
 
-def _created(key: str, event: Event, action: Action, source: Resource | None) -> Resource:
+def _created(resource_id: str, event: Event, action: Action, source: Resource | None) -> Resource:
+    """Return a new, empty resource. ``source`` is the event's resource ``from``, if that exists.
+
+    It has the owner and the holder of the source, or else the provider as both. The receiver holds
+    it instead if the action changes what is held. ``_described`` may then give it another owner.
+    """
     assert event.quantity is not None, "every action that creates has a quantity"
     owner, holder = (source.accountable, source.custodian) if source else (event.provider,) * 2
     kind = event.conforms_to or (source.conforms_to if source else "")
     holder = holder if action.onhand == "00" else event.receiver
-    return Resource(key, event.quantity.unit, owner, holder, conforms_to=kind)
+    return Resource(resource_id, event.quantity.unit, owner, holder, conforms_to=kind)
 
 
 def _described(resource: Resource, event: Event, action: Action, roles: set[str]) -> Resource:
-    """Return a resource with the non-numeric effects of an event applied."""
+    """Return a resource with the effects of an event other than those on its quantities.
+
+    ``roles`` has the resource's role in the event, and also ``new`` if the event has created it.
+    """
     changes = {}
     if action.location in roles and event.to_location:
         changes["location"] = event.to_location
     if action.contained and "from" in roles:
+        # Unpacking has no ``to_resource``, so it clears the field.
         changes["contained_in"] = event.to_resource
     if action.accountable in roles:
         changes["accountable"] = event.receiver
@@ -292,17 +379,22 @@ def _described(resource: Resource, event: Event, action: Action, roles: set[str]
 
 
 def _in_causal_order(events: Mapping[str, Event]) -> Iterator[Event]:
-    """Yield the events whose predecessors are all present; concurrent ones in the order of ids."""
-    lacking = {key: {*event.after, event.corrects} - {""} for key, event in events.items()}
+    """Yield each event after those that it names; of several that are ready, the lowest id.
+
+    An event is left out if one that must come before it is missing, or if they name each other.
+    """
+    lacking = {
+        event_id: {*event.after, event.corrects} - {""} for event_id, event in events.items()
+    }
     followers = defaultdict(list)
-    for key, earlier in lacking.items():
-        for each in earlier:
-            followers[each].append(key)
-    ready = sorted(key for key, earlier in lacking.items() if not earlier)
+    for event_id, earlier_ids in lacking.items():
+        for earlier_id in earlier_ids:
+            followers[earlier_id].append(event_id)
+    ready = sorted(event_id for event_id, earlier_ids in lacking.items() if not earlier_ids)
     while ready:
-        key = heapq.heappop(ready)
-        yield events[key]
-        for follower in followers[key]:
-            lacking[follower].remove(key)
+        event_id = heapq.heappop(ready)
+        yield events[event_id]
+        for follower in followers[event_id]:
+            lacking[follower].remove(event_id)
             if not lacking[follower]:
                 heapq.heappush(ready, follower)

@@ -1,4 +1,15 @@
-"""The accounts, expenses and deals that the owner has with somebody."""
+"""The accounts, expenses and deals that the owner has with somebody.
+
+A ``Tie`` is something that would lack messages without a person's feed. The peer asks for ties in a
+thread, for two purposes:
+
+- For another feed: to name what removing that feed would affect, and to see whether the limit on
+  what is stored of one feed applies to it. A tie that ``is_exempt`` lifts that limit.
+- For the feed of the owner, this peer's user: to list what is still in use before a move to a new
+  identity. Only then do ties have ``unsettled``, the sentences about debts and open entries.
+
+A *book* is the expenses of a private circle, and ``book.home`` is that circle.
+"""
 
 import time
 
@@ -19,7 +30,8 @@ _TAKEOVER = N_(
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
     """Return accounts, deals, and the expenses in which the owner or the feed is not even.
 
-    What is only proposed to the owner is not ``is_exempt``.
+    What is only proposed to the owner is not ``is_exempt``, since anybody can propose something.
+    The owner must have answered the account, or taken a step in the deal other than cancelling it.
     """
     accounts = [
         Tie(
@@ -27,16 +39,19 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
             N_("Account"),
             account.title,
             account_path(account.id),
-            tuple(each for each in account.balances if each != peer.id),
+            tuple(person for person in account.balances if person != peer.id),
             is_exempt=peer.id in account.limits,
             unsettled=tuple(open_in_account(peer, account)) if feed == peer.id else (),
         )
         for account in accounts_of(peer, with_requests=True)
         if feed in account.balances
     ]
-    shared = [deal for deal in my_deals(peer) if feed in deal.terms.people]
-    if feed == peer.id and shared:
-        shared = [case.deal for case in cases_of(peer, shared, time.time()) if not case.is_over]
+    shared_deals = [deal for deal in my_deals(peer) if feed in deal.terms.people]
+    # A deal that is over does not matter for a move.
+    if feed == peer.id and shared_deals:
+        shared_deals = [
+            case.deal for case in cases_of(peer, shared_deals, time.time()) if not case.is_over
+        ]
     deals = [
         Tie(
             "deal",
@@ -45,7 +60,7 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
             deal_path(deal.id),
             is_exempt=any(step.author == peer.id and step.act != "cancel" for step in deal.steps),
         )
-        for deal in shared
+        for deal in shared_deals
     ]
     expenses = [
         _expenses_tie(peer, book, feed)
@@ -57,11 +72,11 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
 
 
 def _expenses_tie(peer: Peer, book: Book, feed: FeedId) -> Tie:
-    balances = open_in_expenses(peer, book) if feed == peer.id else []
+    sentences = open_in_expenses(peer, book) if feed == peer.id else []
     return Tie(
         "expenses",
         N_("Expenses"),
         book.home.name,
         expenses_path(book.home.id),
-        unsettled=(*balances, _TAKEOVER) if balances else (),
+        unsettled=(*sentences, _TAKEOVER) if sentences else (),
     )

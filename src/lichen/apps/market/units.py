@@ -1,4 +1,13 @@
-"""The units used in messages, and the names that people type for these and other units."""
+"""The units used in messages, and the names that people type for these and other units.
+
+The unit of an amount in a message is a key of ``UNITS``, or a currency code. A *name* is what
+somebody typed beside a number, in any of Lichen's languages. ``amounts`` and ``numerals`` ask here
+what a name means:
+
+- a ``Measure``, if it has one exact meaning, as ``cl`` has;
+- *guesses*, about which the user is asked, if it is ambiguous or needs rounding, as ``pounds``;
+- a *thing* such as ``eggs``, which is counted in pieces: the unit ``one``.
+"""
 
 import re
 from collections.abc import Mapping
@@ -13,11 +22,13 @@ class Unit(Struct, frozen=True):
     """A unit other than a currency."""
 
     label: str
+    """The English name in the JSON-LD export."""
     dimension: str
+    """What it measures. Only units of one dimension can be converted to each other."""
     size: int
-    """Its size in the smallest unit of its dimension."""
+    """How many of the smallest unit of this dimension it equals."""
     om2: str
-    """Its name in the Ontology of Units of Measure 2."""
+    """The name in the Ontology of Units of Measure 2, for the export; empty if there is none."""
     names: str
     """What people type for it, in the languages of Lichen. A final ``s`` may be added."""
 
@@ -45,7 +56,7 @@ UNITS = {
 }
 
 Measure = tuple[Fraction, str]
-"""A multiple of a unit that messages use."""
+"""A number and a unit that messages use: ``cl`` is ``(10, "ml")``."""
 
 _UNIT_NAMES = {
     name: code for code, unit in UNITS.items() for name in (code.lower(), *unit.names.split())
@@ -60,6 +71,7 @@ _MULTIPLES = {
     "cm": ("0.01", "m"),
     "km": ("1000", "m"),
 }
+"""Other names, separated by spaces, with their exact size in a unit that messages use."""
 _POUND = ("453.59237", "g")
 _UNCLEAR = {
     "lb": [_POUND],
@@ -67,7 +79,7 @@ _UNCLEAR = {
     "pound": [_POUND, ("1", "GBP")],
     "pfund pfd livre libra رطل": [("500", "g"), _POUND, ("1", "GBP")],
 }
-"""Names that are ambiguous, or whose size a message cannot hold exactly."""
+"""Names that are ambiguous, or whose size a message cannot hold exactly, with their guesses."""
 _OTHER_MEASURES = re.compile(
     r"(cup|pint|quart|gallon|ton|inch|inche|foot|feet|yard|mile|acre|hectare|cent|sec|second"
     r"|gal|sq|sqft|tsp|tbsp|(kilo|quilo|mill?i|[cz]ent[ií]|d[eé][cz]i)(gram|lit|m[eè]t)\w*"
@@ -75,6 +87,7 @@ _OTHER_MEASURES = re.compile(
 )
 """Unsupported units, whose number must not be taken for a count of pieces."""
 _THING = re.compile(r"[^\W\d_][^\d/]{2,}|[^\x00-\x7f]+")
+"""Three or more characters, a letter first, and no digit or slash; or no ASCII at all."""
 _CURRENCY = re.compile("[A-Z]{3}")
 
 
@@ -89,7 +102,7 @@ def is_money(unit: str) -> bool:
 
 
 def is_currency(unit: str) -> bool:
-    """Return whether the unit of a message is money."""
+    """Return whether a unit has the form of a currency code. The code need not exist."""
     return _CURRENCY.fullmatch(unit) is not None
 
 
@@ -113,38 +126,44 @@ def factor_of(old: str, new: str) -> Fraction | None:
     """Return the factor that converts ``old`` to ``new``, or None if their dimensions differ."""
     if old == new:
         return Fraction(1)
-    one = UNITS.get(old)
-    other = UNITS.get(new)
-    if one is None or other is None or one.dimension != other.dimension:
+    old_unit = UNITS.get(old)
+    new_unit = UNITS.get(new)
+    if old_unit is None or new_unit is None or old_unit.dimension != new_unit.dimension:
         return None
-    return Fraction(one.size, other.size)
+    return Fraction(old_unit.size, new_unit.size)
 
 
 def measure_of(name: str) -> Measure | None:
     """Return what ``Hours``, ``€``, ``cm`` or ``chf`` means; None if unknown or unclear."""
-    if known := next(filter(None, map(_UNIT_NAMES.get, _forms(name))), None):
-        return Fraction(1), known
-    for size, unit in _listed(_MULTIPLES, name):
+    if code := next(filter(None, map(_UNIT_NAMES.get, _forms(name))), None):
+        return Fraction(1), code
+    for size, unit in _meanings_in(_MULTIPLES, name):
         return Fraction(size), unit
     codes = currencies_called(name)
     return (Fraction(1), codes[0]) if len(codes) == 1 else None
 
 
 def measure_in(name: str, expected: str | None) -> Measure | None:
-    """Return what a name means where a unit is expected, which settles ``m``, ``$`` or ``KM``."""
+    """Like ``measure_of``, but the expected unit, if any, settles ``m``, ``$`` or ``KM``.
+
+    So ``m`` is minutes where time is counted, and ``KM`` is the Bosnian mark where BAM is.
+    """
     if expected in {"h", "min"} and name.lower().removesuffix(".") == "m":
         return Fraction(1), "min"
     if expected and is_currency(expected) and currencies_called(name, expected) == [expected]:
         return Fraction(1), expected
-    # The codes KGS and STD are also kilograms and hours in capitals.
+    # The currency codes KGS and STD are also kilograms and hours in capitals. They are read as
+    # currencies, unless a unit other than a currency is expected.
     if expected not in UNITS and is_currency(name) and name in known_codes():
         return Fraction(1), name
     return measure_of(name)
 
 
 def guesses_for(name: str) -> list[Measure]:
-    """Return what a name such as ``pounds`` may mean."""
-    return [(Fraction(size), unit) for some in _listed(_UNCLEAR, name) for size, unit in some]
+    """Return what an unclear name such as ``pounds`` may mean; empty for any other name."""
+    return [
+        (Fraction(size), unit) for guesses in _meanings_in(_UNCLEAR, name) for size, unit in guesses
+    ]
 
 
 def is_unit_name(name: str) -> bool:
@@ -153,7 +172,11 @@ def is_unit_name(name: str) -> bool:
 
 
 def is_thing(name: str) -> bool:
-    """Return whether words such as ``eggs`` or ``jars of jam`` name something countable."""
+    """Return whether words such as ``eggs`` or ``jars of jam`` name something countable.
+
+    They do not if one of them is an unsupported unit, or a known one of more than three letters.
+    Otherwise ``2 square metres`` would be two pieces.
+    """
     words = name.split()
     is_measured = any(
         _OTHER_MEASURES.fullmatch(_forms(word)[0]) or (len(word) > 3 and measure_of(word))
@@ -165,8 +188,10 @@ def is_thing(name: str) -> bool:
 def _forms(name: str) -> list[str]:
     """Return the forms of a name to look up: in lower case, with and without a plural ``s``."""
     name = name.lower().removesuffix(".")
+    # A name of two letters keeps its "s", so "ms" is not read as metres.
     return [name, name.removesuffix("s")] if len(name) > 2 else [name]
 
 
-def _listed[Meaning](table: Mapping[str, Meaning], name: str) -> list[Meaning]:
-    return [each for names, each in table.items() if {*names.split()} & {*_forms(name)}]
+def _meanings_in[Meaning](table: Mapping[str, Meaning], name: str) -> list[Meaning]:
+    """Return a name's meanings in a table whose keys are names separated by spaces."""
+    return [meaning for names, meaning in table.items() if {*names.split()} & {*_forms(name)}]

@@ -1,4 +1,7 @@
-"""The command table of the market."""
+"""The command table of the market, which lets ``lichen`` list commands without importing them.
+
+The module ``market`` has the command, and ``lines`` summarises an offer in listings of messages.
+"""
 
 from lichen.sdk.cli import Commands, _
 

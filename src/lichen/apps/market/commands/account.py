@@ -1,4 +1,17 @@
-"""The ``market account`` commands."""
+"""The ``market account`` commands. Each sends a request to the peer, and prints the result.
+
+In an *account*, people keep count of hours, credit or money in private. One of two people writes an
+*entry*, which counts once the other confirms it. Its *payer* got something, so their balance goes
+down, and that of its *payee* goes up. Everybody who takes part states a *limit*, the most that
+anybody may owe, and the lowest applies. A *gap* is a reason why balances may be incomplete.
+
+A circle's steward can admit a new key in place of a member's old one. The new key *takes over* the
+old one's balance by agreeing to the account. The *owner* is this peer's user.
+
+The docstrings of commands are their translated help. Their ids may be prefixes or names, until
+``resolve_id`` or ``session.ask`` has resolved them. The printed command lines have the first 12
+characters of an id.
+"""
 
 from collections.abc import Collection, Iterator
 from decimal import Decimal
@@ -58,7 +71,9 @@ from lichen.sdk.cli import (
 )
 
 FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
+"""The exit codes that the help lists for a command that looks something up."""
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
+"""The exit codes that the help lists for a command that also publishes."""
 _STATES = {
     "claimed": _("not confirmed yet"),
     "confirmed": _("confirmed"),
@@ -85,12 +100,13 @@ _person = click.option(
 async def list_command(session: Session) -> None:
     """List your accounts and those proposed to you."""
     async with session.client() as client:
-        # Scripts may rely on finding the owner's balance in every row.
+        # An account in which only an old key has a balance lacks the owner's. JSON leaves such
+        # accounts out, since scripts may rely on finding the owner's balance in every row.
         accounts = await api.ListAccounts(with_old=not session.out.is_json).call(client)
         identity: Any = await client.call("whoami")
-        own = identity["id"]
+        own_id = identity["id"]
         names = Names(client)
-        await names.learn(feed for each in accounts for feed in each.balances)
+        await names.learn(feed for account in accounts for feed in account.balances)
         await warn_if_incomplete(session.out, client)
     if not accounts:
         session.out.info(_("No accounts yet. Propose one: lichen market account create"))
@@ -100,21 +116,22 @@ async def list_command(session: Session) -> None:
     else:
         rows = [
             (
-                short_id(each.id),
-                _amount(each, each.balances.get(own)),
-                _standing(each, own),
-                _name_of(each, names, own),
+                short_id(account.id),
+                _amount(account, account.balances.get(own_id)),
+                _limit_column(account, own_id),
+                _name_of(account, names, own_id),
             )
-            for each in accounts
+            for account in accounts
         ]
         session.out.table(("ID", _("Your balance"), _("Limit"), _("Name")), rows)
         for account in accounts:
             for gap in account.gaps_to_show(account.gaps):
-                session.out.warning(f"{short_id(account.id)}  {_gap(account, gap, names)}")
-            if advice := _how_to_take_over(account, own) or _old_balance_note(account):
+                session.out.warning(f"{short_id(account.id)}  {_gap_line(account, gap, names)}")
+            if advice := _how_to_take_over(account, own_id) or _old_balance_note(account):
                 session.out.info(f"{short_id(account.id)}  {advice}")
-        if alike := " ".join(short_id(each.id) for each in lookalikes(accounts)):
-            session.out.info(f"{alike}  {WORDS.translate(LOOKALIKE)}")
+        # Two members who are out of sync can each open an account of the same name in a circle.
+        if lookalike_ids := " ".join(short_id(account.id) for account in lookalikes(accounts)):
+            session.out.info(f"{lookalike_ids}  {WORDS.translate(LOOKALIKE)}")
 
 
 @command("show", examples=("lichen market account show %Kwa6Ey",), exits=FINDS)
@@ -130,9 +147,10 @@ async def show_command(
         key = await resolve_id(client, key, MESSAGE)
         after = await resolve_id(client, after, MESSAGE) if after else ""
         statement = await api.GetStatement(key, after, limit).call(client)
-        shown = [each for each in statement.entries if since.includes(each.at_ms)]
-        if shown != statement.entries:  # they are sorted by time, so later pages have none
-            statement = replace(statement, entries=shown, older=None)
+        recent = [entry for entry in statement.entries if since.includes(entry.at_ms)]
+        # The entries are sorted by time. If --since drops one, later pages have none to show.
+        if recent != statement.entries:
+            statement = replace(statement, entries=recent, older=None)
         account = statement.account
         names = Names(client)
         out = session.out
@@ -142,6 +160,7 @@ async def show_command(
     if out.is_json:
         out.line_of_json(statement)
         return
+    # The balance of a ``carried`` key is included in that of the key that took it over.
     members = [
         (names.name(feed), _amount(account, balance), _limit_of(account, feed))
         for feed, balance in account.balances.items()
@@ -150,6 +169,7 @@ async def show_command(
     out.table((_("Name"), _("Balance"), _("Limit")), members)
     for line in _payments(statement, names):
         out.info(line)
+    # ``waiting`` has the owner's open entries from all pages, so some may be on this one too.
     if entries := dict.fromkeys([*statement.entries, *statement.waiting]):
         out.raw(b"\n")
         header = ("ID", _("When"), _("Received by"), _("Given by"), _("Amount"), _("State"))
@@ -158,7 +178,7 @@ async def show_command(
     for bill in statement.bills:
         progress = describe_open_shares(bill.unconfirmed, bill.disputed, WORDS)
         out.info(f"{bill.note} ({_amount(account, bill.total)}): {progress}")
-    if any(each.disputed and each.author == identity["id"] for each in statement.bills):
+    if any(bill.disputed and bill.author == identity["id"] for bill in statement.bills):
         out.info(WORDS.translate(ASK_AGAIN))
     if advice := _how_to_take_over(account, identity["id"]):
         out.info(advice)
@@ -197,9 +217,16 @@ async def create_command(
     In the account of a circle, only the limits of its current members count.
     """
     async with session.client() as client:
-        feeds = [FeedId(await resolve_id(client, each, PERSON)) for each in people]
+        feeds = [FeedId(await resolve_id(client, person, PERSON)) for person in people]
         group_id = (await resolve_group(client, group)).id if group else ""
-        request = api.ProposeAccount(limit, feeds, group_id, name or "", WORDS.language, circle)
+        request = api.ProposeAccount(
+            limit=limit,
+            people=feeds,
+            group=group_id,
+            name=name or "",
+            language=WORDS.language,
+            circle=circle,
+        )
         published = await request.call(client)
     session.out.value(published, published.id)
 
@@ -229,7 +256,8 @@ async def pay_command(session: Session, key: MsgId, amount: str, note: str, pers
 
     If you have paid a debt back, use "repay" instead.
     """
-    await _publish(session, api.Pay(key, amount, note, person, WORDS.language))
+    request = api.Pay(id=key, amount=amount, note=note, person=person, language=WORDS.language)
+    await _publish(session, request)
 
 
 @command("charge", examples=('lichen market account charge %Kwa6Ey 2h "Roof"',), exits=PUBLISHES)
@@ -239,7 +267,8 @@ async def pay_command(session: Session, key: MsgId, amount: str, note: str, pers
 @_person
 async def charge_command(session: Session, key: MsgId, amount: str, note: str, person: str) -> None:
     """Charge for something that you gave. Your balance goes up."""
-    await _publish(session, api.Charge(key, amount, note, person, WORDS.language))
+    request = api.Charge(id=key, amount=amount, note=note, person=person, language=WORDS.language)
+    await _publish(session, request)
 
 
 @command(
@@ -256,14 +285,19 @@ async def charge_command(session: Session, key: MsgId, amount: str, note: str, p
 @_person
 async def repay_command(session: Session, key: MsgId, amount: str, note: str, person: str) -> None:
     """Enter that you have paid a debt back, by default all of it. Your balance goes up."""
-    request = api.Repay(key, amount, note, person, WORDS.language)
+    request = api.Repay(id=key, amount=amount, note=note, person=person, language=WORDS.language)
+    # At a terminal the warning comes before publishing. A script gets it afterwards.
     creditors = await _replaced_creditors(session, request) if session.out.can_ask() else []
     confirm_despite(session.out, [*map(describe_replaced_creditor, creditors)])
     await _publish(session, request, warned_of=creditors)
 
 
 async def _replaced_creditors(session: Session, request: api.Repay) -> list[ReplacedCreditor]:
-    """Return the replaced keys that a repayment may go to, given the ids as they were typed."""
+    """Return the replaced keys that a repayment may go to, given the ids as they were typed.
+
+    Only the steward's word shows that the new key is the same person's, so an impostor could be
+    paid.
+    """
     statement = await session.ask(api.GetStatement(request.id, limit=1), id=MESSAGE)
     creditors = statement.replaced_creditors
     if not (creditors and request.person):
@@ -315,7 +349,11 @@ async def correct_command(session: Session, key: MsgId, amount: str, note: str) 
 async def _publish(
     session: Session, request: api.Change[Any], warned_of: Collection[ReplacedCreditor] = ()
 ) -> None:
-    """Send a request whose ids are still as they were typed, and print the result."""
+    """Send a request whose ids are still as they were typed, and print the result.
+
+    ``warned_of`` has the replaced creditors about whom the user was asked already.
+    """
+    # ``ask`` resolves the members that are named here. An empty person is left to the peer.
     has_person = isinstance(request, api.EntryRequest | api.Repay) and bool(request.person)
     kinds = {"id": MESSAGE, "person": FEED} if has_person else {"id": MESSAGE}
     published: api.Published = await session.ask(request, **kinds)
@@ -326,12 +364,14 @@ async def _publish(
         session.out.info(_("The other person had written the same correction. It is confirmed."))
     elif isinstance(request, api.EntryRequest | api.Repay | api.CorrectEntry):
         session.out.info(_("An entry counts once the other person confirms it."))
+    # A running peer of an older version sends neither this state nor the balance below.
     elif isinstance(published, api.Rejection) and published.state:
         session.out.info(_REJECTIONS[published.state])
     if isinstance(published, api.Booked) and published.balance:
         for creditor in published.replaced_creditors:
             if creditor not in warned_of:
                 session.out.warning(WORDS.translate(describe_replaced_creditor(creditor)))
+        # ``balance`` counts only this entry, and ``final_balance`` the owner's other open ones too.
         exact = published.final_balance or published.balance
         balance = Amount(Decimal(exact.value), exact.unit)
         if exact != published.balance:
@@ -345,6 +385,7 @@ async def _report_repayment(session: Session, typed_account: str, entry_id: MsgI
     """Print the amount and the recipient of a new repayment. The peer may have chosen both."""
     statement = await session.ask(api.GetStatement(typed_account), id=MESSAGE)
     entries = {entry.id: entry for entry in (*statement.entries, *statement.waiting)}
+    # A repayment raises the owner's balance, so whoever got the money is the entry's payer.
     if repayment := entries.get(entry_id):
         async with session.client() as client:
             names = Names(client)
@@ -354,8 +395,9 @@ async def _report_repayment(session: Session, typed_account: str, entry_id: MsgI
         session.out.info(sentence.format(amount=amount, name=names.name(repayment.payer)))
 
 
-def _name_of(account: api.ListedAccount, names: Names, own: FeedId) -> str:
-    name = account.name or ", ".join(names.name(feed) for feed in account.people if feed != own)
+def _name_of(account: api.ListedAccount, names: Names, own_id: FeedId) -> str:
+    """Return an account's name, or else its other people; marked if its circle was continued."""
+    name = account.name or ", ".join(names.name(feed) for feed in account.people if feed != own_id)
     return WORDS.translate(old_circle_title(name)) if account.is_of_old_circle else name
 
 
@@ -367,9 +409,9 @@ def _old_balance_note(account: api.ListedAccount) -> str:
     return f"{note} {WORDS.translate(STAYS_BEHIND)}" if account.is_of_old_circle else note
 
 
-def _how_to_take_over(account: Account, own: FeedId) -> str:
+def _how_to_take_over(account: Account, own_id: FeedId) -> str:
     """Return the balance that the owner can take over, with the command; empty without one."""
-    old_balance = account.balance_to_take_over(own)
+    old_balance = account.balance_to_take_over(own_id)
     if not old_balance:
         return ""
     sentences = describe_old_balance(account.amount(old_balance)), TAKE_OVER
@@ -388,34 +430,41 @@ def _payments(statement: Statement, names: Names) -> Iterator[str]:
             yield sentence.format(amount=_amount(statement.account, value), name=names.name(person))
 
 
-def _warnings(statement: Statement, names: Names, own: FeedId) -> Iterator[str]:
+def _warnings(statement: Statement, names: Names, own_id: FeedId) -> Iterator[str]:
+    """Yield the warnings of a statement: replaced creditors, gaps, and trouble with entries.
+
+    A *hindrance* is a change in the circle that keeps an entry from being confirmed. *Advice* says
+    what to do about two entries that may be the same payment.
+    """
     yield from map(WORDS.translate, map(describe_replaced_creditor, statement.replaced_creditors))
     yield from (
-        _gap(statement.account, gap, names)
+        _gap_line(statement.account, gap, names)
         for gap in statement.account.gaps_to_show(statement.gaps)
     )
     for entry in dict.fromkeys([*statement.entries, *statement.waiting]):
-        if entry.state == "claimed" and (hindrance := statement.account.hindrance(entry, own)):
+        if entry.state == "claimed" and (hindrance := statement.account.hindrance(entry, own_id)):
             text = describe_hindrance(hindrance, names.name(hindrance.person))
             yield f"{short_id(entry.id)}  {WORDS.translate(text)}"
         if entry.is_withdrawn_late:
             yield f"{short_id(entry.id)}  {WORDS.translate(WITHDRAWN_LATE)}"
-    for key, advice in statement.advice.items():
+    for entry_id, advice in statement.advice.items():
         other = _("The other entry: {id}").format(id=short_id(advice.other))
-        yield f"{short_id(key)}  {WORDS.translate(ADVICE[advice.kind])} {other}"
+        yield f"{short_id(entry_id)}  {WORDS.translate(ADVICE[advice.kind])} {other}"
+        # Both entries were confirmed, so only a correction can undo the double payment.
         if advice.amount is not None:
-            right = typed(in_hours(statement.account.amount(advice.amount)), WORDS.language)
-            command_line = f'lichen market account correct {key[:12]} "{right}"'
+            right_amount = typed(in_hours(statement.account.amount(advice.amount)), WORDS.language)
+            command_line = f'lichen market account correct {entry_id[:12]} "{right_amount}"'
             yield "  " + _("If so, correct it: {command}").format(command=command_line)
 
 
-def _gap(account: Account, gap: Gap, names: Names) -> str:
+def _gap_line(account: Account, gap: Gap, names: Names) -> str:
     return WORDS.translate(
         describe_gap(account, gap, names.name(gap.person), names.name(gap.other or gap.person))
     )
 
 
 def _row(statement: Statement, entry: Entry, names: Names) -> tuple[str, ...]:
+    """Return an entry as a row of the statement, with the owner's balance after it, if changed."""
     notes = (entry.corrects and _correction(statement.account, entry), entry.note, entry.reason)
     return (
         short_id(entry.id),
@@ -430,19 +479,25 @@ def _row(statement: Statement, entry: Entry, names: Names) -> tuple[str, ...]:
 
 
 def _correction(account: Account, entry: Entry) -> str:
+    # The corrections of older versions of Lichen have no totals.
     if entry.new_total is None:
         return _("Correction")
     totals = f"{_amount(account, entry.old_total)} → {_amount(account, entry.new_total)}"
     return f"{_('Correction')} ({totals})"
 
 
-def _standing(account: Account, own: FeedId) -> str:
+def _limit_column(account: Account, own_id: FeedId) -> str:
+    """Return the limit that applies in an account, or why the owner has no part in it.
+
+    An account is a request if an unknown person proposes it.
+    """
     if account.is_request:
-        return f"{_limit_of(account, own)} ({_('request')})"
-    return _amount(account, account.limit) if account.has(own) else _limit_of(account, own)
+        return f"{_limit_of(account, own_id)} ({_('request')})"
+    return _amount(account, account.limit) if account.has(own_id) else _limit_of(account, own_id)
 
 
 def _limit_of(account: Account, feed: FeedId) -> str:
+    """Return the limit that a person has stated, or why they have none."""
     if account.has(feed):
         return _amount(account, account.limits[feed])
     return _("not agreed yet") if account.has_yet_to_answer(feed) else _("not taking part")

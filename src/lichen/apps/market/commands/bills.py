@@ -1,4 +1,10 @@
-"""The command ``market account split``."""
+"""The command ``market account split``, which splits a bill within a mutual credit account.
+
+The *owner*, this peer's user, has paid. Each other person's *share* becomes an entry in the
+account, and counts once they confirm it. A share is *left out* if its person has declined the
+account or would exceed its limit. The peer does all this; here the names are resolved and the
+result is printed. ``expenses.py`` has the other kind of bill, which needs no account.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
@@ -20,7 +26,10 @@ if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
 NAMESAKES_MAX = 9
-"""The most candidates among which a member is chosen. ``AmbiguousId`` cuts longer lists short."""
+"""The most candidates among which a member is chosen.
+
+``resolve_id`` reports at most ten, so a list of ten may lack a second member of that name.
+"""
 
 
 @cli.command(
@@ -77,16 +86,19 @@ async def split_command(
             language=WORDS.language,
             dry_run=is_dry_run,
         )
+        # The request's account or circle helps to tell namesakes apart.
         request.people = [await _resolve_member(client, typed, request) for typed in people]
         names = Names(client)
+        # At a terminal, a dry run finds the warnings, and the user is asked before anything is
+        # published. Otherwise they are printed last.
         is_asked_first = session.out.can_ask() and not is_dry_run
         if is_asked_first:
             planned = await replace(request, dry_run=True).call(client)
-            confirm_despite(session.out, await _replacements(planned, names))
+            confirm_despite(session.out, await _replaced_key_warnings(planned, names))
         split = await request.call(client)
-        await names.learn([*(each.person for each in split.shares), *split.left_out])
-        warnings = [] if is_asked_first else await _replacements(split, names)
-    _report(session, split, names, is_dry_run)
+        await names.learn([*(share.person for share in split.shares), *split.left_out])
+        warnings = [] if is_asked_first else await _replaced_key_warnings(split, names)
+    _report(session, split, names, is_dry_run=is_dry_run)
     for warning in warnings:
         session.out.warning(WORDS.translate(warning))
 
@@ -102,15 +114,20 @@ def confirm_despite(out: Output, warnings: Sequence[Phrase]) -> None:
         raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
 
 
-async def _replacements(split: Split, names: Names) -> list[Phrase]:
+async def _replaced_key_warnings(split: Split, names: Names) -> list[Phrase]:
+    """Return a warning for each share that is asked of a key that has since been replaced.
+
+    Only that old key can confirm the share.
+    """
     await names.learn(split.replaced)
     return [wording.describe_replaced(names.name(feed)) for feed in split.replaced]
 
 
 async def _resolve_member(client: "Client", typed: str, request: SplitBill) -> FeedId:
-    """Return the person whom a text means. Of several, that is the only one who can share the bill.
+    """Return the person whom a name or id means. Raises ApiError.
 
-    Raises ApiError, also if several of them can.
+    If it fits several people, and just one of them is in the request's account or circle, that one
+    is meant.
     """
     try:
         return FeedId(await cli.resolve_id(client, typed, cli.PERSON))
@@ -125,6 +142,7 @@ async def _resolve_member(client: "Client", typed: str, request: SplitBill) -> F
 async def _people_of(client: "Client", request: SplitBill) -> Sequence[str]:
     """Return the people of the account or circle that a request names; none if it names neither."""
     if request.account:
+        # No entries are needed, so the shortest page will do.
         return (await GetStatement(request.account, limit=1).call(client)).account.people
     if not request.circle:
         return []
@@ -132,22 +150,25 @@ async def _people_of(client: "Client", request: SplitBill) -> Sequence[str]:
     return [*circle["members"]]
 
 
-def _report(session: Session, split: Split, names: Names, is_dry_run: bool) -> None:
+def _report(session: Session, split: Split, names: Names, *, is_dry_run: bool) -> None:
+    """Print the shares, who is left out, and what has become of the bill."""
     out = session.out
     limit = Amount(split.limit, split.unit)
     if out.is_json:
         out.line_of_json(split)
     else:
+        # In a dry run, a new share has no entry.
         rows = [
-            (e.entry and cli.short_id(e.entry), names.name(e.person), e.amount)
-            for e in split.shares
+            (share.entry and cli.short_id(share.entry), names.name(share.person), share.amount)
+            for share in split.shares
         ]
+        # The rest is the owner's share, what rounding leaves over, and the shares left out.
         rows.append((None, _("You"), split.rest))
         out.table(
             ("ID", _("Name"), _("Amount")),
             [
-                (key or "-", name, format_amount(Amount(v, split.unit), WORDS))
-                for key, name, v in rows
+                (entry_id or "-", name, format_amount(Amount(value, split.unit), WORDS))
+                for entry_id, name, value in rows
             ],
         )
     for feed in split.left_out:
@@ -160,9 +181,9 @@ def _report(session: Session, split: Split, names: Names, is_dry_run: bool) -> N
     elif split.is_repeated:
         out.info(_("This bill was entered before. For a second one like it, give a new --id."))
     else:
-        words = _(
+        sentence = _(
             "Each share counts once it is confirmed. The account is {id}, with a limit of {limit}."
         )
         out.info(
-            words.format(id=cli.short_id(split.account or ""), limit=format_amount(limit, WORDS))
+            sentence.format(id=cli.short_id(split.account or ""), limit=format_amount(limit, WORDS))
         )

@@ -1,4 +1,17 @@
-"""The command ``lichen market bill import``."""
+"""The command ``lichen market bill import``, which enters a Splitwise file in a private circle.
+
+Splitwise is a service for sharing expenses. Its export has a *column* for each person, and a line
+for each expense. The peer reads the file and returns a *report*, with a *row* for each payer in
+each line. A row has one of three states:
+
+    new        it will be entered as a bill
+    known      a member has imported it before, so it is skipped
+    duplicate  it looks like another bill, such as one that was typed in; the user decides
+
+The command repeats the request as a dry run until each column has a member and the duplicates are
+decided. Then it prints the report, asks, and sends the request in earnest, which enters all new
+bills or none. Without a terminal, or with ``--yes``, options must answer these questions.
+"""
 
 import base64
 import gzip
@@ -85,6 +98,7 @@ async def import_command(
             dry_run=True,
         )
         report = await request.call(client)
+        # The peer matches columns to members by name, and reports no rows while one is open.
         while open_columns := [column.name for column in report.columns if not column.person]:
             if not can_ask:
                 reason = WORDS.translate(wording.describe_open_columns(open_columns))
@@ -98,6 +112,7 @@ async def import_command(
         is_undecided = bool(duplicates) and not skip_duplicates
         if is_undecided and can_ask and not is_dry_run:
             request.allowed_lines = await _ask_which_to_enter(out, client, duplicates, members)
+            # The peer enters the allowed lines, and skips the other duplicates.
             request.skip_duplicates = True
             is_undecided = False
             report = await request.call(client)
@@ -119,9 +134,10 @@ async def import_command(
             if not (yes or out.confirm(_("Go ahead?"))):
                 out.info(_("Nothing was published."))
                 return Exit.REFUSED
-            # A name may have changed while the question was open.
-            shown = {column.name: column.person for column in report.columns if column.person}
-            report = await replace(request, people=shown, dry_run=False).call(client)
+            # A name may have changed while the question was open. So the peer gets the members
+            # that the user has seen, and does not match the columns again.
+            confirmed = {column.name: column.person for column in report.columns if column.person}
+            report = await replace(request, people=confirmed, dry_run=False).call(client)
     if out.is_json:
         out.line_of_json(report)
     elif is_entering:
@@ -132,9 +148,10 @@ async def import_command(
 
 
 def _read_packed(file: Path) -> str:
-    """Return a file as ``ImportBills.gzip`` takes it. Plain text would fit only up to 1 MB."""
+    """Return a file with gzip and in base64, since a request can have only about 1 MB."""
     from lichen.apps.market.expenses.splitwise import SIZE_MAX  # noqa: PLC0415 (not for --help)
 
+    # One byte more than is allowed lets the peer see that a file is too large, and refuse it.
     data = read_start(file, SIZE_MAX + 1)
     packed = base64.b64encode(gzip.compress(data, compresslevel=6)).decode()
     if len(packed) > api.GZIP_CHARACTERS_MAX:
@@ -143,9 +160,10 @@ def _read_packed(file: Path) -> str:
 
 
 def _read_people(members: Members, pairs: Sequence[str]) -> dict[str, FeedId]:
+    """Return the member for each column in texts such as ``Beatriz Lima=Bea``. Raises ApiError."""
     people = {}
     for pair in pairs:
-        # An id has a "=" of its own, so the first one separates.
+        # The member may be an id, which has a "=" of its own, so the first one separates.
         column, _sign, member = map(str.strip, pair.partition("="))
         if not (column and member):
             raise cli.usage_error(_("Write it like this: {example}").format(example=_EXAMPLE))
@@ -181,13 +199,15 @@ async def _ask_which_to_enter(
     """Ask about each row that looks like another bill, and return the lines to enter."""
     answers: dict[int, bool] = {}
     for row in duplicates:
-        # A row with several payers is entered or skipped as one.
+        # A line with several payers has several rows, which are entered or skipped together.
         if row.line in answers or row.duplicate_of is None:
             continue
-        twin = await api.GetBill(row.duplicate_of).call(client)
+        similar_bill = await api.GetBill(row.duplicate_of).call(client)
         warning = _("Line {line}, “{description}”, looks like one that is entered already: {bill}")
         out.warning(
-            warning.format(line=row.line, description=row.note, bill=lines.one_line(twin, members))
+            warning.format(
+                line=row.line, description=row.note, bill=lines.one_line(similar_bill, members)
+            )
         )
         answers[row.line] = out.confirm(_("Enter it a second time?"))
     return [line for line, is_entered in answers.items() if is_entered]
@@ -198,6 +218,7 @@ def _print_report(out: Output, report: api.ImportReport, members: Members) -> No
     if rows := [row for row in report.rows if row.state != "known"]:
         header = (_("Line"), _("Date"), _("Amount"), _("Paid by"), _("What for"), _("State"))
         out.table(header, [_bill_row(row, members) for row in rows])
+        # The report lists a limited number of rows, but counts them all.
         if unlisted := report.counts["new"] + report.counts["duplicate"] - len(rows):
             out.text(_("and {count} more").format(count=WORDS.number(unlisted)))
         out.text("")
@@ -230,7 +251,10 @@ def _print_report(out: Output, report: api.ImportReport, members: Members) -> No
 
 
 def _warn_of_differences(out: Output, report: api.ImportReport) -> None:
-    """Name the skipped rows because of which the balances may differ from the file's totals."""
+    """Warn of known rows whose bills differ from the file, or have been deleted.
+
+    Such a row is skipped all the same, so the balances may not be the file's totals.
+    """
     sentences = {
         "shares": _("Line {line}, “{description}”, has other shares than its bill {id}."),
         "payer": _("Line {line}, “{description}”, was imported with another payer, as {id}."),
@@ -251,13 +275,14 @@ def _warn_of_differences(out: Output, report: api.ImportReport) -> None:
 
 
 def _bill_row(row: api.ImportRow, members: Members) -> Sequence[str]:
-    twin = cli.short_id(row.duplicate_of or "")
-    state = _("new") if row.state == "new" else _("looks like {id}").format(id=twin)
+    similar_id = cli.short_id(row.duplicate_of or "")
+    state = _("new") if row.state == "new" else _("looks like {id}").format(id=similar_id)
     amount = lines.money(row.total, row.unit)
     return str(row.line), row.date, amount, members.label(row.payer), row.note, state
 
 
 def _people_rows(report: api.ImportReport, members: Members) -> list[Sequence[str]]:
+    """Return a row for each column and currency: the file's total, and the resulting balance."""
     rows: list[Sequence[str]] = []
     for column in report.columns:
         assert column.person is not None, "the command has asked about every open column"

@@ -1,4 +1,15 @@
-"""How ``lichen market bill`` prints bills and the plan."""
+"""How ``lichen market bill`` prints the bills of a private circle, and the plan of who pays whom.
+
+A bill has a *payer*, whom the others owe their *shares*. A negative total is a refund, and a total
+of zero a deleted bill. Repayments (``payment``) and forgiven debts (``waiver``) are bills too, with
+the debtor as payer and the creditor as ``payee``. Other bills have no payee.
+
+A share does not count while somebody objects to it, or while it *waits*, because the Lichen of its
+person or of the payer is too old to show expenses. Each edit is a new *version*, of which one
+counts. A *leaver* has left the circle, and the *owner* is this peer's user.
+
+A bill's ``key`` is the id of its message, and None in a dry run of a new bill.
+"""
 
 from collections.abc import Iterator, Sequence
 from decimal import Decimal
@@ -15,6 +26,7 @@ _VERSION_STATES = {
     "earlier": "",
     "lost": _("lost: another edit was made without it"),
 }
+"""The remark beside a version in the history. An ordinary earlier one needs none."""
 
 
 def money(value: Decimal, unit: str) -> str:
@@ -28,7 +40,7 @@ def signed_money(value: Decimal, unit: str) -> str:
 
 
 def title_of(bill: api.BillSummary, members: Members) -> str:
-    """Return what a bill was for, safe to print."""
+    """Return what a bill was for, or between whom a repayment or waiver is; safe to print."""
     note = cli.safe_line(bill.note)
     if bill.payee is None:
         return note or WORDS.translate(wording.UNNAMED)
@@ -54,11 +66,13 @@ def print_list(out: Output, bills: Sequence[api.BillSummary], members: Members) 
 
 
 def _list_row(bill: api.BillSummary, members: Members) -> Sequence[str]:
+    """Return a bill as a row of the list. "For you" is what it adds to the owner's balance."""
     remarks = [signed_money(bill.change, bill.unit)] if bill.change else []
     if bill.waiting_change:
         waiting = signed_money(bill.waiting_change, bill.unit)
         remarks.append(_("{amount} waiting").format(amount=waiting))
     title = title_of(bill, members)
+    # Nobody has paid a waiver, so it names no payer.
     return (
         cli.short_id(bill.key or ""),
         bill.date,
@@ -78,8 +92,13 @@ def bill_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
     """Yield a bill with its shares and objections."""
     yield f"{_('What for')}: {title_of(bill, members)}"
     yield f"{_('Amount')}: {money(bill.total, bill.unit) if bill.total else _('deleted')}"
-    payer = _("Received by") if bill.total < 0 else _("Paid by")
-    yield f"{_('Owed by') if bill.kind == 'waiver' else payer}: {members.label(bill.payer)}"
+    if bill.kind == "waiver":
+        payer_heading = _("Owed by")
+    elif bill.total < 0:
+        payer_heading = _("Received by")
+    else:
+        payer_heading = _("Paid by")
+    yield f"{payer_heading}: {members.label(bill.payer)}"
     yield f"{_('Date')}: {bill.date}"
     if bill.key:
         yield f"ID: {bill.key}"
@@ -95,6 +114,7 @@ def bill_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
         yield f"\n{_('Objections')}"
     for objection in bill.objections:
         who = members.label(objection.author)
+        # Any member can object for a leaver, who may no longer read the circle.
         if objection.person != objection.author:
             who = _("{name} for {other}").format(name=who, other=members.label(objection.person))
         facts = (WORDS.moment(objection.at_ms / 1000), who, cli.safe_line(objection.note))
@@ -109,7 +129,8 @@ def _describe_state(share: api.BillShare, payer: FeedId, members: Members) -> st
         return _("disputed, so it does not count")
     if share.state != "waiting":
         return ""
-    # The owner's Lichen has expenses, even if it has yet to tell the circle.
+    # A share waits until both people's Lichens have told the circle that they can show expenses.
+    # The owner's can, even if it has yet to say so, so the owner is not asked to update.
     if awaited := {share.person, payer} - members.updated - {members.owner}:
         return _("waits for an update of Lichen by {names}").format(names=members.labels(awaited))
     return _("waits for an update of Lichen")
@@ -127,6 +148,7 @@ def history_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
         yield f"  {' · '.join(filter(None, heading))}"
         facts = (money(version.total, version.unit), version.date, cli.safe_line(version.note))
         yield f"    {' · '.join(filter(None, facts)) if version.total else _('deleted')}"
+        # ``bill_lines`` has the current shares, and the only share of a repayment is its total.
         if version.state != "current" and version.shares and not bill.payee:
             shares = (
                 f"{members.label(person)}: {money(share, version.unit)}"
@@ -138,7 +160,10 @@ def history_lines(bill: api.BillDetails, members: Members) -> Iterator[str]:
 def plan_lines(
     settlement: api.Settlement, members: Members, *, with_others: bool = True
 ) -> Iterator[str]:
-    """Yield the owner's payments, and then those between the others."""
+    """Yield the payments that settle all balances: the owner's, then those between the others.
+
+    Without ``with_others`` only the owner's are listed.
+    """
     to_pay = []
     to_get = []
     others = []

@@ -21,5 +21,8 @@ duplicate_option = click.option(
 
 
 def with_circle(hint: str, circle: str) -> str:
-    """Return a hint that ends in a command, followed by ``--circle`` if that was given."""
+    """Return a hint that ends in a command, followed by ``--circle`` if that was given.
+
+    ``circle`` is the option as it was typed, and is quoted so that the hint can be pasted.
+    """
     return f"{hint} --circle {shlex.quote(circle)}" if circle else hint

@@ -1,4 +1,16 @@
-"""The ``lichen market bill`` commands, for the expenses of a private circle."""
+"""The ``lichen market bill`` commands, for the expenses of a private circle.
+
+One member, the *payer*, pays a bill, and the others owe their *shares*. A bill is one message and
+counts at once, but anybody can object to their share. A repayment and a forgiven debt are bills
+too. The *owner* is this peer's user. Bills that need confirming are split within an account
+instead; see ``bills.py``.
+
+The commands turn names into ids with ``Members``, send a request to the peer, which reads the
+amounts and checks the rules, and print the result with ``expense_lines``. Their docstrings are
+their translated help. A command that returns an ``Exit`` ends with that exit code.
+
+A bill's ``key`` is the id of its message. It is None only in a dry run of a new bill.
+"""
 
 import unicodedata
 from collections.abc import Sequence
@@ -101,6 +113,8 @@ async def create_command(
 
     A bare AMOUNT is in the currency of your latest bill. A negative one is a refund.
     """
+    # In ``create 86 EUR Dinner``, without quotes, the currency arrives as the note, and the note as
+    # the first person.
     if _is_currency_of(total, note):
         if not people:
             example = f'lichen market bill create "{total} {note}" NOTE'
@@ -130,6 +144,7 @@ async def create_command(
     return None
 
 
+# So that "-40" is not taken for an option. It arrives with a space before it, hence ``strip``.
 create_command.takes_negative_amounts = True
 
 
@@ -148,6 +163,7 @@ async def list_command(session: Session, circle: str, limit: int, offset: int) -
     out = session.out
     async with session.client() as client:
         members = await members_of(client, circle, prefer_bills=True)
+        # One more than is printed shows whether there are more.
         bills = await api.ListBills(members.circle, limit + 1, offset).call(client)
         await cli.warn_if_incomplete(out, client)
     if out.is_json:
@@ -212,6 +228,7 @@ async def edit_command(
 
     Once the person who paid has entered or changed it, only they can.
     """
+    # ``--amount 68`` was probably meant as the total.
     if any("=" not in pair for pair in amounts):
         reason = _("Write it like this: {example}").format(example="--amount Bea=30.50")
         raise cli.usage_error(reason, _("To change the total, use --total."))
@@ -336,6 +353,7 @@ async def pay_command(
     """
     if received and forgive:
         raise cli.usage_error(_("Give either --received or --forgive."))
+    # ``pay Bea 20 EUR``, without quotes, has the currency as an argument of its own.
     if currency:
         if not _is_currency_of(amount, currency):
             raise cli.usage_error(_("Write the amount with its currency, such as 20 EUR."))
@@ -343,11 +361,12 @@ async def pay_command(
     async with session.client() as client:
         members = await members_of(client, circle, prefer_bills=True)
         other = members.find(person)
-        is_owed = received or forgive
+        is_owner_creditor = received or forgive
+        # None stands for the owner.
         request = api.PayBack(
             circle=members.circle,
-            payer=other if is_owed else None,
-            payee=None if is_owed else other,
+            payer=other if is_owner_creditor else None,
+            payee=None if is_owner_creditor else other,
             amount=amount,
             forgive=forgive,
             date=date,
@@ -377,20 +396,24 @@ def _is_currency_of(amount: str, word: str) -> bool:
         return False
     if len(word) == 1:
         return is_sign(word)
-    # "Mop" and "Gel" are notes, although they are codes too.
+    # "Mop" and "Gel" are notes, although MOP and GEL are codes. A currency's name, such as "euro",
+    # is a note too, since it is not its own code.
     return not word.istitle() and word.upper() in currencies_called(word)
 
 
 async def _open_bill(client: "Client", key: str) -> tuple[api.BillDetails, Members]:
+    """Return a bill, given the id or id prefix of a message about it, and its circle's members."""
     bill = await api.GetBill(clean_pasted(key)).call(client)
     return bill, await members_of(client, bill.circle)
 
 
 def _read_weights(members: Members, pairs: Sequence[str]) -> dict[FeedId, int]:
-    typed = members.find_each(pairs, "--share Bea=2")
-    if not all(n.isdecimal() and len(n) <= _WEIGHT_DIGITS_MAX for n in typed.values()):
-        raise cli.usage_error(_("Write each number of shares like 1 or 2."))
-    return {person: int(number) for person, number in typed.items()}
+    """Return each person's number of shares in texts such as ``Bea=2``. Raises ApiError."""
+    digits_by_person = members.find_each(pairs, "--share Bea=2")
+    for digits in digits_by_person.values():
+        if not (digits.isdecimal() and len(digits) <= _WEIGHT_DIGITS_MAX):
+            raise cli.usage_error(_("Write each number of shares like 1 or 2."))
+    return {person: int(digits) for person, digits in digits_by_person.items()}
 
 
 def _read_amounts(members: Members, pairs: Sequence[str]) -> dict[FeedId, str]:
@@ -400,23 +423,26 @@ def _read_amounts(members: Members, pairs: Sequence[str]) -> dict[FeedId, str]:
 async def _enter(
     out: Output, client: "Client", request: api.CreateBill | api.PayBack, members: Members
 ) -> api.BillDetails | None:
-    """Send a request, or return None if the owner declines a question.
+    """Send a request and return its bill, or None if the owner declines a question.
 
-    A terminal asks about a duplicate, and about a payment of more than is due. Without one, the
-    duplicate is refused and the payment is entered.
+    A dry run first finds out whether the bill looks like another, or a payment is more than is due.
+    A terminal asks about both. Without one, the duplicate is refused and the payment is entered. If
+    the request is itself a dry run, both are only warned of.
     """
     trial = await replace(request, dry_run=True).call(client)
     question = ""
     if trial.duplicate_of:
-        twin = await api.GetBill(trial.duplicate_of).call(client)
+        similar_bill = await api.GetBill(trial.duplicate_of).call(client)
         warning = _("This looks like one that is entered already: {bill}")
-        warning = warning.format(bill=lines.one_line(twin, members))
+        warning = warning.format(bill=lines.one_line(similar_bill, members))
         if not (request.dry_run or out.can_ask()):
             hint = _("If there were two, add --allow-duplicate.")
             raise ApiError(Exit.REFUSED.slug, warning, hint)
         out.warning(warning)
         question = _("Enter it a second time?")
+        # The request is sent only if the question below is answered with yes.
         request.allow_duplicate = True
+    # Only a payment has an amount that is due.
     if trial.due is not None and trial.total > trial.due:
         total, due = (lines.money(value, trial.unit) for value in (trial.total, trial.due))
         out.warning(_("This is {amount}, but only {due} is due.").format(amount=total, due=due))

@@ -1,4 +1,15 @@
-"""The ``lichen market`` commands for offers, deals and exports."""
+"""The ``lichen market`` commands for offers, deals and exports, and the group of all of them.
+
+An *offer* has the *side* ``have`` or ``need``, and is public or encrypted to the *group* of a
+private circle. Accepting one starts a *deal* between a *giver* and a *taker*, who go on by
+publishing *steps* (``acts``) such as agree and handover. A ``Case`` is a deal as the *owner*, this
+peer's user, sees it today. A price is paid by an *entry* in an account; see ``account.py``.
+
+Each command resolves the typed names and id prefixes, sends a request to the peer, which checks the
+rules, and prints the result. ``out.value`` prints its first argument with ``--json``, and else its
+second. ``Names`` must ``learn`` a person's name while the client is open, or prints only a short
+id. The docstrings of commands are their translated help.
+"""
 
 import time
 from collections.abc import Callable, Sequence
@@ -39,7 +50,7 @@ _DAYS = click.option(
     help=_("Days until it expires; by default 30, or 365 for a loan in a circle."),
 )
 _CIRCLE = click.option("--circle", metavar="CIRCLE", help=_("Only within this private circle."))
-_OPTIONS = (
+_DETAIL_OPTIONS = (
     click.argument("line", nargs=-1, required=True),
     _CIRCLE,
     click.option(
@@ -72,7 +83,8 @@ _note_option = click.option(
 
 def detail_options(function: Callable[..., object]) -> Callable[..., object]:
     """Add the arguments and options that ``have`` and ``need`` share."""
-    for option in reversed(_OPTIONS):
+    # Decorators apply from the bottom up, so this keeps the order of the list in the help.
+    for option in reversed(_DETAIL_OPTIONS):
         function = option(function)
     return function
 
@@ -113,28 +125,30 @@ async def nearby_command(
     """List what people in your network have and need, the newest first."""
     out = session.out
     async with session.client() as client:
-        key = "" if after is None else await cli.resolve_id(client, after, cli.MESSAGE)
+        after_id = "" if after is None else await cli.resolve_id(client, after, cli.MESSAGE)
         request = offers.ListOffers(
             list=which or "",
             kind=kind or "",
             area=area or "",
             words=" ".join(words),
             limit=limit,
-            after=key,
+            after=after_id,
             circle=circle,
         )
-        found, names = await since.page(client, request, field="createdMs"), Names(client)
-        due = [each async for each in offers.ListExpiring().stream(client)]
-        await _learn_authors(names, found)
+        listed = await since.page(client, request, field="createdMs")
+        names = Names(client)
+        # The owner's offers that expire soon or have expired, whatever the filters are.
+        expiring = [offer async for offer in offers.ListExpiring().stream(client)]
+        await _learn_authors(names, listed)
         await cli.warn_if_incomplete(out, client)
-    for each in found:
-        out.value(each, _summary(each, names))
-    if not found:
+    for listed_offer in listed:
+        out.value(listed_offer, _summary(listed_offer, names))
+    if not listed:
         empty = _('Nothing in this list. Add something: lichen market have "A ladder"')
         out.info(since.if_empty(empty))
-    elif len(found) == request.limit:
-        out.info(_("There may be more. Add: --after {id}").format(id=found[-1].id))
-    for offer in due:
+    elif len(listed) == request.limit:
+        out.info(_("There may be more. Add: --after {id}").format(id=listed[-1].id))
+    for offer in expiring:
         reminder = _("“{title}” has the end date {day}. Keep it listed: lichen market renew {id}")
         out.info(reminder.format(title=offer.title, day=_describe(offer)["end"], id=offer.id))
 
@@ -157,12 +171,14 @@ async def offer_command(session: Session, key: str) -> None:
     }
     lines = [_summary(offer, names), offer.id]
     lines += [f"{label}: {fact}" for label, fact in facts.items() if fact]
+    # The author marks an offer when a deal uses it up. Lichen then refuses a second agreement, but
+    # a modified program can promise twice.
     if len(offer.promises) > 1:
         lines.append(_("This is promised more than once."))
     if offer.text:
         lines += ["", cli.safe_block(offer.text)]
     if matches:
-        lines += ["", _("These may fit"), *(_summary(each, names) for each in matches)]
+        lines += ["", _("These may fit"), *(_summary(match, names) for match in matches)]
     session.out.value(offer, "\n".join(lines))
 
 
@@ -230,6 +246,7 @@ async def _add(
     replaces: str | None,
     is_dry_run: bool,
 ) -> None:
+    """Publish an offer or need, for ``have`` and ``need``. ``line`` has the words of its title."""
     request = offers.AddOffer(
         side=side,
         title=" ".join(line),
@@ -252,27 +269,34 @@ async def _add(
         if replaces is not None:
             request.replaces = await cli.resolve_id(client, replaces, cli.MESSAGE)
         if request.image:
+            # The picture of a private offer must be encrypted too. A dry run tells whether the
+            # offer is private, which it can also be by replacing one of a circle: then it has
+            # ``recps``.
             trial = await replace(request, image="", dry_run=True).call(client)
             is_private = "recps" in trial.contents[0]
             request.image = await attach_picture(client, Path(request.image), is_private=is_private)
-        _report(session, await request.call(client), is_dry_run)
+        _report(session, await request.call(client), is_dry_run=is_dry_run)
 
 
 async def _publish(session: Session, request: offers.RenewOffer | offers.WithdrawOffer) -> None:
-    _report(session, await session.ask(request, id=cli.MESSAGE), request.dry_run)
+    change = await session.ask(request, id=cli.MESSAGE)
+    _report(session, change, is_dry_run=request.dry_run)
 
 
-def _report(session: Session, change: offers.OfferChange, is_dry_run: bool) -> None:
+def _report(session: Session, change: offers.OfferChange, *, is_dry_run: bool) -> None:
+    """Print the id of the offer or, in a dry run, the contents and who could read them."""
     out = session.out
-    contents = [encode_compact(each) for each in change.contents]
+    contents = [encode_compact(content) for content in change.contents]
     if not contents:
         out.value(change, _("Nothing to change; nothing was published."))
     elif is_dry_run:
         out.value(change, "\n".join(contents))
-        words = _("{count} bytes of content, readable by everybody. Nothing was published.")
+        sentence = _("{count} bytes of content, readable by everybody. Nothing was published.")
         if "recps" in change.contents[0]:
-            words = _("{count} bytes of content, encrypted to the circle. Nothing was published.")
-        out.info(words.format(count=WORDS.number(len("".join(contents).encode()))))
+            sentence = _(
+                "{count} bytes of content, encrypted to the circle. Nothing was published."
+            )
+        out.info(sentence.format(count=WORDS.number(len("".join(contents).encode()))))
     else:
         out.value(change, str(change.id))
         out.info(_("Published. Show it: lichen market offer {id}").format(id=change.id))
@@ -282,12 +306,14 @@ def _describe(offer: Offer) -> dict[str, str]:
     return describe_offer(offer, WORDS, time.time() * 1000)
 
 
-async def _learn_authors(names: Names, found: Sequence[Offer]) -> None:
-    for group in {each.group for each in found}:
-        await names.within(group).learn(each.author for each in found if each.group == group)
+async def _learn_authors(names: Names, listed: Sequence[Offer]) -> None:
+    """Fetch the authors' names. A circle's offer has the name that its author gave there."""
+    for group in {offer.group for offer in listed}:
+        await names.within(group).learn(offer.author for offer in listed if offer.group == group)
 
 
 def _summary(offer: Offer, names: Names) -> str:
+    """Return the two lines that stand for an offer in a list."""
     texts = _describe(offer)
     end = texts["status"] or _("until {day}").format(day=texts["end"])
     author = names.within(offer.group).name(offer.author)
@@ -334,10 +360,10 @@ async def accept_command(
     The deal is private. It binds you both when the other person agrees.
     """
     async with session.client() as client:
-        key = await cli.resolve_id(client, offer, cli.MESSAGE)
-        feeds = [FeedId(await cli.resolve_id(client, each, cli.PERSON)) for each in witnesses]
+        offer_id = await cli.resolve_id(client, offer, cli.MESSAGE)
+        feeds = [FeedId(await cli.resolve_id(client, witness, cli.PERSON)) for witness in witnesses]
         request = deals.AcceptOffer(
-            offer=key,
+            offer=offer_id,
             quantity=quantity or "",
             price=price,
             due=due or "",
@@ -365,6 +391,7 @@ async def accept_command(
 @click.argument(
     "act",
     metavar="[STEP]",
+    # The first step, accept, has a command of its own.
     type=click.Choice(
         [act for act in wording.STEP_LABELS if act != "accept"], case_sensitive=False
     ),
@@ -387,16 +414,19 @@ async def deal_command(
     if due and not act:
         raise cli.usage_error(_("Only the extension of a loan takes a day."))
     async with session.client() as client:
-        key, names = await cli.resolve_id(client, deal, cli.MESSAGE), Names(client)
-        if act and (await deals.TakeStep(key, act, text or "", due or "").call(client)).already:
-            session.out.info(_("Nothing to change; nothing was published."))
-        case = await deals.GetDeal(key).call(client)
+        deal_id = await cli.resolve_id(client, deal, cli.MESSAGE)
+        names = Names(client)
+        if act:
+            step = await deals.TakeStep(deal_id, act, text or "", due or "").call(client)
+            if step.already:
+                session.out.info(_("Nothing to change; nothing was published."))
+        case = await deals.GetDeal(deal_id).call(client)
         await names.learn(case.deal.terms.people)
     session.out.value(case, "\n".join(_deal_lines(case, names)))
-    for each in case.shown_acts:
-        label = WORDS.translate(wording.STEP_LABELS[each])
-        more = " --due DATE" if each == "extend" else ""
-        session.out.info(f"lichen market deal {key[:12]} {each + more:8}  # {label}")
+    for next_act in case.shown_acts:
+        label = WORDS.translate(wording.STEP_LABELS[next_act])
+        option = " --due DATE" if next_act == "extend" else ""
+        session.out.info(f"lichen market deal {deal_id[:12]} {next_act + option:8}  # {label}")
 
 
 @command("pay", examples=("lichen market pay %p3Rt0c",), exits=PUBLISHES)
@@ -409,7 +439,7 @@ async def pay_command(session: Session, deal: str, account: str | None, may_roun
     """Enter the price of a deal in an account, or confirm that entry."""
     request = deals.PayForDeal(deal, account or None, may_round)
     entry = await session.ask(request, id=cli.MESSAGE, account=cli.MESSAGE)
-    session.out.value(entry, _entry(entry))
+    session.out.value(entry, _describe_entry(entry))
 
 
 @command("mine", examples=("lichen market mine", "lichen market mine --all --json"))
@@ -419,8 +449,10 @@ async def mine_command(session: Session, since: cli.Since, has_past: bool) -> No
     """List your requests, promises and loans."""
     async with session.client() as client:
         names = Names(client)
-        cases = [each async for each in deals.ListDeals(has_past).stream(client)]
-        cases = [each for each in cases if any(since.includes(s.at_ms) for s in each.deal.steps)]
+        cases = [case async for case in deals.ListDeals(has_past).stream(client)]
+        cases = [
+            case for case in cases if any(since.includes(step.at_ms) for step in case.deal.steps)
+        ]
         await names.learn(feed for case in cases for feed in case.deal.terms.people)
     for case in cases:
         deal = case.deal
@@ -439,7 +471,7 @@ async def history_command(session: Session, since: cli.Since, offer: str) -> Non
     """Show the history of an offered thing, and who has it."""
     async with session.client() as client:
         thing = await deals.GetThing(await cli.resolve_id(client, offer, cli.MESSAGE)).call(client)
-        moves = [each for each in thing.moves if since.includes(each.at_ms)]
+        moves = [move for move in thing.moves if since.includes(move.at_ms)]
         names = Names(client)
         await names.learn(feed for move in moves for feed in (move.giver, move.taker))
     lines = []
@@ -447,31 +479,33 @@ async def history_command(session: Session, since: cli.Since, offer: str) -> Non
         when = WORDS.moment(move.at_ms / 1000)
         what = WORDS.translate(wording.MOVES[move.what])
         lines.append(f"{when}  {what}: {_between(move, names)}  {_amount(move.quantity)}")
-    for each in thing.holdings:
-        holder = names.name(each.holder)
-        lines.append(f"{_('Who has it')}: {holder}  {_amount(each.quantity)}")
+    for holding in thing.holdings:
+        holder = names.name(holding.holder)
+        lines.append(f"{_('Who has it')}: {holder}  {_amount(holding.quantity)}")
+    # More was handed over than there was.
     if thing.is_overdrawn:
         lines.append(WORDS.translate(wording.WARNINGS["twice"]))
     session.out.value(replace(thing, moves=moves), "\n".join(lines) or _("No deals here"))
 
 
 def _deal_lines(case: deals.CaseWithPayments, names: Names) -> list[str]:
+    """Return the lines that show a deal: its terms, state, payments and steps."""
     deal = case.deal
     terms = case.deal.terms
-    asked, offered = (
-        [each.title, _amount(each.quantity), _amount(each.price)] if each else []
-        for each in (terms, case.offer)
-    )
+    # The request may differ from the offer, whose terms are then shown as "Originally". The offer
+    # is None if this peer does not have it.
+    requested = _main_terms(terms)
+    offered = _main_terms(case.offer) if case.offer else []
     facts = {
         _("Quantity"): _amount(terms.quantity),
         _("Price"): _amount(terms.price),
-        _("Originally"): "" if asked == offered else " · ".join(filter(None, offered)),
+        _("Originally"): "" if requested == offered else " · ".join(filter(None, offered)),
         _("Due back") if terms.mode == "lend" else _("Due"): deal.due,
         _("Witnesses"): ", ".join(map(names.name, terms.witnesses)),
     }
     lines = [terms.title, _between(terms, names), _status(case)]
     lines += [f"{label}: {fact}" for label, fact in facts.items() if fact]
-    lines += map(_payment, case.payments)
+    lines += map(_describe_payment, case.payments)
     if deal.is_public:
         lines.append(_("Everybody can read this deal."))
     for step in deal.steps:
@@ -482,8 +516,13 @@ def _deal_lines(case: deals.CaseWithPayments, names: Names) -> list[str]:
     return lines
 
 
-def _between(value: DealTerms | Move, names: Names) -> str:
-    return " → ".join(map(names.name, dict.fromkeys((value.giver, value.taker))))
+def _main_terms(terms: DealTerms | Offer) -> list[str]:
+    return [terms.title, _amount(terms.quantity), _amount(terms.price)]
+
+
+def _between(parties: DealTerms | Move, names: Names) -> str:
+    """Return "giver → taker", or one name if both are the same, as when a thing is offered."""
+    return " → ".join(map(names.name, dict.fromkeys((parties.giver, parties.taker))))
 
 
 def _status(case: deals.Case) -> str:
@@ -498,13 +537,15 @@ def _status(case: deals.Case) -> str:
     return " · ".join(WORDS.translate(part) for part in parts if part)
 
 
-def _entry(entry: Entry) -> str:
+def _describe_entry(entry: Entry) -> str:
+    # ``PAYMENTS`` has no words for a withdrawn entry, which is shown as cancelled.
     state = wording.PAYMENTS.get(entry.state, wording.STATES["cancelled"])
     return f"{WORDS.translate(state)}: {_amount(Amount(entry.amount, entry.unit))}"
 
 
-def _payment(payment: deals.Payment) -> str:
-    parts = [_entry(payment)]
+def _describe_payment(payment: deals.Payment) -> str:
+    """Return a line for an entry that pays for a deal, with advice if it conflicts with another."""
+    parts = [_describe_entry(payment)]
     if payment.corrected != payment.amount:
         corrected = _amount(Amount(payment.corrected, payment.unit))
         parts.append(_("With confirmed corrections: %(amount)s") % {"amount": corrected})
@@ -550,16 +591,17 @@ async def export_command(
 
     The export names your private circles and their members.
     """
+    # "-" stands for standard output.
     file = None if file == Path("-") else file
     if file and not force:
         refuse_existing(file, _("Choose another name, or replace it with --force."))
     async with session.client() as client:
-        key = "" if account is None else await cli.resolve_id(client, account, cli.MESSAGE)
-        pieces = ExportMarket(what, key, WORDS.language, circle or "").stream(client)
+        account_id = "" if account is None else await cli.resolve_id(client, account, cli.MESSAGE)
+        pieces = ExportMarket(what, account_id, WORDS.language, circle or "").stream(client)
         if file:
-            with atomic_file(file) as opened:
+            with atomic_file(file) as stream:
                 async for piece in pieces:
-                    opened.write(piece.encode())
+                    stream.write(piece.encode())
             session.out.value({"file": str(file)}, _("Saved."))
             if what in {"all", "entries", "expenses"}:
                 session.out.info(_("The export names your private circles and their members."))
