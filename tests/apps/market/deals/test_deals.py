@@ -291,6 +291,22 @@ def test_commands(visit: Visit, writer: Any, tmp_path: Path) -> None:
     assert "Who has it" in market("history", offered[0])
 
 
+def test_a_history_names_the_holder_even_without_recent_moves(
+    visit: Visit, writer: Any, tmp_path: Path
+) -> None:
+    offered = []
+
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        anna.write(type="about", about=anna.id, name="Anna")
+        offered.append(await offers(site, anna, way="lend"))
+
+    visit(scene)
+    done = run_command(tmp_path / "site", "market", "history", offered[0], "--since", "1s")
+    assert "Offered" not in done.stdout
+    assert "Who has it: Anna" in done.stdout
+
+
 def test_a_price_that_both_entered_is_paid_once(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
         taker, offer = writer(1), await offers(site)

@@ -474,6 +474,8 @@ async def history_command(session: Session, since: cli.Since, offer: str) -> Non
         moves = [move for move in thing.moves if since.includes(move.at_ms)]
         names = Names(client)
         await names.learn(feed for move in moves for feed in (move.giver, move.taker))
+        # --since may leave out the move by which somebody got the thing.
+        await names.learn(holding.holder for holding in thing.holdings)
     lines = []
     for move in moves:
         when = WORDS.moment(move.at_ms / 1000)
