@@ -383,7 +383,7 @@ def _plausible_values(numerals: list[Numeral], unit: str) -> list[Fraction]:
     if in_own_language.places == coin_places:
         return values[:1]
     # Accounts hold tenths of a cent, so in English "3.333 €" need not mean thousands. But rupiahs
-    # have no cents in cash, so 27.555 of them are thousands.
+    # have no cents in cash, so "Rp 27.555" does mean thousands.
     if units.has_cents_in_cash(unit) and not _is_payable(values[0], unit):
         return values
     # If every reading is finer than the coin, all remain, for the caller to accept or refuse.

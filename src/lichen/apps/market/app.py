@@ -55,9 +55,9 @@ def _private_path(peer: Peer, opened: Opened) -> str | None:
 def _purpose_of(content: Mapping[str, JsonValue]) -> Purpose:
     """Say whether a content may be encrypted for a key that its person has moved away from.
 
-    A thief may have such a key, so only a ``continuation`` may, with a warning. That lets running
-    loans and debts be settled. A share of a bill begins something new, and the note of a step in a
-    deal may hold an address or a door code, so these are refused.
+    A thief may have such a key. A ``continuation`` only gets a warning, so that running loans and
+    debts can be settled. The rest is refused, unless the user insists with ``anyway``: a share of a
+    bill begins something new, and the note of a step in a deal may hold an address or a door code.
     """
     if "account" in content and "bill" not in content:
         return "continuation"
@@ -129,8 +129,8 @@ async def _work(peer: Peer) -> AsyncIterator[None]:
 async def _on_sync(peer: Peer) -> object:
     """Request the feeds that open balances and deals need, and announce support for expenses.
 
-    Shares in a circle's expenses count only after that announcement. ``lichen sync`` starts no
-    ``_work``, and instead calls this until the result repeats.
+    The announcement goes to each circle in which a bill waits for it, since the owner's share does
+    not count before. ``lichen sync`` starts no ``_work``, and calls this until the result repeats.
     """
     return await _gaps.request_feeds(peer), await _reads.tell_on_sync(peer)
 

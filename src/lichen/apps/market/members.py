@@ -46,7 +46,7 @@ def left_ms(community: Community, feed: FeedId) -> float:
 
     That is when the person's notice of leaving arrived, or else the entry of the minutes that
     removed them. A ``Community`` is a circle with the earlier circles that it continues; the latest
-    in which the key's membership ended counts. If it ended in none, the result is the time of the
+    in which the key's membership ended counts. For a present member, the result is the time of the
     newest entry.
     """
     ended_in = (

@@ -1,7 +1,8 @@
-"""Whose requests the owner does not see. A mute hides chatter, not what waits for an answer.
+"""Whose requests the owner, this peer's user, does not see.
 
-So somebody whom the owner knows can still ask to borrow a thing while muted. The queries of deals
-and accounts leave out the requests of ``unheard`` people, but not what the owner takes part in.
+A mute hides chatter, not what waits for an answer. So somebody whom the owner knows can still ask
+to borrow a thing while muted. The queries of deals and accounts leave out the requests of
+``unheard`` people, but not what the owner takes part in.
 """
 
 from lichen.sdk import FeedId, Peer, network_of

@@ -2,9 +2,9 @@
 
 Activity is the page that lists what concerns the *owner*, this peer's user. Every page counts its
 items, so ``items`` is called often, and must cost little for somebody who does not use the market.
-Hence the early returns, and ``cached``, which calls a function again only if its other arguments or
-the people whom the owner knows have changed. Cached lists do not depend on the time, and old news
-is cut from them afterwards.
+Hence the early returns, and ``cached(peer, read, *basis)``, which calls ``read(peer)`` again only
+if the *basis* or the people whom the owner knows have changed. Cached lists do not depend on the
+time, and old news is cut from them afterwards.
 
 A *request* is an account that an unknown person proposes, or a deal in which unknown people name
 the owner as a witness. Activity lists these apart, under Requests, and they do not expire.

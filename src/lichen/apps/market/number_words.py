@@ -50,7 +50,10 @@ The Arabic ones mean two hours and two days.
 """
 
 _LONGEST_FIRST = sorted(_VALUES, key=len, reverse=True)
-"""A pattern takes the first word that fits, and must not read ``halbe`` as ``halb``, ``e``."""
+"""A pattern takes the first word that fits, so ``halbe`` must come before ``halb``.
+
+Otherwise the ``e`` of ``halbe Stunde`` would be taken for the unit.
+"""
 _WHOLE_WORD = "|".join(name for name in _LONGEST_FIRST if _VALUES[name] >= 1)
 _PART_WORD = "|".join(name for name in _LONGEST_FIRST if _VALUES[name] < 1)
 _FRACTION = rf"(?:(?P<count>\d+|{_WHOLE_WORD})[ -]?)?(?P<part>{_PART_WORD})"

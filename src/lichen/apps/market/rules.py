@@ -255,6 +255,7 @@ def _amounts(event: Event) -> tuple[Amount | None, Amount | None]:
 
 def _check_form(event: Event, action: Action) -> Refused | None:
     """Return the refusal of an event that is wrong whatever resources exist; else None."""
+    # Work is measured by its effort, use by either amount, and any other action by its quantity.
     needed = {"work": event.effort, "use": event.quantity or event.effort}
     if needed.get(event.action, event.quantity) is None:
         return Refused("quantity")
@@ -369,6 +370,7 @@ def _described(resource: Resource, event: Event, action: Action, roles: set[str]
         changes["contained_in"] = event.to_resource
     if action.accountable in roles:
         changes["accountable"] = event.receiver
+    # The receiver holds the resource after an action such as a pickup, or if held stock moves in.
     if action.implies == "custody" or ("to" in roles and action.onhand == "-+"):
         changes["custodian"] = event.receiver
     if action.stage in roles and event.output_of and event.output_of.based_on:

@@ -8,7 +8,8 @@ thread, for two purposes:
 - For the feed of the owner, this peer's user: to list what is still in use before a move to a new
   identity. Only then do ties have ``unsettled``, the sentences about debts and open entries.
 
-A *book* is the expenses of a private circle, and ``book.home`` is that circle.
+A *book* is the expenses of a private circle, and ``book.home`` is that circle. Its
+``roster.person_by_key`` has the keys of the past and present members.
 """
 
 import time
