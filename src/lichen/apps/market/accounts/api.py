@@ -1,5 +1,10 @@
 """Requests and results of the methods for accounts. All that they publish is encrypted.
 
+An account counts mutual credit among a few people, a private group or a circle. An *entry* is a
+payment that one of its two people claims, and it counts once the other confirms it. The *payer* is
+whoever got something, and their balance goes down. The *owner* is the person whose key this peer
+holds. Commands and other programs send these requests, and ``service.py`` answers them.
+
 ``language`` is the one in which amounts are typed. An amount or a limit with several readings is
 refused with all of them.
 """
@@ -32,7 +37,7 @@ class ListedAccount(Account, frozen=True, kw_only=True):
     old_balance: Decimal = field(default=Decimal(0), name="oldBalance")
     """The total of the owner's earlier keys that the owner's balance does not include."""
     is_of_old_circle: bool = field(default=False, name="isOfOldCircle")
-    """A deputy has continued ``circle``, and the account has stayed behind."""
+    """A deputy has continued ``circle`` as a new one. The account stays with the old circle."""
 
 
 class Published(Struct, frozen=True):
@@ -42,7 +47,7 @@ class Published(Struct, frozen=True):
 
 
 class Booked(Published, frozen=True, rename="camel"):
-    """An entry or a confirmation, and what it makes of the owner's balance."""
+    """A published entry or confirmation, and the owner's balance that results from it."""
 
     balance: ExactAmount | None = None
     """The balance once the entry is confirmed. It is negative if the owner owes.
@@ -50,9 +55,15 @@ class Booked(Published, frozen=True, rename="camel"):
     It has a default because a command may talk to an older peer, which has published by then.
     """
     final_balance: ExactAmount | None = None
-    """After an entry: the balance once the owner's other entries that can be confirmed are, too."""
+    """The balance once the owner's other unanswered entries are confirmed too.
+
+    Entries that nobody can confirm are left out. None after a confirmation.
+    """
     replaced_creditors: list[ReplacedCreditor] = []
-    """After a repayment: the replacements of the key of the person who got it."""
+    """After a repayment: the earlier keys of its recipient that a steward has replaced.
+
+    Only the steward's word shows that both keys are one person's, so warn the user.
+    """
 
 
 class Correction(Published, frozen=True):
@@ -70,6 +81,8 @@ class Rejection(Published, frozen=True):
 
 
 class _Private[Result](Request[Result]):
+    """A request whose method publishes and returns only private data."""
+
     IS_PRIVATE = True
 
 
@@ -80,7 +93,10 @@ class Change[Result](_Private[Result]):
 
 
 class ListAccounts(_Private[list[ListedAccount]]):
-    """List the accounts that are proposed to the owner, those in use, those left, and requests."""
+    """List the owner's accounts: those proposed to the owner, those in use, and those left.
+
+    Requests follow, which are the proposals of people whom the owner does not know.
+    """
 
     METHOD = "market.accounts.list"
     with_old: bool = False
@@ -139,13 +155,19 @@ class EntryRequest(Change[Booked]):
 
 
 class Pay(EntryRequest):
-    """Enter a payment by the owner, which counts once it is confirmed. Refused over the limit."""
+    """Enter that the owner got something, which lowers their balance once it is confirmed.
+
+    Refused if the owner would owe more than the limit. To settle a debt, use ``Repay``.
+    """
 
     METHOD = "market.accounts.pay"
 
 
 class Charge(EntryRequest):
-    """Enter a payment to the owner, which counts once it is confirmed. Refused over the limit."""
+    """Enter that the owner gave something, which raises their balance once it is confirmed.
+
+    Refused if the other person would owe more than the limit.
+    """
 
     METHOD = "market.accounts.charge"
 
@@ -168,10 +190,11 @@ class Repay(Change[Booked]):
 
 
 class ConfirmEntry(Change[Booked]):
-    """Confirm the other person's entry, and withdraw the owner's conflicting ones.
+    """Confirm the other person's entry, and withdraw the owner's entries that duplicate it.
 
-    Refused if the payer would pass the limit, or if a conflicting entry takes precedence. Here and
-    for disputes and corrections, another person's share of a bill stands for the owner's.
+    ``id`` is the entry. Refused if the payer would pass the limit, or if a duplicate takes
+    precedence. Here and for disputes and corrections, the id of another person's share of a bill
+    stands for the owner's share.
     """
 
     METHOD = "market.accounts.confirm"

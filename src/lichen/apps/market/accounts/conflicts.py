@@ -1,10 +1,20 @@
-"""Pure rules that detect duplicate entries. They never change a balance.
+"""Pure rules that detect duplicate entries. They give advice, and never change a balance.
 
-While out of sync, two people may both correct a payment, or both enter the price of a deal. Such
-entries are *rivals* if neither author had answered the other's entry when writing, which their
-sequences show. Only the one with the lower id may be confirmed, even if it was withdrawn: the other
-person may have confirmed it before the withdrawal arrived. An entry written after disputing or
-withdrawing another replaces it. So both peers refuse the same one of any two.
+An *entry* is a payment that one of its two people claims. It is *open* until the other confirms it
+or its author withdraws it, even if it is disputed. A *correction* is a further entry with the
+difference to a confirmed payment. While out of sync, both people may correct the same payment, or
+enter the price of the same deal (an agreement about an offer). If both entries were confirmed, the
+amount would count twice.
+
+Feeds share no clock, but the sequences within one feed show what its author had signed before. Two
+entries are *rivals* if neither author had answered the other's entry when writing. Only the one
+with the lower id may be confirmed, even if it was withdrawn: the other person may have confirmed it
+before the withdrawal arrived. An entry written after disputing or withdrawing another replaces it.
+So both peers refuse the same one of any two.
+
+``queries.advice_for`` reads the entries and calls the three ``on_`` functions, which return None if
+there is no conflict. Pages show the advice. ``actions.py`` refuses to confirm an entry with any
+kind of advice but ``DOUBLE``.
 """
 
 from collections.abc import Mapping, Sequence
@@ -24,39 +34,55 @@ DONE = "done"
 VOID = "void"
 """Neither entry can be confirmed; a new one can."""
 DOUBLE = "double"
-"""It may duplicate the other entry, or both are already confirmed."""
+"""The entry may duplicate the other, or both are already confirmed. This is only a warning."""
 TWIN_MS_MAX = 7 * DAY_S * 1000
 """Equal payments that are entered further apart than this count as two payments."""
 
 
 class Signed(Struct, frozen=True):
-    """An entry with its sequence and those of its first answers; ``inf`` means no answer."""
+    """An entry with its position in its author's feed, and the positions of its answers.
+
+    Each of the last three fields is the sequence of the first such answer, or ``inf`` if there is
+    none, so that a missing answer compares as later than everything.
+    """
 
     entry: Entry
     sequence: int
     total: Decimal | None = None
-    """The payment's intended amount after this correction. Older versions omit it."""
+    """For a correction: the amount that its author means the payment to have afterwards.
+
+    Older versions omit it.
+    """
     withdrawn: float = inf
+    """A sequence in the author's feed."""
     confirmed: float = inf
+    """A sequence in the other person's feed, as is ``disputed``."""
     disputed: float = inf
 
     @property
     def is_confirmed(self) -> bool:
-        """Return whether it is confirmed."""
+        """Return whether the entry is confirmed."""
         return self.entry.state == "confirmed"
 
     def knows(self, other: Signed) -> bool:
-        """Return whether its author had answered, withdrawn or built on the other entry."""
+        """Return whether this entry's author had dealt with ``other`` before writing this one.
+
+        For the other person's entry that means having answered it. For an own entry it means having
+        withdrawn it, or building on it (``follows``).
+        """
         if self.entry.author == other.entry.author:
             return other.withdrawn < self.sequence or self.follows(other)
         return min(other.confirmed, other.disputed) < self.sequence
 
     def follows(self, other: Signed) -> bool:
-        """Return whether the other entry is confirmed, and this one's author signed it earlier."""
+        """Return whether this entry builds on ``other``.
+
+        It does if ``other`` is confirmed, and this entry's author had written or confirmed it
+        earlier.
+        """
         is_own = self.entry.author == other.entry.author
-        return (
-            other.is_confirmed and (other.sequence if is_own else other.confirmed) < self.sequence
-        )
+        signed_at = other.sequence if is_own else other.confirmed
+        return other.is_confirmed and signed_at < self.sequence
 
     def is_concurrent(self, other: Signed) -> bool:
         """Return whether the other entry is confirmed, and neither builds on the other."""
@@ -64,78 +90,131 @@ class Signed(Struct, frozen=True):
         return is_other and not (self.follows(other) or other.follows(self))
 
     def beats(self, other: Signed) -> bool:
-        """Return whether it replaces the other entry, or is its rival with the lower id."""
+        """Return whether this entry replaces ``other``, or is its rival with the lower id."""
         return self.knows(other) or (not other.knows(self) and self.entry.id < other.entry.id)
 
 
-def on_correction(one: Signed, first: Entry, corrections: Sequence[Signed]) -> Advice | None:
-    """Return the conflict, if any, of one of a payment's corrections."""
-    overlooked = _overlooked(one, first, corrections)
-    if one.entry.is_open:
-        counted = (each for each in corrections if each.is_confirmed and not one.follows(each))
-        done = overlooked or next(counted, None)
-        return Advice(DONE, done.entry.id) if done else _beaten(one, corrections)
-    if not one.is_confirmed or any(each.is_confirmed and each.follows(one) for each in corrections):
+def on_correction(subject: Signed, first: Entry, corrections: Sequence[Signed]) -> Advice | None:
+    """Return the conflict of the correction ``subject``.
+
+    ``first`` is the payment's first entry, and ``corrections`` has all its corrections, including
+    ``subject``. For a confirmed duplicate, the advice has the amount to correct the payment to.
+    """
+    overlooked = _overlooked_correction(subject, first, corrections)
+    if subject.entry.is_open:
+        # A correction holds a difference, which is wrong once another has changed the amount.
+        not_built_on = (
+            other for other in corrections if other.is_confirmed and not subject.follows(other)
+        )
+        done = overlooked or next(not_built_on, None)
+        return Advice(DONE, done.entry.id) if done else _advice_if_beaten(subject, corrections)
+    if not subject.is_confirmed:
         return None
-    concurrent = (each for each in corrections if one.is_concurrent(each) and each.beats(one))
-    twin = overlooked or next(concurrent, None)
+    # The warning ends once a later correction is confirmed.
+    if any(other.is_confirmed and other.follows(subject) for other in corrections):
+        return None
+    # Of two confirmed rivals, only the loser is flagged.
+    winners = (
+        other for other in corrections if subject.is_concurrent(other) and other.beats(subject)
+    )
+    twin = overlooked or next(winners, None)
     if twin is None:
         return None
-    now = corrected_amount(first, [each.entry for each in corrections])
-    right = max(now - one.entry.change_for(first.payee), ZERO)
-    right = one.total if overlooked and one.total is not None else right
-    return None if right == now else Advice(DOUBLE, twin.entry.id, right)
+    current_amount = corrected_amount(first, [other.entry for other in corrections])
+    if overlooked and subject.total is not None:
+        right_amount = subject.total
+    else:
+        right_amount = max(current_amount - subject.entry.change_for(first.payee), ZERO)
+    return None if right_amount == current_amount else Advice(DOUBLE, twin.entry.id, right_amount)
 
 
 def on_price(
-    one: Signed, payments: Sequence[Signed], now: Mapping[MsgId, Decimal]
+    subject: Signed, payments: Sequence[Signed], current_amounts: Mapping[MsgId, Decimal]
 ) -> Advice | None:
-    """Return the conflict, if any, of a payment for a deal. ``now`` has corrected amounts."""
-    if not one.entry.is_open:
-        return _repeated(one, [each for each in payments if each.is_confirmed], now)
-    done = next((each for each in payments if each.is_confirmed), None)
-    return Advice(DONE, done.entry.id) if done else _beaten(one, payments)
+    """Return the conflict of ``subject`` with the other ``payments`` of its deal's price.
+
+    ``current_amounts`` has the amount of each confirmed payment after its corrections. Zero means
+    that the payment was undone.
+    """
+    if not subject.entry.is_open:
+        return _advice_if_repeated(
+            subject, [payment for payment in payments if payment.is_confirmed], current_amounts
+        )
+    done = next((payment for payment in payments if payment.is_confirmed), None)
+    return Advice(DONE, done.entry.id) if done else _advice_if_beaten(subject, payments)
 
 
-def on_payment(one: Signed, equal: Sequence[Signed], now: Mapping[MsgId, Decimal]) -> Advice | None:
-    """Return a suspected duplicate among the equal payments that the other person entered."""
-    twins = [each for each in equal if not (each.knows(one) or one.knows(each))]
-    if not one.entry.is_open:
-        return _repeated(one, [each for each in twins if each.is_confirmed], now)
-    for each in twins:
-        is_first = each.entry.state == "claimed" and each.entry.id < one.entry.id
-        if is_first or (each.is_confirmed and now[each.entry.id]):
-            return Advice(DOUBLE, each.entry.id)
+def on_payment(
+    subject: Signed, equal: Sequence[Signed], current_amounts: Mapping[MsgId, Decimal]
+) -> Advice | None:
+    """Return a warning if ``subject`` may repeat a payment that the other person entered.
+
+    ``equal`` has their entries of the same amount and direction from about the same time. There may
+    really be two such payments, so the advice is ``DOUBLE``, which forbids nothing.
+    ``current_amounts`` is as in ``on_price``.
+    """
+    twins = [payment for payment in equal if not (payment.knows(subject) or subject.knows(payment))]
+    if not subject.entry.is_open:
+        return _advice_if_repeated(
+            subject, [twin for twin in twins if twin.is_confirmed], current_amounts
+        )
+    for twin in twins:
+        # Of two unanswered twins, only the one with the higher id gets the warning.
+        is_first = twin.entry.state == "claimed" and twin.entry.id < subject.entry.id
+        if is_first or (twin.is_confirmed and current_amounts[twin.entry.id]):
+            return Advice(DOUBLE, twin.entry.id)
     return None
 
 
-def _beaten(one: Signed, entries: Sequence[Signed]) -> Advice | None:
-    winners = [each for each in entries if each.beats(one)]
+def _advice_if_beaten(subject: Signed, entries: Sequence[Signed]) -> Advice | None:
+    """Return ``RIVAL`` or ``VOID`` if one of ``entries`` beats the open ``subject``.
+
+    It is ``VOID`` if the best of those is itself disputed, withdrawn or beaten.
+    """
+    winners = [other for other in entries if other.beats(subject)]
     if not winners:
         return None
     best = winners[0]
-    for each in winners:
-        best = each if each.beats(best) else best
-    is_live = best.entry.state == "claimed" and not any(each.beats(best) for each in entries)
+    for winner in winners:
+        if winner.beats(best):
+            best = winner
+    is_live = best.entry.state == "claimed" and not any(other.beats(best) for other in entries)
     return Advice(RIVAL if is_live else VOID, best.entry.id)
 
 
-def _overlooked(one: Signed, first: Entry, corrections: Sequence[Signed]) -> Signed | None:
-    """Return a correction that was confirmed without the author of ``one`` knowing it."""
-    before = [each for each in corrections if one.follows(each)]
-    own = [each for each in before if each.entry.author == one.entry.author]
-    if one.total is None:
-        last = max(own, key=lambda each: each.sequence, default=None)
-        return last if last and last.withdrawn < one.sequence else None
-    base = corrected_amount(first, [each.entry for each in before])
-    is_right = base + one.entry.change_for(first.payee) == one.total
-    return None if is_right else max(own or before, key=lambda each: each.sequence, default=one)
+def _overlooked_correction(
+    subject: Signed, first: Entry, corrections: Sequence[Signed]
+) -> Signed | None:
+    """Return an earlier correction that counts, though the author of ``subject`` thought not.
 
-
-def _repeated(one: Signed, twins: Sequence[Signed], now: Mapping[MsgId, Decimal]) -> Advice | None:
-    """Flag the payment with the higher id, until it is corrected or the other is undone."""
-    if not one.is_confirmed or now[one.entry.id] != one.entry.amount:
+    An author may withdraw a correction and write another, unaware that the first was confirmed
+    meanwhile. That shows in ``total``: the corrections that ``subject`` builds on do not add up to
+    it. The latest of them is then blamed, preferably the author's own, or ``subject`` itself if
+    there is none. None if nothing was overlooked.
+    """
+    built_on = [other for other in corrections if subject.follows(other)]
+    own = [other for other in built_on if other.entry.author == subject.entry.author]
+    if subject.total is None:
+        # An older version wrote no total, so the author's withdrawal is the only sign.
+        last = max(own, key=lambda other: other.sequence, default=None)
+        return last if last and last.withdrawn < subject.sequence else None
+    base = corrected_amount(first, [other.entry for other in built_on])
+    is_right = base + subject.entry.change_for(first.payee) == subject.total
+    if is_right:
         return None
-    lower = (each.entry.id for each in twins if each.entry.id < one.entry.id)
-    twin = next((key for key in lower if now[key]), None)
+    return max(own or built_on, key=lambda other: other.sequence, default=subject)
+
+
+def _advice_if_repeated(
+    subject: Signed, twins: Sequence[Signed], current_amounts: Mapping[MsgId, Decimal]
+) -> Advice | None:
+    """Return ``DOUBLE`` for a confirmed payment that has a confirmed twin with a lower id.
+
+    The advice is to correct the payment to zero. It ends once the payment is corrected, or the twin
+    is undone.
+    """
+    if not subject.is_confirmed or current_amounts[subject.entry.id] != subject.entry.amount:
+        return None
+    lower = (other.entry.id for other in twins if other.entry.id < subject.entry.id)
+    twin = next((other_id for other_id in lower if current_amounts[other_id]), None)
     return Advice(DOUBLE, twin, ZERO) if twin else None

@@ -1,7 +1,15 @@
-"""Why members may see different balances, and with whom an open balance or deal keeps syncing.
+"""Why the members of an account may see different balances, and which feeds must keep syncing.
 
-A block stops messages, unless it is private and within a circle. The blocked person often never
-receives it. They notice only a confirmation whose entry is missing, or an answer that never comes.
+An entry counts once its two people have signed it, so a peer that lacks a message can have other
+balances. A *gap* is a warning about that, or about somebody who has left with a balance;
+``rules.Gap`` lists the kinds. A block stops messages, unless it is private and within a circle. The
+blocked person often never receives it. They notice only a confirmation whose entry is missing, or
+an answer that never comes.
+
+The second half of the module prevents gaps. A group replicates the feeds of its members, but a debt
+or a loan can outlast a membership. So the peer also asks for the feeds of those with whom its owner
+has an open balance or deal. ``app.py`` calls ``request_feeds`` for a sync, and runs
+``replicate_while_running`` in the background.
 """
 
 import asyncio
@@ -23,10 +31,12 @@ from lichen.apps.market.expenses.view import ExpensesView
 from lichen.feed.message import FeedId
 from lichen.sdk import ApiError, Peer, StoreError, as_list
 
+# Those of the feeds ?2 that have confirmed an entry which is not stored here.
 _MISSING = """
 SELECT value FROM json_each(?2) j
 WHERE EXISTS (SELECT 1 FROM market_missing WHERE book = ?1 AND author = j.value) LIMIT ?3
 """
+# Those of the feeds ?2 that have not answered an entry by somebody other than the owner (?4).
 # A bill says itself how many have not confirmed, so its shares are left out.
 _UNANSWERED = """
 SELECT value FROM json_each(?2) j WHERE EXISTS (SELECT 1 FROM market_entries
@@ -39,11 +49,11 @@ _PRIVATE_DEALS = DealsView(is_public=False).name
 POLL_S = 5.0
 """How often a running peer checks whether accounts, deals or groups have changed."""
 REFRESH_S = 3600.0
-"""How often it looks in any case, since a finished deal stops counting with time alone."""
+"""How often the feeds are computed anyway, since time alone ends a finished deal's syncing."""
 
 
 async def folded(peer: Peer) -> None:
-    """Wait briefly until the views of accounts and contacts have caught up with the log."""
+    """Wait briefly until the views of accounts and of contacts, which has blocks, are current."""
     await peer.folded("contacts")
     await queries.folded(peer)
 
@@ -51,42 +61,57 @@ async def folded(peer: Peer) -> None:
 async def open_statement(
     peer: Peer, account: Account, after: Entry | None, count: int = queries.PAGE_ENTRIES
 ) -> Statement:
-    """Return a page of an account with all its gaps, including ``unanswered``."""
+    """Return a page of an account, with all its gaps and the owner's proposed payments.
+
+    The page has ``count`` entries that are older than ``after``, or with None the newest.
+    """
     await folded(peer)
     statement = await asyncio.to_thread(queries.statement_of, peer, account, after, count)
     others = [feed for feed in account.balances if feed != peer.id and account.can_ask(feed)]
     gaps = await asyncio.to_thread(gaps_of, peer, account)
-    gaps += await asyncio.to_thread(_asked_for, peer, "unanswered", account, others, peer.id)
+    gaps += await asyncio.to_thread(_query_gaps, peer, "unanswered", account, others, peer.id)
     to_pay, to_get = await asyncio.to_thread(debts.own_payments, peer, account)
     creditors = await old_keys.replaced_creditors(peer, account, to_pay)
     return replace(statement, gaps=gaps, replaced_creditors=creditors, to_pay=to_pay, to_get=to_get)
 
 
 def gaps_of(peer: Peer, account: Account) -> list[Gap]:
-    """Return all gaps except ``unanswered``. Blocking; call it in a thread."""
+    """Return an account's gaps, except ``unanswered``. Blocking; call it in a thread.
+
+    An unanswered entry alone makes no balance differ, so only statements mention it. An owner who
+    lacks the group's newest key reads no new messages at all, and gets just that gap.
+    """
     if queries.lacks_key(peer, account):
         return [Gap("key", peer.id)]
+    # The owner, and those who have answered the proposal of the account.
     members = [feed for feed in account.balances if feed in account.limits or feed == peer.id]
     kind = "outside" if account.circle else "left"
+    # ``traders`` includes those who have a balance, and ``people`` those who may still take part.
     left = [Gap(kind, feed) for feed in account.traders if feed not in account.people]
     return [
-        # The owner cannot know whether a blocked person has joined since.
+        # The owner's blocks of all people count, also of those who seem not to take part: the owner
+        # cannot know whether a blocked person has joined since.
         *block_gaps(peer, account.balances, members),
-        *_asked_for(peer, "missing", account, members),
+        *_query_gaps(peer, "missing", account, members),
+        # Without the circle's minutes, its record of members, everybody would seem to be outside.
         *([Gap("minutes", account.author)] if account.lacks_minutes else left),
     ]
 
 
-def _asked_for(
-    peer: Peer, kind: str, account: Account, feeds: list[FeedId], *more: str
+def _query_gaps(
+    peer: Peer, kind: str, account: Account, feeds: list[FeedId], *more_bindings: str
 ) -> list[Gap]:
+    """Return the gaps of the ``kind`` "missing" or "unanswered" among some feeds."""
     sql = _MISSING if kind == "missing" else _UNANSWERED
-    rows = peer.private.views.read(sql, (account.book, as_list(feeds), GAPS_MAX, *more))
+    rows = peer.private.views.read(sql, (account.book, as_list(feeds), GAPS_MAX, *more_bindings))
     return [Gap(kind, FeedId(str(feed))) for (feed,) in rows]
 
 
 async def request_feeds(peer: Peer) -> set[FeedId] | None:
-    """Request and return the feeds that open balances and deals need; None if a view fails."""
+    """Sync with the people whom open balances, deals and expenses need, and return them.
+
+    None if a view cannot be read; the earlier request then stands.
+    """
     with suppress(ApiError, StoreError):
         await queries.folded(peer)
         await peer.private.folded(_PRIVATE_DEALS, _PUBLIC_DEALS, ExpensesView.name)
@@ -106,23 +131,27 @@ async def replicate_while_running(peer: Peer) -> AsyncIterator[None]:
 
 
 async def _poll(peer: Peer) -> None:
-    seen = None
+    """Request the feeds again when their inputs change. A failure is retried in the next round."""
+    handled_version = None
     while True:
         with suppress(ApiError):
-            version = _version(peer)
-            if version != seen and await request_feeds(peer) is not None:
-                seen = version
+            version = _inputs_version(peer)
+            if version != handled_version and await request_feeds(peer) is not None:
+                handled_version = version
         await asyncio.sleep(POLL_S)
 
 
-def _version(peer: Peer) -> object:
+def _inputs_version(peer: Peer) -> object:
+    """Return a cheap value that changes when ``request_feeds`` may have another result."""
     names = AccountsView.name, ExpensesView.name, _PRIVATE_DEALS, "groups"
     views = [*map(peer.private.views.changes, names), peer.views.changes(_PUBLIC_DEALS)]
     return views, peer.circles.version(), dict(peer.relations()), time.time() // REFRESH_S
 
 
 def _deal_partners(peer: Peer) -> set[FeedId]:
+    """Return the other party of each deal of the owner that is open, or has just ended."""
     tables = (peer.views, True), (peer.private.views, False)
+    # A peer whose owner has taken no step in a deal does not import the code of deals.
     if not any(views.read(sql_for(_OWN_STEP, public), (peer.id,)) for views, public in tables):
         return set()
     from lichen.apps.market.deals.partners import partners_of  # noqa: PLC0415 (only with a deal)
@@ -135,8 +164,11 @@ def _feeds_to_settle(peer: Peer) -> set[FeedId]:
     feeds: set[FeedId] = set()
     for account in queries.accounts_of(peer):
         if account.group and peer.id in account.traders:
+            # The group connects two members. If either has left, they need this request.
             is_member = peer.id in account.people
-            feeds.update(f for f in account.traders if not (is_member and f in account.people))
+            feeds.update(
+                feed for feed in account.traders if not (is_member and feed in account.people)
+            )
         elif not account.group and account.balances.get(peer.id):
             feeds.update(account.traders)
     return feeds - {peer.id}

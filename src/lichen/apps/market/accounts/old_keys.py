@@ -1,9 +1,16 @@
-"""What is said about the balances of replaced keys. Call the synchronous functions in a thread.
+"""What pages and methods say about the balances of replaced keys. It changes no balance.
 
-A balance is *carried* once the minutes of the account's own circle have replaced its key, and the
-new key has agreed to the account. ``rules.carriers`` decides that, and nothing here changes it.
-A key that only a continuation has replaced leaves its balance *stranded*: a continuation can be
-undone, so it moves no balance.
+A circle's steward can admit a member's new key in place of the old one, and records that in the
+circle's *minutes*. The old key's balance is *carried* into that of the new key once the minutes of
+the account's own circle have replaced it, and the new key has agreed to the account.
+``rules.carriers`` decides that.
+
+A *continuation* is a new circle that carries on an earlier one, started by its deputy or by an
+ordinary member. Accounts stay with the earlier circle. A key that only a continuation has replaced
+leaves its balance *stranded*: a continuation can be undone, so it moves no balance. A *community*
+is a circle with its continuations by deputies.
+
+The *owner* is the person whose key this peer holds. Call the synchronous functions in a thread.
 """
 
 import asyncio
@@ -18,13 +25,19 @@ from lichen.sdk import Circle, FeedId, Peer
 
 
 def own_old_balance(peer: Peer, account: Account) -> Decimal:
-    """Return the total of the owner's earlier keys that the owner's balance does not include."""
+    """Return the total of the owner's earlier keys that the owner's balance does not include.
+
+    A carried key adds nothing, because its own balance is zero.
+    """
     circle = peer.circles.get(account.circle) if account.circle else None
     return account.total_of(own_earlier_keys(peer, [circle] if circle else []))
 
 
 def with_accounts_of_old_keys(peer: Peer, accounts: list[Account]) -> list[Account]:
-    """Return some accounts, and then the others in which only an earlier own key has a balance."""
+    """Return ``accounts``, and then the others in which an earlier own key has a balance.
+
+    Those are searched for in the groups of the owner's circles.
+    """
     circles = peer.circles.current()
     if not own_earlier_keys(peer, circles):
         return accounts
@@ -46,10 +59,12 @@ def replaced_in_continuations(peer: Peer, account: Account) -> dict[FeedId, Feed
     if account.circle is None:
         return {}
     replaced: dict[FeedId, FeedId] = {}
-    # The account's own community learns nothing from a member's continuation.
+    # The account's own community learns nothing from an ordinary member's continuation. So search
+    # the owner's communities for those that have the account's circle in their history.
     for community in map(peer.circles.community, peer.circles.current()):
         if any(circle.id == account.circle for circle in community.history):
             replaced |= community.replaced
+    # A key may have been replaced twice: first in the account's circle, then in a continuation.
     return {
         feed: newest
         for feed in account.balances
@@ -64,7 +79,7 @@ def stranded_keys(peer: Peer, account: Account) -> dict[FeedId, FeedId]:
 
 
 def circles_before(peer: Peer, circle: Circle) -> tuple[Circle, ...]:
-    """Return the circles that a circle continues, by a deputy's word or a member's."""
+    """Return the earlier circles that a circle continues, whoever started the continuation."""
     community = peer.circles.community(circle)
     return (*community.before(circle), *community.origins)
 
@@ -85,9 +100,11 @@ def leaves_balances_behind(peer: Peer, circle: Circle) -> bool:
 async def replaced_creditors(
     peer: Peer, account: Account, recipients: Collection[FeedId]
 ) -> list[ReplacedCreditor]:
-    """Return the replaced keys of those whom the owner could pay back.
+    """Return the replaced keys of those whom the owner could pay back, to warn about them.
 
-    These are the ``recipients`` of the owner's proposed payments, and with a debt all creditors.
+    Only the steward's word shows that two keys are one person's, so an impostor could be paid. The
+    warning covers the ``recipients`` of the owner's proposed payments and, if the owner has a debt,
+    everybody with a positive balance.
     """
     has_debt = account.balances.get(peer.id, 0) < 0
     if account.circle is None or not (has_debt or recipients):
@@ -98,6 +115,7 @@ async def replaced_creditors(
         return (has_debt and is_creditor) or account.replaced.get(old, old) in recipients
 
     stranded = await asyncio.to_thread(stranded_keys, peer, account)
+    # ``to_carry`` has the replaced keys whose new key has not agreed to the account yet.
     creditors = [
         (old, new)
         for old, new in (account.carried | account.to_carry | stranded).items()
@@ -107,15 +125,23 @@ async def replaced_creditors(
         return []
     old_keys, new_keys = zip(*creditors, strict=True)
     new_names = await plain_names_in(peer, account.circle, new_keys)
-    # Within the circle, an old key has the name of the new one, which an impostor would choose.
+    # The circle is not passed here. Within it, an old key is shown with the name of the new one,
+    # which an impostor would choose.
     old_faces = await peer.faces(old_keys, unpictured=old_keys, is_private=True)
 
     def state_of(old: FeedId, new: FeedId) -> CreditState:
         if old in account.carried:
             return "carried"
+        # A new key that is not among the account's people cannot agree to it.
         return "waiting" if old not in stranded and new in account.people else "stranded"
 
     return [
-        ReplacedCreditor(old, new, old_faces[old].name or "", new_names[new], state_of(old, new))
+        ReplacedCreditor(
+            old=old,
+            new=new,
+            old_name=old_faces[old].name or "",
+            new_name=new_names[new],
+            state=state_of(old, new),
+        )
         for old, new in creditors
     ]

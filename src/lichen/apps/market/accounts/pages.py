@@ -1,4 +1,17 @@
-"""The pages of accounts: the list, a circle's section, a new account, an account, a payment."""
+"""The pages of accounts: the list, a circle's section, a new account, an account, an entry.
+
+An *account* counts mutual credit among a few people, a private group or a circle. An *entry* is a
+payment that one of its two people claims, and it counts once the other confirms it. A *statement*
+is a page of entries, with the balances. The *owner* is the person whose key this peer holds.
+
+Pages read through ``queries.py`` and ``gaps.py``, and forms call ``actions.py``. A form's field
+``act`` names the button that was pressed. A refused form is shown again with its error, and
+``keeping_draft`` saves its input until it is accepted.
+
+Scripts can read a page's data as JSON, so its keys must stay as they are. ``everyday`` opens a
+route to paired devices. A *watch* is a query that an open page repeats: when the ``version``
+differs from the one it was rendered with, the page is fetched again.
+"""
 
 import asyncio
 from collections.abc import Container, Iterable
@@ -47,21 +60,29 @@ NAMED_MAX = 3
 
 
 class _Listed(NamedTuple):
+    """The accounts of a list, and what is said beside each.
+
+    The fields are keys of the page's data.
+    """
+
     accounts: list[rules.Account]
     waiting: dict[MsgId, int]
-    """The number of items that wait for the owner in each."""
+    """How many proposals and entries wait for the owner in each account."""
     warned: list[MsgId]
-    """Those that the owner uses, and whose balances may be wrong."""
+    """The accounts that the owner uses, and whose balances may be wrong for lack of messages."""
     joinable: list[MsgId]
-    """Those of circles that the owner has not answered, and that ask for no payment."""
+    """The accounts of circles that the owner has not answered, and that have no entry to confirm.
+
+    The list shows "You can join" for them, and not "Your turn".
+    """
     old_balances: dict[MsgId, Decimal]
     """The total of the owner's earlier keys in each, as far as the owner has not taken it over."""
     of_old_circles: list[MsgId]
-    """Those whose circle a deputy has continued."""
+    """The accounts whose circle a deputy has continued as a new circle."""
 
 
 def path_of_message(_peer: Peer, opened: Opened) -> str | None:
-    """Return the path of the account that a private message belongs to."""
+    """Return the path of the account that a private message belongs to, or None."""
     kind = str(opened.content.get("type"))
     key = opened.stored.key if kind == content.ACCOUNT else opened.content.get("account")
     return account_path(key) if kind in content.TYPES and is_msg_id(key) else None
@@ -69,14 +90,16 @@ def path_of_message(_peer: Peer, opened: Opened) -> str | None:
 
 async def show_list(visit: Visit) -> Answer:
     """Show the owner's accounts."""
-    return await _render_list(visit, "list", await _listed(visit.peer))
+    return await _render_list(visit, "list", await _read_listed(visit.peer))
 
 
 async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
-    """Show the owner's accounts in a private circle, if there are any."""
+    """Return the section with the owner's accounts on a private circle's page, or None."""
     if circle is None or circle.group is None:
         return None
-    listed = await _listed(visit.peer, circle.id)
+    listed = await _read_listed(visit.peer, circle.id)
+    # A circle that continues an earlier one takes over no account. If a replaced key has left a
+    # balance there, the section says so even without an account.
     stays_behind = await asyncio.to_thread(old_keys.leaves_balances_behind, visit.peer, circle)
     if not (listed.accounts or stays_behind):
         return None
@@ -85,33 +108,41 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
 
 
 async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
-    """Show the form for a new account, with the people who match the search."""
+    """Show the form for a new account, with the people who match the search.
+
+    The page of a deal links here with ``with``, a person to preselect, and ``unit``, that of the
+    suggested limit.
+    """
     draft = draft_of(visit, "account", visit.query.get("with") or visit.form.get("circle", ""))
     typed = visit.form or draft.fields
     peer = visit.peer
-    find = typed.get("find", "")[:NAME_TYPED_MAX].strip()
+    search_text = typed.get("find", "")[:NAME_TYPED_MAX].strip()
     await peer.folded()
     await queries.folded(peer)
     chosen = chosen_in(typed or {CHOSEN_PREFIX + visit.query.get("with", ""): ""})
-    found = await asyncio.to_thread(people_called, peer, peer.id, find, besides=chosen)
-    groups = [each for each in await asyncio.to_thread(peer.groups.all) if not each.is_left]
-    names = await asyncio.to_thread(
-        lambda: {each.id: queries.group_name(peer, each.id) for each in groups}
+    matches = await asyncio.to_thread(people_called, peer, peer.id, search_text, besides=chosen)
+    groups = [group for group in await asyncio.to_thread(peer.groups.all) if not group.is_left]
+    group_names = await asyncio.to_thread(
+        lambda: {group.id: queries.group_name(peer, group.id) for group in groups}
     )
-    members = [feed for each in groups for feed in each.members[: NAMED_MAX + 1]]
+    # An unnamed group is called after its members. One more is needed, since the owner is not
+    # named.
+    members = [feed for group in groups for feed in group.members[: NAMED_MAX + 1]]
     unit = visit.query.get("unit")
     homes = await asyncio.to_thread(peer.circles.homes)
     circles = {circle.id: circle.name for circle in homes if circle.group}
-    of_circles = {circle.group for circle in homes}
+    circle_groups = {circle.group for circle in homes}
     data = {
         "chosen": chosen,
-        "found": found,
+        "found": matches,
         "groups": groups,
-        "plain_groups": [each for each in groups if each.id not in of_circles],
-        "group_names": names,
+        # The group of a circle is offered as that circle.
+        "plain_groups": [group for group in groups if group.id not in circle_groups],
+        "group_names": group_names,
     }
-    limit = f"10 {'h' if unit == 'min' else unit}" if is_unit(unit) else ""
-    people = [*chosen, *found, *members]
+    typed_unit = "h" if unit == "min" else unit
+    limit = f"10 {typed_unit}" if is_unit(unit) else ""
+    people = [*chosen, *matches, *members]
     return await render(
         visit, "accounts/new", people, error, draft, limit=limit, circles=circles, **data
     )
@@ -122,17 +153,23 @@ async def propose(visit: Visit) -> Answer:
     form = visit.form
     circle = visit.form.get("circle", "")
     try:
+        # The button Find and a circle's menu post here too, and only show the form.
         if form.get("act") != "propose":
             if circle:
                 await actions.find_circle(visit.peer, circle)
             return await show_new(visit)
-        limit = actions.read_typed(form.get("limit", ""), visit.words.language, None)
-        key = await actions.propose(
-            visit.peer, chosen_in(form), form.get("group"), limit, form.get("name", ""), circle
+        limit = actions.read_typed(form.get("limit", ""), visit.words.language, unit=None)
+        account_id = await actions.propose(
+            visit.peer,
+            people=chosen_in(form),
+            group=form.get("group"),
+            limit=limit,
+            name=form.get("name", ""),
+            circle=circle,
         )
     except ApiError as error:
         return await show_new(visit, error)
-    return Moved(account_path(key))
+    return Moved(account_path(account_id))
 
 
 async def show_account(visit: Visit) -> Answer:
@@ -153,18 +190,23 @@ async def show_limits(visit: Visit) -> Answer:
 
 async def _render_account(visit: Visit, template: str, error: ApiError | None = None) -> Shown:
     """Return a page of an account. All have the same data, which scripts read as JSON."""
-    statement = await _statement(visit, visit.path["account"])
+    statement = await _read_statement(visit, visit.path["account"])
     account = statement.account
     version = _version(visit, statement)
+    # The field for the limit starts with the owner's own, or else the lowest that anybody has
+    # named.
     limit = account.limits.get(visit.peer.id)
     if limit is None:
-        limit = min((each for each in account.limits.values() if each is not None), default=None)
-    typed = "" if limit is None else _as_typed(visit, account.amount(limit))
+        limit = min(
+            (stated for stated in account.limits.values() if stated is not None), default=None
+        )
+    typed_limit = "" if limit is None else _as_typed(visit, account.amount(limit))
     after = visit.query.get("after", "")
-    data = {"statement": statement, "after": after, "limit": typed, "version": version}
+    data = {"statement": statement, "after": after, "limit": typed_limit, "version": version}
     data["stays_behind"] = bool(
         await asyncio.to_thread(old_keys.stranded_keys, visit.peer, account)
     )
+    # The balance of the owner's earlier keys, as far as the present key has not taken it over.
     old_balance = await asyncio.to_thread(old_keys.own_old_balance, visit.peer, account)
     data["old_debt"] = max(-old_balance, rules.ZERO)
     data["old_credit"] = max(old_balance, rules.ZERO)
@@ -172,17 +214,25 @@ async def _render_account(visit: Visit, template: str, error: ApiError | None = 
     data["repaying"] = await asyncio.to_thread(debts.repaying, visit.peer, account)
     data["pending"] = await asyncio.to_thread(queries.expected_change, visit.peer, account)
     people = statement.named
-    suggested = _repayment(visit, account, repayable) if "repay" in visit.query else {}
+    # The link "I paid it back" has ``?repay=PERSON``, and fills in the form for a new entry.
+    suggested = _repayment_fields(visit, account, repayable) if "repay" in visit.query else {}
     data["is_repaying"] = is_repaying = bool(suggested) or visit.form.get("act") == "repay"
     draft = draft_of(visit, "repayment" if is_repaying else "entry", account.id)
     data["typed"] = {**suggested, **draft.fields, **visit.form}
-    unknown = {*people} - visit.peer.known() if account.is_request else ()
+    # The proposal of an unknown person must not make this peer show or fetch strangers' pictures.
+    strangers = {*people} - visit.peer.known() if account.is_request else ()
     name = f"accounts/{template}"
-    return await render(visit, name, people, error, draft, unknown, account, **data)
+    return await render(visit, name, people, error, draft, strangers, account, **data)
 
 
-def _repayment(visit: Visit, account: rules.Account, owed: dict[FeedId, Decimal]) -> dict[str, str]:
-    """Return the fields of an entry that pays a debt back, if possible to the person named."""
+def _repayment_fields(
+    visit: Visit, account: rules.Account, owed: dict[FeedId, Decimal]
+) -> dict[str, str]:
+    """Return the form's fields for paying back the person in ``?repay=``.
+
+    ``owed`` has the proposed payments. The first is taken if that person is not among them. Empty
+    if there are none.
+    """
     if not owed:
         return {}
     person = min(owed, key=lambda feed: segment_of(feed) != visit.query["repay"])
@@ -194,25 +244,31 @@ def _repayment(visit: Visit, account: rules.Account, owed: dict[FeedId, Decimal]
 
 
 async def change_account(visit: Visit) -> Answer:
-    """Publish an entry or a limit, or leave the account."""
+    """Handle the forms of an account: enter a payment, set the owner's limit, or leave.
+
+    With the ``act`` "pay" the owner got something, and their balance goes down. With "charge" and
+    "repay" it goes up.
+    """
     peer = visit.peer
     form = visit.form
     act = visit.form.get("act")
     account = await queries.open_account(peer, parse_key(visit.path["account"]))
-    read = partial(actions.read_value, language=visit.words.language, account=account)
+    parse_value = partial(actions.read_value, language=visit.words.language, account=account)
     try:
         other = FeedId(form.get("person", ""))
         if act == "repay":
-            amount = read(form.get("amount", ""))
+            amount = parse_value(form.get("amount", ""))
             await actions.repay(peer, account.id, other, amount, form.get("note", ""))
         elif act in {"pay", "charge"}:
-            amount = read(form.get("amount", ""))
+            amount = parse_value(form.get("amount", ""))
             payer, payee = (peer.id, other) if act == "pay" else (other, peer.id)
-            await actions.record(peer, account.id, payer, payee, amount, form.get("note", ""))
+            await actions.record(peer, account.id, payer, payee, amount, note=form.get("note", ""))
         else:
-            limit = None if act == "leave" else read(form.get("limit", ""))
+            limit = None if act == "leave" else parse_value(form.get("limit", ""))
             await actions.set_limit(peer, account.id, limit)
     except ApiError as error:
+        # Show the error beside the form. Who takes part has it on the page of limits, and anybody
+        # else on the account's first page.
         is_about_limits = act in {"agree", "leave"} and account.has(peer.id)
         return await _render_account(visit, "limits" if is_about_limits else "account", error)
     return Moved(account_path(account.id))
@@ -223,6 +279,7 @@ async def show_entry(visit: Visit, error: ApiError | None = None) -> Answer:
     entry = await queries.open_entry(visit.peer, parse_key(visit.path["entry"]))
     account = await queries.open_account(visit.peer, entry.account)
     history = await asyncio.to_thread(queries.history_of, visit.peer, entry)
+    # Look for duplicates of the entry, the payment and its newest corrections.
     judged = [entry, history[0], *history[-queries.PAGE_ENTRIES :]]
     advice = await asyncio.to_thread(queries.advice_for, visit.peer, judged)
     total = rules.corrected_amount(history[0], history[1:])
@@ -235,7 +292,7 @@ async def show_entry(visit: Visit, error: ApiError | None = None) -> Answer:
 
 
 async def answer_entry(visit: Visit) -> Answer:
-    """Confirm, dispute, withdraw or correct an entry."""
+    """Confirm, dispute or correct an entry. To "dispute" an own entry withdraws it."""
     peer = visit.peer
     act = visit.form.get("act")
     note = visit.form.get("note", "")
@@ -248,46 +305,57 @@ async def answer_entry(visit: Visit) -> Answer:
             amount = actions.read_value(visit.form.get("amount", ""), visit.words.language, account)
             await actions.correct(peer, entry.id, amount, note)
         else:
-            await actions.answer(peer, entry.id, act == "confirm", note)
+            await actions.answer(peer, entry.id, confirms=act == "confirm", note=note)
     except ApiError as error:
         return await show_entry(visit, error)
     return Moved(account_path(entry.account))
 
 
 async def watch_waiting(visit: Visit) -> JsonValue:
-    """Return the number of proposals and entries that wait for the owner."""
+    """Return how many proposals and entries wait for the owner, for the market's menu item."""
     await queries.folded(peer := visit.peer)
     return await asyncio.to_thread(
-        lambda: sum(queries.waiting_in(peer, each) for each in queries.accounts_of(peer))
+        lambda: sum(queries.waiting_in(peer, account) for account in queries.accounts_of(peer))
     )
 
 
 async def watch_version(visit: Visit) -> JsonValue:
-    """Return the version of the statement of the account ``of``, or of all or a ``circle``'s."""
-    of = visit.query.get("of")
-    circle = parse_key(visit.query.get("circle", ""))
-    shown = await _statement(visit, of) if of else await _listed(visit.peer, circle)
-    return {"version": _version(visit, shown)}
+    """Return the version of an account's page (``?of=``), or else of a list.
+
+    The list is that of a circle's section with ``?circle=``, and otherwise that of all accounts.
+    """
+    account_segment = visit.query.get("of")
+    circle_id = parse_key(visit.query.get("circle", ""))
+    if account_segment:
+        return {"version": _version(visit, await _read_statement(visit, account_segment))}
+    return {"version": _version(visit, await _read_listed(visit.peer, circle_id))}
 
 
-async def _listed(peer: Peer, circle: MsgId | None = None) -> _Listed:
+async def _read_listed(peer: Peer, circle: MsgId | None = None) -> _Listed:
     """Return all of the owner's accounts, or those that the page of one circle shows."""
 
     def read() -> _Listed:
         accounts = old_keys.with_accounts_of_old_keys(peer, queries.accounts_of(peer))
         if circle:
             accounts = _on_page_of(peer, circle, accounts)
-        waiting = {each.id: queries.waiting_in(peer, each) for each in accounts}
-        warned = [each.id for each in accounts if _may_be_wrong(peer, each)]
-        joinable = [
-            each.id
-            for each in accounts
-            if each.circle and waiting[each.id] and peer.id not in each.traders
-            if not queries.to_confirm(peer, each)
-        ]
-        old_balances = {each.id: old_keys.own_old_balance(peer, each) for each in accounts}
-        of_old_circles = [each.id for each in accounts if old_keys.is_of_old_circle(peer, each)]
-        return _Listed(accounts, waiting, warned, joinable, old_balances, of_old_circles)
+        waiting = {account.id: queries.waiting_in(peer, account) for account in accounts}
+        return _Listed(
+            accounts=accounts,
+            waiting=waiting,
+            warned=[account.id for account in accounts if _may_be_wrong(peer, account)],
+            joinable=[
+                account.id
+                for account in accounts
+                if account.circle and waiting[account.id] and peer.id not in account.traders
+                if not queries.to_confirm(peer, account)
+            ],
+            old_balances={
+                account.id: old_keys.own_old_balance(peer, account) for account in accounts
+            },
+            of_old_circles=[
+                account.id for account in accounts if old_keys.is_of_old_circle(peer, account)
+            ],
+        )
 
     await gaps.folded(peer)
     return await asyncio.to_thread(read)
@@ -297,6 +365,8 @@ def _on_page_of(peer: Peer, circle_id: MsgId, accounts: list[rules.Account]) -> 
     """Return a circle's accounts, then those of circles before it that the owner has to settle."""
     circle = peer.circles.get(circle_id)
     earlier_ids = {old.id for old in old_keys.circles_before(peer, circle)} if circle else set()
+    # Anybody can name a circle in a proposal. The account is the circle's only once the minutes,
+    # its record of members, list the author.
     with_minutes = [account for account in accounts if not account.lacks_minutes]
     unsettled = [
         account
@@ -308,12 +378,16 @@ def _on_page_of(peer: Peer, circle_id: MsgId, accounts: list[rules.Account]) -> 
 
 
 def _may_be_wrong(peer: Peer, account: rules.Account) -> bool:
+    """Return whether the owner uses an account whose balances may lack messages.
+
+    Somebody's having left makes no balance wrong.
+    """
     if peer.id not in account.limits and peer.id not in account.traders:
         return False
-    return not all(each.is_absence for each in gaps.gaps_of(peer, account))
+    return not all(gap.is_absence for gap in gaps.gaps_of(peer, account))
 
 
-async def _statement(visit: Visit, segment: str) -> rules.Statement:
+async def _read_statement(visit: Visit, segment: str) -> rules.Statement:
     peer = visit.peer
     older = visit.query.get("after")
     account = await queries.open_account(peer, parse_key(segment))
@@ -322,6 +396,7 @@ async def _statement(visit: Visit, segment: str) -> rules.Statement:
 
 
 def _as_typed(visit: Visit, amount: amounts.Amount) -> str:
+    """Return an amount as the text of an input field, in hours where that is exact."""
     return amounts.typed(amounts.in_hours(amount), visit.words.language)
 
 
@@ -329,16 +404,16 @@ def _is_indexing(visit: Visit) -> bool:
     return visit.peer.private.views.behind(AccountsView.name) is not None
 
 
-def _version(visit: Visit, shown: object) -> str:
-    return digest_of((shown, _is_indexing(visit)))
+def _version(visit: Visit, page_state: object) -> str:
+    """Return a digest of what a page shows, including its notice about indexing."""
+    return digest_of((page_state, _is_indexing(visit)))
 
 
-async def _render_list(visit: Visit, template: str, listed: _Listed, **more: object) -> Shown:
-    people = [feed for each in listed.accounts for feed in each.people[: NAMED_MAX + 1]]
-    data = {**listed._asdict(), "lookalikes": rules.lookalikes(listed.accounts), **more}
-    return await render(
-        visit, f"accounts/{template}", people, None, None, version=_version(visit, listed), **data
-    )
+async def _render_list(visit: Visit, template: str, listed: _Listed, **more_data: object) -> Shown:
+    people = [feed for account in listed.accounts for feed in account.people[: NAMED_MAX + 1]]
+    data = {**listed._asdict(), "lookalikes": rules.lookalikes(listed.accounts), **more_data}
+    version = _version(visit, listed)
+    return await render(visit, f"accounts/{template}", people, None, None, version=version, **data)
 
 
 async def render(
@@ -352,9 +427,15 @@ async def render(
     /,
     **data: object,
 ) -> Shown:
-    """Return a page with what the macros of ``accounts/parts.html`` need."""
-    key = account.circle if account and not account.lacks_minutes else None
-    circle = await asyncio.to_thread(visit.peer.circles.get, key) if key else None
+    """Return a page with what the macros of ``accounts/parts.html`` need.
+
+    ``people`` are those whose names and pictures it shows, and ``unpictured`` those who get no
+    picture. With the ``account`` of a circle, people are called as in that circle. The parameters
+    are positional, so that ``data`` can have keys of the same names. ``bills/pages.py`` uses it
+    too.
+    """
+    circle_id = account.circle if account and not account.lacks_minutes else None
+    circle = await asyncio.to_thread(visit.peer.circles.get, circle_id) if circle_id else None
     data = {
         "faces": await visit.peer.faces(
             people, unpictured=unpictured, circle=circle, is_private=True

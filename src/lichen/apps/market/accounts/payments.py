@@ -1,16 +1,18 @@
 """Who should pay whom in an account, as pure functions of its balances.
 
-An account has one balance for each person, and anybody can be paid. Every peer computes the
-payments of all debtors, and shows its owner's. So people who are in sync never overpay a creditor
-between them.
+An account has one balance for each person, and anybody can be paid. A *plan* is a set of payments
+that brings all balances to zero. Every peer computes the payments of all debtors, and ``debts.py``
+shows those of its owner. So people who are in sync never overpay a creditor between them.
 
 The *direct* plan divides each debt by itself, first among those who paid for the debtor. It is used
-unless its payments together overpay somebody, or send a leaver more than the debtor owes that
-leaver. Then ``payment_plan.settle_up`` decides. A repayment can make the direct plan usable, and so
-change what others are told to pay. Payments that all come from the earlier plan still end at zero.
+unless its payments together overpay somebody, or send a *leaver* (somebody who no longer takes
+part) more than the debtor owes that leaver. Then ``payment_plan.settle_up`` makes the *fallback*
+plan, in which leavers settle first, and the others take turns in pairs. A repayment can make the
+direct plan usable, and so change what others are told to pay. Payments that all come from the
+earlier plan still end at zero.
 
-A repayment counts as made as soon as it is entered, or it would be proposed again while it waits.
-Amounts are thousandths of the account's unit.
+A repayment is *waiting* from when the debtor enters it until the creditor answers. It counts as
+made meanwhile, or it would be proposed again. Amounts are thousandths of the account's unit.
 """
 
 from collections import Counter
@@ -21,6 +23,7 @@ from lichen.apps.market.payment_plan import Pair, Turn, settle_up
 from lichen.feed.message import FeedId
 
 Plan = dict[Pair, int]
+"""The amount that the first person of each pair should pay to the second."""
 
 
 class Books(NamedTuple):
@@ -33,11 +36,12 @@ class Books(NamedTuple):
     waiting: Counter[Pair]
     """What the first person says they gave the second, who has not answered yet."""
     turns: Sequence[Turn]
+    """The pairs who have dealt with each other, the most recent first, for the fallback plan."""
     present: Collection[FeedId]
     """Who takes part. Everybody else is a *leaver*."""
 
     def owed(self, debtor: FeedId, creditor: FeedId) -> int:
-        """Return what the confirmed entries between two people leave the first one owing."""
+        """Return what confirmed entries leave ``debtor`` owing ``creditor``; it may be negative."""
         return self.received[debtor, creditor] - self.received[creditor, debtor]
 
 
@@ -58,23 +62,26 @@ def fallback_plan(books: Books) -> Plan:
 def divide_debt(
     debt: int, claims: Mapping[FeedId, int], between: Mapping[FeedId, int]
 ) -> dict[FeedId, int]:
-    """Divide one debt so that it gives nobody more than their claim, which is their balance.
+    """Divide one debt among creditors, and return the part of each who gets one.
 
-    Each creditor first gets what the entries ``between`` them and the debtor add up to.
+    ``claims`` has the most that each may get, which is their balance. ``between`` has what the
+    debtor owes each through the entries between the two. A first round pays that, the largest
+    first, and a second spreads the rest of the debt up to the claims.
     """
     creditors = [person for person in claims if claims[person] > 0]
     creditors.sort(key=lambda person: (-max(between.get(person, 0), 0), -claims[person]))
     parts = dict.fromkeys(creditors, 0)
-    for most in (between, claims):
+    for ceilings in (between, claims):
         for creditor in creditors:
-            room = min(most.get(creditor, 0), claims[creditor]) - parts[creditor]
-            more = max(min(room, debt), 0)
-            parts[creditor] += more
-            debt -= more
+            room = min(ceilings.get(creditor, 0), claims[creditor]) - parts[creditor]
+            extra = max(min(room, debt), 0)
+            parts[creditor] += extra
+            debt -= extra
     return {creditor: part for creditor, part in parts.items() if part}
 
 
 def _direct_plan(books: Books) -> Plan:
+    """Divide each debt as if it were the only one. Two debtors may then pay the same claim."""
     entered: Counter[FeedId] = Counter()
     for (debtor, _creditor), amount in books.waiting.items():
         entered[debtor] += amount
@@ -105,7 +112,10 @@ def _settles(plan: Plan, balances: Mapping[FeedId, int]) -> bool:
 
 
 def _passes_debts_to_leavers(plan: Plan, books: Books) -> bool:
-    """Return whether anybody pays a leaver money that a third person owes that leaver."""
+    """Return whether anybody pays a leaver money that a third person owes that leaver.
+
+    A leaver settles only with those they dealt with.
+    """
     return any(
         amount > books.owed(debtor, creditor) - books.waiting[debtor, creditor]
         for (debtor, creditor), amount in plan.items()
@@ -123,7 +133,10 @@ def _after_waiting(books: Books) -> tuple[Counter[FeedId], Counter[Pair]]:
     counted: Counter[Pair] = Counter()
     if not books.waiting:
         return balances, counted
+    # The bounds come from a plan without the waiting repayments, and not from the balances, because
+    # somebody may have to pass a leaver's money on.
     pays, gets = _totals(_plan_by_turns(books, balances, counted))
+    # Sorted, so that every peer cuts the same repayments.
     for (debtor, creditor), amount in sorted(books.waiting.items()):
         paid = counted[debtor, creditor] = min(amount, pays[debtor])
         received = min(paid, gets[creditor])
@@ -135,6 +148,8 @@ def _after_waiting(books: Books) -> tuple[Counter[FeedId], Counter[Pair]]:
 
 
 def _plan_by_turns(books: Books, balances: Mapping[FeedId, int], repaid: Counter[Pair]) -> Plan:
+    """Return the fallback plan. ``balances`` and ``repaid`` are from ``_after_waiting``."""
+
     def owed(debtor: FeedId, creditor: FeedId) -> int:
         return books.owed(debtor, creditor) - repaid[debtor, creditor] + repaid[creditor, debtor]
 

@@ -1,7 +1,20 @@
 """Accounts and entries as values, and pure rules for what may be signed.
 
-Every entry that both people signed counts. A limit restricts only what a peer signs: feeds share no
-clock, so nobody could determine afterwards which entry exceeded it.
+An *account* counts mutual credit, and holds no money. An *entry* is a payment that one of its two
+people claims, and that the other confirms or disputes. Its *payer* is whoever got something, so the
+payer's balance goes down and the *payee's* goes up. Each participant names a *limit*, the most that
+anybody may owe, and the lowest applies.
+
+Every entry that both people signed counts. Limits and membership restrict only what a peer signs:
+feeds share no clock, so nobody could determine afterwards which entry exceeded a limit, or came
+after a removal.
+
+In the account of a circle, the members are those in the *minutes*, the steward's record. The
+steward can *replace* a member's key with a new one, which *carries* the old balance once it agrees
+to the account. The *owner* is the person whose key this peer holds.
+
+``queries.py`` builds these values, ``actions.py`` applies the rules before signing, and pages and
+methods return the structs, so their fields are keys of JSON.
 """
 
 from collections import Counter
@@ -27,15 +40,19 @@ class Account(Struct, frozen=True, rename="camel"):
 
     id: MsgId
     book: str
-    """Its key in the tables."""
+    """The account's key in the tables of ``view.py``."""
     author: FeedId
     name: str
     unit: str
     group: str | None
+    """The private group that reads the account; None if it is among a fixed set of people."""
     people: tuple[FeedId, ...]
     """Who may take part."""
     limits: dict[FeedId, Decimal | None]
-    """The limit of each person who has answered; None if they declined or left."""
+    """The limit of each person who has answered the proposal of the account.
+
+    None if they declined or left, or are not among ``people``.
+    """
     limit: Decimal | None
     """How far a balance may go below zero; None until two take part."""
     balances: dict[FeedId, Decimal]
@@ -49,16 +66,19 @@ class Account(Struct, frozen=True, rename="camel"):
     is_request: bool = False
     """An unknown person proposes it, and the owner has neither answered nor written to them."""
     carried: dict[FeedId, FeedId] = {}
-    """The keys that were replaced in ``circle``, each with the key whose balance includes its own.
+    """Each replaced key whose balance was taken over, with the key that has it.
 
-    Their own balances are zero.
+    The balances of these old keys are zero.
     """
     to_carry: dict[FeedId, FeedId] = {}
-    """The same for those whose balance is carried once the newer key agrees to the account."""
+    """Each replaced key that still has a balance, with the newest key, which has yet to agree."""
     replaced: dict[FeedId, FeedId] = {}
     """All keys that were replaced in ``circle``, each with the person's newest key."""
     title: str = ""
-    """``name`` for people. If that is the name of ``circle``, the unit tells its accounts apart."""
+    """The name to show. If ``name`` is that of ``circle``, the unit is added to it.
+
+    That tells the circle's accounts apart.
+    """
     keyless: tuple[FeedId, ...] = ()
     """Who cannot read the owner's new entries, since the circle has a key that they are not given.
 
@@ -67,7 +87,10 @@ class Account(Struct, frozen=True, rename="camel"):
 
     @property
     def counts_money(self) -> bool:
-        """Return whether its unit is paid, unlike hours or goods, which are given."""
+        """Return whether the unit is money or credit.
+
+        Texts then say "pay", and otherwise "give".
+        """
         return is_money(self.unit)
 
     def holder_of(self, feed: FeedId) -> FeedId:
@@ -94,7 +117,7 @@ class Account(Struct, frozen=True, rename="camel"):
         return self.total_of(old for old, new in self.to_carry.items() if new == feed)
 
     def gaps_to_show(self, gaps: Iterable[Gap]) -> list[Gap]:
-        """Return gaps without the absence of any key whose balance a member can take over."""
+        """Return the gaps, without the absence of an old key whose balance can be taken over."""
         return [
             gap
             for gap in gaps
@@ -102,14 +125,22 @@ class Account(Struct, frozen=True, rename="camel"):
         ]
 
     def hindrance(self, entry: Entry, viewer: FeedId) -> Hindrance | None:
-        """Return why a change in the circle keeps an open entry from being confirmed."""
+        """Return why a change of members or keys keeps an open entry from being confirmed.
+
+        None if nothing does. ``viewer`` is the owner. Without the minutes nobody is known to have
+        left, so there is no hindrance.
+        """
         if not entry.is_open or self.lacks_minutes:
             return None
-        people = (entry.payer, entry.payee)
-        for feed in (each for each in people if self.circle and each not in self.people):
+        parties = (entry.payer, entry.payee)
+        outsiders = [feed for feed in parties if self.circle and feed not in self.people]
+        for feed in outsiders:
+            # Somebody outside the circle may only bring their balance nearer to zero.
             may_settle = settles(self.balances.get(feed, ZERO), entry.change_for(feed))
-            # A replaced key may still settle, but only its holder knows whether it can sign.
-            if feed in self.replaced and not (may_settle and feed in (entry.author, viewer)):
+            # A replaced key may be lost. It counts as able to sign only if it has signed this
+            # entry, or is the viewer's own.
+            can_sign = feed in (entry.author, viewer)
+            if feed in self.replaced and not (may_settle and can_sign):
                 return Hindrance("author replaced" if feed == entry.author else "replaced", feed)
             if not may_settle:
                 return Hindrance("left", feed)
@@ -126,7 +157,7 @@ class Account(Struct, frozen=True, rename="camel"):
         return [*filter(self.can_ask, self.people)]
 
     def has(self, feed: FeedId) -> bool:
-        """Return whether a person takes part."""
+        """Return whether a person takes part: they are among ``people``, and have named a limit."""
         return self.limits.get(feed) is not None
 
     def has_yet_to_answer(self, feed: FeedId) -> bool:
@@ -136,7 +167,7 @@ class Account(Struct, frozen=True, rename="camel"):
     @property
     def lowest_limit(self) -> Decimal:
         """Return the limit that applies to the next entry, even if only one person takes part."""
-        return min((each for each in self.limits.values() if each is not None), default=ZERO)
+        return min((limit for limit in self.limits.values() if limit is not None), default=ZERO)
 
     def is_settling(self, feed: FeedId) -> bool:
         """Return whether a person has a balance without taking part."""
@@ -144,7 +175,7 @@ class Account(Struct, frozen=True, rename="camel"):
 
     @property
     def traders(self) -> list[FeedId]:
-        """Return the people who can pay or be paid."""
+        """Return who can pay or be paid: the participants, and others with a balance to settle."""
         return [feed for feed in self.balances if self.has(feed) or self.is_settling(feed)]
 
     @property
@@ -181,8 +212,11 @@ class Entry(Struct, frozen=True, rename="camel"):
     at_ms: int
     """The time that its author claims. It only orders the statement."""
     state: str
+    """One of ``STATES``. A disputed entry can still be confirmed."""
     corrects: MsgId | None
+    """For a correction: the first entry of the payment. ``amount`` is then the difference."""
     deal: MsgId | None
+    """The deal whose price it pays."""
     reason: str
     """Why it is disputed."""
     old_total: Decimal | None
@@ -190,10 +224,11 @@ class Entry(Struct, frozen=True, rename="camel"):
     new_total: Decimal | None
     """The amount after it. The corrections of older versions have neither."""
     bill: BillTerms | None = None
+    """The bill of which it is a share. Its payee has paid that bill."""
     is_repayment: bool = False
-    """Its author and payee says that they have paid a debt back to its payer."""
+    """The author, who is the payee, says that they have paid a debt back to the payer."""
     is_withdrawn_late: bool = False
-    """Its author has withdrawn it, but it counts, since the other person has confirmed it."""
+    """The author has withdrawn the entry, but the other person has confirmed it, so it counts."""
 
     def change_for(self, feed: FeedId) -> Decimal:
         """Return what it adds to a person's balance once it is confirmed."""
@@ -201,14 +236,21 @@ class Entry(Struct, frozen=True, rename="camel"):
 
     @property
     def is_open(self) -> bool:
-        """Return whether it can still be confirmed or withdrawn."""
+        """Return whether the entry can still be confirmed or withdrawn."""
         return self.state in {"claimed", "disputed"}
 
 
 class Advice(Struct, frozen=True):
-    """A conflict with another entry. ``kind`` is ``rival``, ``done``, ``void`` or ``double``."""
+    """A warning that an entry duplicates another, because two people wrote while out of sync."""
 
     kind: str
+    """One of the following.
+
+    - ``rival``: the other entry is the one to confirm.
+    - ``done``: the other entry is confirmed, so this one would count twice.
+    - ``void``: neither entry can be confirmed.
+    - ``double``: this may be a double payment, which the people have to check.
+    """
     other: MsgId
     """The conflicting entry."""
     amount: Decimal | None = None
@@ -221,26 +263,37 @@ class Advice(Struct, frozen=True):
 
 
 class Hindrance(Struct, frozen=True):
-    """Why nobody confirms an entry: ``left``, ``keyless``, ``replaced`` or ``author replaced``."""
+    """Why an open entry cannot be confirmed."""
 
     kind: str
+    """What is the matter with ``person``, who is its payer or payee.
+
+    ``left``: they are not in the circle. ``keyless``: they cannot read new entries. ``replaced``:
+    their key was replaced. ``author replaced``: likewise, and they wrote the entry.
+    """
     person: FeedId
 
 
 class Gap(Struct, frozen=True):
-    """What balances may lack: ``block``, ``missing``, ``unanswered`` or ``left``.
-
-    The account of a circle has ``outside`` instead of ``left``, and may have ``minutes``.
-    ``key`` means that the owner lacks the newest key of the circle.
-    """
+    """A reason why the balances of an account may differ between peers, or stay unsettled."""
 
     kind: str
+    """One of the following.
+
+    - ``block``: ``person`` blocks ``other``, which can stop messages.
+    - ``missing``: ``person`` has confirmed an entry that is not stored here.
+    - ``unanswered``: ``person`` has not answered a third member's entry.
+    - ``left``: ``person`` has left the group with a balance.
+    - ``outside``: ``person`` has a balance in a circle's account, but is not in the circle.
+    - ``minutes``: no minutes here list ``person``, who opened the account.
+    - ``key``: the owner lacks the newest key of the circle.
+    """
     person: FeedId
     other: FeedId | None = None
 
     @property
     def is_absence(self) -> bool:
-        """Return whether it only says that somebody has left, which makes no balance wrong."""
+        """Return whether the gap only says that somebody has left, which makes no balance wrong."""
         return self.kind in {"left", "outside"}
 
 
@@ -283,7 +336,7 @@ class Statement(Struct, frozen=True):
     waiting: list[Entry]
     """Entries of any page that wait for the owner's answer, and the owner's open claims."""
     older: MsgId | None
-    """The entry after which the next page starts."""
+    """The entry after which the next page starts; None on the last page."""
     advice: dict[MsgId, Advice] = {}
     """The conflicts of entries, by the id of the entry."""
     gaps: list[Gap] = []
@@ -299,7 +352,8 @@ class Statement(Struct, frozen=True):
     def to_check(self, owner: FeedId) -> list[Entry]:
         """Return the entries of this page that need attention, although ``waiting`` lacks them.
 
-        These may need a correction, or are open with an earlier key of the owner.
+        These are confirmed duplicates, entries that were withdrawn too late and have no correction,
+        and unanswered entries with an earlier key of the owner.
         """
         corrected = {entry.corrects for entry in self.entries if entry.state != "withdrawn"}
 
@@ -314,17 +368,23 @@ class Statement(Struct, frozen=True):
 
     @property
     def named(self) -> list[FeedId]:
-        """Return everybody whom it names. Somebody who has left may have only open entries."""
+        """Return everybody whose name a page of the statement may need.
+
+        That is more than ``account.balances`` has: somebody who has left may have only open
+        entries.
+        """
         entries = (*self.entries, *self.waiting)
-        people = (feed for each in entries for feed in (each.payer, each.payee))
-        authors = (each.author for each in self.bills)
+        people = (feed for entry in entries for feed in (entry.payer, entry.payee))
+        authors = (bill.author for bill in self.bills)
         members = (self.account.author, *self.account.balances, *self.to_pay, *self.to_get)
         return [*dict.fromkeys([*members, *people, *authors])]
 
 
 def is_opened_for(circle: Circle, group: str | None, author: FeedId) -> bool:
     """Return whether an account is in a circle's group, and its author is or was a member."""
-    return circle.group == group and any(author in each.state.members for each in circle.minutes)
+    return circle.group == group and any(
+        author in minutes_entry.state.members for minutes_entry in circle.minutes
+    )
 
 
 def lookalikes(accounts: Collection[Account]) -> list[Account]:
@@ -332,32 +392,38 @@ def lookalikes(accounts: Collection[Account]) -> list[Account]:
 
     They arise when two members who are out of sync each split the first bill.
     """
-    counts = Counter((each.circle, each.name, each.unit) for each in accounts)
-    of_circles = (each for each in accounts if each.circle)
-    return [each for each in of_circles if counts[each.circle, each.name, each.unit] > 1]
+    counts = Counter((account.circle, account.name, account.unit) for account in accounts)
+    of_circles = (account for account in accounts if account.circle)
+    return [
+        account for account in of_circles if counts[account.circle, account.name, account.unit] > 1
+    ]
 
 
 def carriers(circle: Circle, agreed: Collection[FeedId]) -> dict[FeedId, FeedId]:
-    """Return, for each replaced key, the person's newest key that has agreed to an account."""
-    found = {}
+    """Return, for each replaced key, the person's newest key that is among ``agreed``.
+
+    ``agreed`` has the keys that have agreed to an account. A replaced key is left out if none of
+    its successors has.
+    """
+    carrier_by_old_key = {}
     for old in circle.replaced:
         key = old
         while key in circle.replaced:
             key = circle.replaced[key]
             if key in agreed:
-                found[old] = key
-    return found
+                carrier_by_old_key[old] = key
+    return carrier_by_old_key
 
 
 def added_up(
     balances: Mapping[FeedId, Decimal], carried: Mapping[FeedId, FeedId]
 ) -> dict[FeedId, Decimal]:
     """Return the balances with that of each earlier key added to the key that carries it."""
-    found = dict.fromkeys(balances, ZERO)
+    sums = dict.fromkeys(balances, ZERO)
     for feed, balance in balances.items():
         carrier = carried.get(feed, feed)
-        found[carrier] = found.get(carrier, ZERO) + balance
-    return found
+        sums[carrier] = sums.get(carrier, ZERO) + balance
+    return sums
 
 
 def agreed_limit(limits: Collection[Decimal | None]) -> Decimal | None:
@@ -378,5 +444,9 @@ def settles(balance: Decimal, change: Decimal) -> bool:
 
 def corrected_amount(first: Entry, corrections: Collection[Entry]) -> Decimal:
     """Return the amount of an entry after its confirmed corrections."""
-    changes = (each.change_for(first.payee) for each in corrections if each.state == "confirmed")
+    changes = (
+        correction.change_for(first.payee)
+        for correction in corrections
+        if correction.state == "confirmed"
+    )
     return sum(changes, first.amount)

@@ -1,4 +1,13 @@
-"""The methods for accounts; ``api.py`` describes them."""
+"""The API methods for accounts. ``api.py`` has their requests, and says what each does.
+
+A method parses the request's amounts, calls ``actions.py``, which checks and signs, and builds the
+result. ``method_table`` finds each method's name through the type of its request. A refusal is an
+ApiError with a reason and a hint; the hints speak of the options of ``lichen market account``.
+
+An *entry* is a payment that counts once the other person confirms it. Its *payer* got something, so
+their balance goes down. The *owner* is the person whose key this peer holds. A circle's steward can
+replace a member's key, and the new key takes the old balance over by agreeing to the account.
+"""
 
 import asyncio
 from decimal import Decimal
@@ -51,11 +60,16 @@ async def _statement(peer: Peer, request: api.GetStatement) -> Statement:
 async def _propose(peer: Peer, request: api.ProposeAccount) -> api.Published:
     if not all(map(is_feed_id, request.people)):
         raise ApiError("usage", N_("{name} must be a list of feed ids.", name="people"))
-    limit = actions.read_typed(*as_typed("limit", request.limit, request.language), None)
-    key = await actions.propose(
-        peer, request.people, request.group, limit, request.name, request.circle
+    limit = actions.read_typed(*as_typed("limit", request.limit, request.language), unit=None)
+    account_id = await actions.propose(
+        peer,
+        people=request.people,
+        group=request.group,
+        limit=limit,
+        name=request.name,
+        circle=request.circle,
     )
-    return api.Published(key)
+    return api.Published(account_id)
 
 
 async def _agree(peer: Peer, request: api.AgreeToAccount) -> api.Published:
@@ -65,7 +79,7 @@ async def _agree(peer: Peer, request: api.AgreeToAccount) -> api.Published:
 
 
 async def _leave(peer: Peer, request: api.LeaveAccount) -> api.Published:
-    return api.Published(await actions.set_limit(peer, request.id, None))
+    return api.Published(await actions.set_limit(peer, request.id, limit=None))
 
 
 async def _pay(peer: Peer, request: api.Pay) -> api.Booked:
@@ -77,46 +91,59 @@ async def _charge(peer: Peer, request: api.Charge) -> api.Booked:
 
 
 async def _record(peer: Peer, request: api.EntryRequest) -> api.Booked:
-    account, named = await queries.open_account(peer, request.id), FeedId(request.person)
+    """Enter a ``Pay`` or a ``Charge``. The other person may be omitted if there is just one."""
+    account = await queries.open_account(peer, request.id)
+    named = FeedId(request.person)
     others = [named] if named else [feed for feed in account.everybody if feed != peer.id]
     if len(others) != 1:
         raise await _ask_for_person(peer, account, others)
     amount = _read_value("amount", request.amount, request.language, account)
     payer, payee = (peer.id, others[0]) if isinstance(request, api.Pay) else (others[0], peer.id)
-    others_open = await asyncio.to_thread(queries.expected_change, peer, account)
-    key = await actions.record(peer, account.id, payer, payee, amount, request.note)
-    return _booked(peer, key, account, amount if payee == peer.id else -amount, others_open)
+    # Read before publishing, so that it lacks the new entry.
+    pending_change = await asyncio.to_thread(queries.expected_change, peer, account)
+    entry_id = await actions.record(peer, account.id, payer, payee, amount, request.note)
+    change = amount if payee == peer.id else -amount
+    return _booked(peer, entry_id, account, change, pending_change=pending_change)
 
 
 async def _repay(peer: Peer, request: api.Repay) -> api.Booked:
+    """Enter a repayment. Its person and amount default to the payment that is proposed."""
     async with peer.lock("market.repay"):  # or two calls would both find the debt unpaid
         account = await queries.open_account(peer, request.id)
-        owed = (await asyncio.to_thread(debts.own_payments, peer, account)).to_pay
-        if not owed and not await asyncio.to_thread(_follows_earlier_plan, peer, account, request):
+        to_pay = (await asyncio.to_thread(debts.own_payments, peer, account)).to_pay
+        if not to_pay and not await asyncio.to_thread(
+            _follows_earlier_plan, peer, account, request
+        ):
             raise await asyncio.to_thread(_nothing_to_repay, peer, account)
-        if not request.person and len(owed) > 1:
-            raise await _ask_for_person(peer, account, [*owed])
-        person = FeedId(request.person) or next(iter(owed))
+        if not request.person and len(to_pay) > 1:
+            raise await _ask_for_person(peer, account, [*to_pay])
+        person = FeedId(request.person) or next(iter(to_pay))
         if request.amount:
             amount = _read_value("amount", request.amount, request.language, account)
-        elif person in owed:
-            amount = owed[person]
+        elif person in to_pay:
+            amount = to_pay[person]
         else:
             reason = N_("No payment to this person is proposed. Say how much you paid.")
             raise ApiError("usage", reason)
         words = words_for(language_or_english(request.language))
         note = request.note or words.translate(debts.NOTE)
-        others_open = await asyncio.to_thread(queries.expected_change, peer, account)
-        creditors = await old_keys.replaced_creditors(peer, account, owed)
+        pending_change = await asyncio.to_thread(queries.expected_change, peer, account)
+        creditors = await old_keys.replaced_creditors(peer, account, to_pay)
         replaced = [creditor for creditor in creditors if person in (creditor.old, creditor.new)]
+        # A new key cannot confirm before it has agreed to the account. The warning says what to do.
         if replaced and person not in account.traders:
             raise ApiError("refused", describe_replaced_creditor(replaced[-1]))
-        key = await actions.repay(peer, account.id, person, amount, note)
-    return replace(_booked(peer, key, account, amount, others_open), replaced_creditors=replaced)
+        entry_id = await actions.repay(peer, account.id, person, amount, note)
+    booked = _booked(peer, entry_id, account, amount, pending_change=pending_change)
+    return replace(booked, replaced_creditors=replaced)
 
 
 def _follows_earlier_plan(peer: Peer, account: Account, request: api.Repay) -> bool:
-    """Return whether a request names an amount, and a person whom the owner may have had to pay."""
+    """Return whether a request names an amount, and a person whom the owner may have had to pay.
+
+    Somebody else's repayment can take a proposed payment away after the owner has made it in cash.
+    The owner must still be able to enter it.
+    """
     if not (request.amount and request.person):
         return False
     return debts.may_have_been_proposed(peer, account, FeedId(request.person))
@@ -124,11 +151,11 @@ def _follows_earlier_plan(peer: Peer, account: Account, request: api.Repay) -> b
 
 async def _ask_for_person(peer: Peer, account: Account, choices: list[FeedId]) -> ApiError:
     """Return the refusal of an entry that names nobody, with the people to choose from."""
-    shown = [*filter(account.can_ask, choices)][:CHOICES_MAX]
-    names = await plain_names_in(peer, account.circle, shown)
+    suggested = [*filter(account.can_ask, choices)][:CHOICES_MAX]
+    names = await plain_names_in(peer, account.circle, suggested)
     hint = N_("Add --with and a person, such as: {names}", names=", ".join(names.values()))
     reason = N_("In a common account, name the other person.")
-    return ApiError("usage", reason, hint if shown else "")
+    return ApiError("usage", reason, hint if suggested else "")
 
 
 def _nothing_to_repay(peer: Peer, account: Account) -> ApiError:
@@ -140,8 +167,11 @@ def _nothing_to_repay(peer: Peer, account: Account) -> ApiError:
         is_stranded = peer.id in old_keys.stranded_keys(peer, account).values()
         return ApiError("refused", reason, STAYS_BEHIND if is_stranded else "")
     reason = N_("You owe nothing here that you have not entered as paid.")
-    stuck = (each for each in queries.own_hindered(peer, account) if each.payee == peer.id)
-    if entry := next((each for each in stuck if not each.bill), None):
+    # An own entry that nobody can confirm may be what hides the debt: the plan counts an unanswered
+    # entry that raises the owner's balance as a repayment, unless it is the share of a bill.
+    hindered = queries.own_hindered(peer, account)
+    stuck = (entry for entry in hindered if entry.payee == peer.id and not entry.bill)
+    if entry := next(stuck, None):
         hint = N_(
             "One of your entries can no longer be confirmed. Withdraw it, and try again: {command}",
             command=f"lichen market account dispute {entry.id}",
@@ -152,53 +182,70 @@ def _nothing_to_repay(peer: Peer, account: Account) -> ApiError:
 
 async def _confirm(peer: Peer, request: api.ConfirmEntry) -> api.Booked:
     entry, account = await queries.open_own_entry(peer, request.id)
-    limit = (
-        _read_value("limit", request.limit, request.language, account) if request.limit else None
-    )
-    key = await actions.answer(peer, entry.id, confirms=True, limit=limit)
-    return _booked(peer, key, account, entry.change_for(peer.id))
+    limit = None
+    if request.limit:
+        limit = _read_value("limit", request.limit, request.language, account)
+    answer_id = await actions.answer(peer, entry.id, confirms=True, limit=limit)
+    return _booked(peer, answer_id, account, entry.change_for(peer.id))
 
 
 def _booked(
-    peer: Peer, key: MsgId, before: Account, change: Decimal, others_open: Decimal | None = None
+    peer: Peer,
+    message_id: MsgId,
+    before: Account,
+    change: Decimal,
+    pending_change: Decimal | None = None,
 ) -> api.Booked:
-    def after(more: Decimal) -> api.ExactAmount:
-        balance = before.balances.get(peer.id, 0) + more
+    """Return the result for a message that adds ``change`` to the owner's balance in ``before``.
+
+    ``pending_change`` is what the owner's other unanswered entries would add. With None, the result
+    has no final balance.
+    """
+
+    def after(added: Decimal) -> api.ExactAmount:
+        balance = before.balances.get(peer.id, 0) + added
         return api.ExactAmount(amounts.encode_value(balance), before.unit)
 
-    final = None if others_open is None else after(change + others_open)
-    return api.Booked(key, after(change), final)
+    final = None if pending_change is None else after(change + pending_change)
+    return api.Booked(message_id, after(change), final)
 
 
 async def _dispute(peer: Peer, request: api.DisputeEntry) -> api.Rejection:
     entry, _account = await queries.open_own_entry(peer, request.id)
-    key = await actions.answer(peer, entry.id, confirms=False, note=request.note)
-    return api.Rejection(key, "withdrawn" if entry.author == peer.id else "disputed")
+    answer_id = await actions.answer(peer, entry.id, confirms=False, note=request.note)
+    return api.Rejection(answer_id, "withdrawn" if entry.author == peer.id else "disputed")
 
 
 async def _correct(peer: Peer, request: api.CorrectEntry) -> api.Correction:
     entry, account = await queries.open_own_entry(peer, request.id)
     amount = _read_value("amount", request.amount, request.language, account)
-    key = await actions.correct(peer, entry.id, amount, request.note)
-    return api.Correction(key, (await queries.open_entry(peer, key)).state)
+    correction_id = await actions.correct(peer, entry.id, amount, request.note)
+    # The state is "confirmed" if the other person had entered the same correction.
+    return api.Correction(correction_id, (await queries.open_entry(peer, correction_id)).state)
 
 
 def _read_value(
-    name: str, given: str | api.ExactAmount, language: str, account: Account
+    name: str, amount: str | api.ExactAmount, language: str, account: Account
 ) -> Decimal:
     """Return a member of a request as a value in the unit of an account. Raises ApiError."""
-    return actions.read_value(*as_typed(name, given, language), account)
+    return actions.read_value(*as_typed(name, amount, language), account)
 
 
-def as_typed(name: str, given: str | api.ExactAmount, language: str) -> tuple[str, str]:
-    """Return an amount as a person would type it, and the language of that text."""
+def as_typed(name: str, amount: str | api.ExactAmount, language: str) -> tuple[str, str]:
+    """Return an amount as a person would type it, and the language of that text.
+
+    So exact amounts pass through the same parser and conversions as typed ones. ``name`` is the
+    request's member, for the error.
+    """
     language = language_or_english(language)
-    if isinstance(given, str):
-        return given, language
-    exact = amounts.read_amount(asdict(given), is_signed=True)
+    if isinstance(amount, str):
+        return amount, language
+    exact = amounts.read_amount(asdict(amount), is_signed=True)
     if exact is None:
         raise ApiError("usage", N_("{name} must be a text.", name=name))
     text = amounts.typed(exact, language, is_price=True)
+    # A count of pieces is printed without a unit, and would be read in the account's. "x" means
+    # pieces.
     return f"{text} x" if exact.unit == "one" else text, language
 
 

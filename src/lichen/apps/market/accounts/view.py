@@ -1,14 +1,27 @@
-"""The view of accounts, which is independent of the order of messages.
+"""The view of accounts: tables that are the same whatever the order in which messages arrive.
+
+An *account* counts mutual credit. An *entry* is a payment that its payer or payee claims. An
+*answer* by the other person confirms or disputes it, and one by its author withdraws it. The store
+passes decrypted messages to ``AccountsView.fold``, and ``queries.py`` reads the tables.
 
 A message is filed in a *book*, a ledger keyed by its account, unit and readers. One with the wrong
 unit or from an outsider ends up in a book that belongs to no account, so the fold never waits for
-the account. An entry is inserted once and its state only rises. A trigger adds it to the totals
-when it is confirmed, which happens at most once. Sequences show what an author knew when signing;
-they and ``total`` affect advice, never a balance. Nor do ``bill`` and ``repayment``, which
-decide how an entry is shown, and which repayments are proposed.
+the account. An entry is inserted once, and its ``state`` only rises: 0 claimed, 1 disputed, 2
+withdrawn, 3 confirmed. A trigger adds it to the totals when it is confirmed, which happens at most
+once. No limit is checked here: every entry that both people have signed counts.
 
-``market_pairs`` has the total of each payer and payee, so that proposing repayments reads no
-confirmed entries. Its ``dealt_ms`` is the time of their newest entry that is no repayment, or NULL.
+Sequences show what an author knew when signing. They and a correction's intended ``total`` affect
+the advice about duplicates, never a balance. Nor do ``bill`` and ``repayment``, which decide how an
+entry is shown, and which repayments are proposed. Amounts are integer thousandths.
+
+    market_limits    each member's last limit; ``most`` is NULL if they declined or left
+    market_shares    the entries that are shares of a bill
+    market_answers   each person's first confirmation and first rejection of an entry
+    market_missing   the confirmations whose entry has not arrived, for a warning
+    market_totals    what confirmed entries add to each member's balance in each period
+    market_pairs     the total of each payer and payee, so that proposing repayments reads no
+                     confirmed entries; ``dealt_ms`` is the time of their newest entry that is no
+                     repayment, or NULL
 """
 
 from collections.abc import Sequence
@@ -40,7 +53,7 @@ from lichen.sdk import FoldRow, Visibility
 from lichen.words import N_
 
 PERIOD_BITS = 30
-"""Totals are stored per twelve days, so a past balance needs only a few entries summed."""
+"""A period has 2**30 ms, about twelve days. A past balance sums only the entries of one."""
 TIME_MS_MAX = 1 << 42
 """The year 2109. It bounds the number of periods, whatever times people claim."""
 STATEMENT_ROWS = 25
@@ -56,6 +69,9 @@ _ADD_TO_TOTALS = f"""
     ON CONFLICT DO UPDATE SET total = total + excluded.total,
         dealt_ms = coalesce(max(dealt_ms, excluded.dealt_ms), dealt_ms, excluded.dealt_ms);
 """  # noqa: S608 (fixed texts)
+# An entry's ``asked`` is the person who has to confirm it. The trigger ``market_answered`` applies
+# an answer that arrives after its entry. A rejection by the entry's author gives state 2, and their
+# own confirmation nothing. The other person's answer gives 3 or 1, and a third person's is ignored.
 _SCHEMA = f"""
 CREATE TABLE market_accounts(
     book TEXT PRIMARY KEY, key TEXT NOT NULL UNIQUE, author TEXT NOT NULL, name TEXT NOT NULL,
@@ -120,6 +136,8 @@ _SET_LIMIT = """
 INSERT INTO market_limits VALUES (?, ?, ?, ?) ON CONFLICT DO UPDATE
 SET sequence = excluded.sequence, most = excluded.most WHERE excluded.sequence > sequence
 """
+# Of repeated answers, ``max`` and ``min`` keep the same in any order. ``{}`` is filled by
+# ``_insert``.
 _ADD_ANSWERS = """
 INSERT INTO market_answers VALUES {} ON CONFLICT DO UPDATE
 SET note = max(note, excluded.note), sequence = min(sequence, excluded.sequence)
@@ -129,6 +147,8 @@ INSERT OR IGNORE INTO market_missing SELECT column1, column2, column3 FROM (VALU
 WHERE NOT EXISTS (SELECT 1 FROM market_entries WHERE key = column1)
 """
 _DROP_MISSING = "DELETE FROM market_missing WHERE entry IN (SELECT value FROM json_each(?))"
+# An entry's first state comes from the answers that arrived before it, by the rule of the trigger
+# ``market_answered``. The columns 1 to 5 are its key, book, author, payer and payee.
 _ADD_ENTRIES = """
 INSERT OR IGNORE INTO market_entries SELECT *, (
     SELECT ifnull(max(iif(author = column3, iif(confirms, 0, 2), iif(confirms, 3, 1))), 0)
@@ -143,6 +163,7 @@ SET (entry, sequence, total, shares, people)
     = (excluded.entry, excluded.sequence, excluded.total, excluded.shares, excluded.people)
 WHERE excluded.sequence < sequence
 """
+# The latest claimed time wins, and the name breaks a tie.
 _SET_GROUP_NAME = """
 INSERT INTO market_group_names VALUES (?, ?, ?) ON CONFLICT DO UPDATE
 SET at_ms = excluded.at_ms, name = excluded.name
@@ -159,8 +180,12 @@ class AccountsView:
     title = N_("Accounts")
     version = 8
     types = TYPES | {"about"}
+    """Messages of the type ``about`` give a private group its name."""
     visibilities = frozenset({Visibility.SHOWN, Visibility.SILENCED})
-    """Removing somebody from a group must not change a balance."""
+    """Also fold *silenced* messages, which a group hides, such as after a removal for good.
+
+    Removing somebody from a group must not change a balance.
+    """
     schema = _SCHEMA
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
@@ -173,6 +198,7 @@ class AccountsView:
             if not isinstance(content, dict):
                 continue
             if row.is_silenced:
+                # Its figures count, but its texts must not be shown.
                 content = {**content, "name": "", "note": ""}
             if row.type == "about":
                 _name_group(db, row, content)
@@ -182,58 +208,74 @@ class AccountsView:
             unit = content.get("unit")
             if not (readers and isinstance(account, str) and isinstance(unit, str)):
                 continue
-            book = _book(account, unit, readers)
+            book = _book_key(account, unit, readers)
             if row.type == ENTRY:
-                entry = _entry(row, content, book, readers)
+                entry = _entry_values(row, content, book, readers)
                 entries.append(entry)
-                shares.append(entry and _share(row, content, book))
+                shares.append(entry and _share_values(row, content, book))
             elif row.type == ANSWER:
-                answers.append(_answer(row, content, book))
+                answers.append(_answer_values(row, content, book))
             else:
-                most = parse_thousandths(content, "limit")
-                if most is not None or (row.type == LIMIT and content.get("limit", 0) is None):
-                    db.execute(_SET_LIMIT, (book, row.author, row.sequence, most))
-                if most is not None and row.type == ACCOUNT:
-                    db.execute(_ADD_ACCOUNT, _account(row, content, book, unit, readers))
-        _add(db, [*filter(None, entries)], [*filter(None, answers)])
+                # Proposing an account sets its author's limit too.
+                limit = parse_thousandths(content, "limit")
+                # Only an explicit null declines or leaves. A missing or invalid limit is ignored.
+                is_leaving = row.type == LIMIT and content.get("limit", 0) is None
+                if limit is not None or is_leaving:
+                    db.execute(_SET_LIMIT, (book, row.author, row.sequence, limit))
+                if limit is not None and row.type == ACCOUNT:
+                    db.execute(_ADD_ACCOUNT, _account_values(row, content, book, unit, readers))
+        _add_entries_and_answers(db, [*filter(None, entries)], [*filter(None, answers)])
         _insert(db, _ADD_SHARES, [*filter(None, shares)])
 
 
-def _add(db: apsw.Connection, entries: list[_Values], answers: list[_Values]) -> None:
+def _add_entries_and_answers(
+    db: apsw.Connection, entries: list[_Values], answers: list[_Values]
+) -> None:
     """Add entries and answers, and record the confirmations whose entry is missing."""
     # With answers first, most entries are written only once, in their final state.
     _insert(db, _ADD_ANSWERS, answers)
     _insert(db, _ADD_ENTRIES, entries)
-    keys = {entry[0] for entry in entries}
-    db.execute(_DROP_MISSING, (orjson.dumps([*keys]).decode(),))
-    _insert(db, _ADD_MISSING, [each[:3] for each in answers if each[3] and each[0] not in keys])
+    entry_ids = {entry[0] for entry in entries}
+    db.execute(_DROP_MISSING, (orjson.dumps([*entry_ids]).decode(),))
+    maybe_missing: list[_Values] = [
+        (entry_id, book, author)
+        for entry_id, book, author, confirms, _note, _sequence in answers
+        if confirms and entry_id not in entry_ids
+    ]
+    _insert(db, _ADD_MISSING, maybe_missing)
 
 
 def _insert(db: apsw.Connection, sql: str, rows: list[_Values]) -> None:
+    """Run ``sql`` for several rows at a time, with their placeholders in place of its ``{}``."""
     for start in range(0, len(rows), STATEMENT_ROWS):
-        some = rows[start : start + STATEMENT_ROWS]
-        marks = f"({','.join('?' * len(some[0]))})"
-        db.execute(sql.format(",".join([marks] * len(some))), [*chain.from_iterable(some)])
+        chunk = rows[start : start + STATEMENT_ROWS]
+        placeholders = f"({','.join('?' * len(chunk[0]))})"
+        db.execute(sql.format(",".join([placeholders] * len(chunk))), [*chain.from_iterable(chunk)])
 
 
 def _readers(content: Content, author: str) -> str:
+    """Return the readers of a message outside any group, or an empty string if invalid."""
     recps: Any = content.get("recps")
     try:
-        return _people(tuple(recps), author) if isinstance(recps, list) else ""
-    except TypeError:  # objects are not hashable, so the cache cannot take them
-        return _people(read_recps(recps), author)
+        return _direct_readers(tuple(recps), author) if isinstance(recps, list) else ""
+    except TypeError:  # a recipient such as {"link": id} is not hashable, as the cache requires
+        return _direct_readers(read_recps(recps), author)
 
 
 @lru_cache(64)
-def _people(recps: tuple[str, ...], author: str) -> str:
-    """Return the readers of a direct message; none if ``recps`` names a group without its key."""
+def _direct_readers(recps: tuple[str, ...], author: str) -> str:
+    """Return the sorted ids of a direct message's readers, with spaces between them.
+
+    Empty unless they are two to seven people. So a message that names a group in ``recps``, but was
+    not encrypted with its key, does not count.
+    """
     people = sorted({*read_recps([*recps]), author})
     is_valid = 1 < len(people) <= RECIPIENTS_MAX and all(map(is_feed_id, people))
     return " ".join(people) if is_valid else ""
 
 
 @lru_cache(64)
-def _book(account: str, unit: str, readers: str) -> str:
+def _book_key(account: str, unit: str, readers: str) -> str:
     return blake2b(f"{account}\n{unit}\n{readers}".encode(), digest_size=16).hexdigest()
 
 
@@ -241,14 +283,16 @@ def _time_of(row: FoldRow) -> int:
     return int(min(max(row.timestamp, 0), TIME_MS_MAX))
 
 
-def _account(row: FoldRow, content: Content, book: str, unit: str, readers: str) -> _Values:
-    typed = "h" if (unit, content.get("typedUnit")) == ("min", "h") else unit
-    named = content.get("circle")
-    circle = named if row.group and is_msg_id(named) else None
-    return book, row.key, row.author, parse_line(content, "name"), unit, readers, typed, circle
+def _account_values(row: FoldRow, content: Content, book: str, unit: str, readers: str) -> _Values:
+    """Return the row of an account. Only one within a group can belong to a circle."""
+    typed_unit = "h" if (unit, content.get("typedUnit")) == ("min", "h") else unit
+    claimed_circle = content.get("circle")
+    circle = claimed_circle if row.group and is_msg_id(claimed_circle) else None
+    return book, row.key, row.author, parse_line(content, "name"), unit, readers, typed_unit, circle
 
 
-def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values | None:
+def _entry_values(row: FoldRow, content: Content, book: str, readers: str) -> _Values | None:
+    """Return the row of an entry, without its state; None if the entry is invalid."""
     payer = content.get("payer")
     payee = content.get("payee")
     corrects = content.get("corrects")
@@ -256,8 +300,10 @@ def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values |
     amount = parse_thousandths(content, "amount")
     if not (amount and is_feed_id(payer) and is_feed_id(payee)):
         return None
-    if (row.author == payer) == (row.feed == payee):
+    # The author must be exactly one of the two people.
+    if (row.author == payer) == (row.author == payee):
         return None
+    # Outside a group, both must be able to read the entry.
     if row.group is None and not (payer in readers and payee in readers):
         return None
     if not ((corrects is None or is_msg_id(corrects)) and (deal is None or is_msg_id(deal))):
@@ -266,22 +312,28 @@ def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values |
     total = parse_thousandths(content, "total")
     fields = (payer, payee, amount, note, _time_of(row), corrects, deal)
     is_plain = corrects is None and deal is None and content.get("bill") is None
+    # Whoever pays back is the payee, whose balance goes up.
     is_repayment = content.get("repayment") is True and is_plain and payee == row.author
     return row.key, book, row.author, *fields, row.sequence, total, is_repayment
 
 
-def _share(row: FoldRow, content: Content, book: str) -> _Values | None:
-    """Return the share that a valid entry is, if its author says that they have paid a bill."""
+def _share_values(row: FoldRow, content: Content, book: str) -> _Values | None:
+    """Return the row that marks a valid entry as a share of a bill, or None.
+
+    Its author must be its payee, who has paid the bill. Corrections and deals' payments are no
+    shares.
+    """
     bill = parse_bill(content, parse_thousandths(content, "amount") or 0)
     is_plain = content.get("corrects") is None and content.get("deal") is None
     if not (bill and is_plain and content["payee"] == row.author):
         return None
-    id_, total, shares = bill
+    bill_id, total, shares = bill
     terms = total, shares, parse_people_digest(content)
-    return row.author, id_, book, str(content["payer"]), row.key, row.sequence, *terms
+    return row.author, bill_id, book, str(content["payer"]), row.key, row.sequence, *terms
 
 
-def _answer(row: FoldRow, content: Content, book: str) -> _Values | None:
+def _answer_values(row: FoldRow, content: Content, book: str) -> _Values | None:
+    """Return the row of an answer, or None if it is invalid. Its entry need not be stored."""
     entry = content.get("entry")
     confirms = content.get("confirms")
     if not (is_msg_id(entry) and isinstance(confirms, bool)):

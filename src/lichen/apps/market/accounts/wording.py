@@ -1,4 +1,13 @@
-"""The texts about accounts that pages, commands and errors share."""
+"""The texts about accounts that pages, commands and errors share.
+
+An *entry* is a payment that counts once the other person confirms it. The *owner* is the person
+whose key this peer holds, and a balance below zero is a debt. A circle's steward can replace a
+member's key with a new one; the texts call keys *identities*.
+
+``N_`` marks a ``Phrase``, which is translated when it is shown. Sentences are written out whole for
+each case, so that they can be translated. A function that takes ``Words``, the translator, returns
+translated text. The templates of accounts have this module as ``telling``.
+"""
 
 from lichen.apps.market.accounts.conflicts import DONE, DOUBLE, RIVAL, VOID
 from lichen.apps.market.accounts.rules import Account, Gap, Hindrance, ReplacedCreditor
@@ -35,6 +44,7 @@ WITHDRAWN_LATE = N_(
     "This entry was withdrawn, but the other person had already confirmed it, so it counts. "
     "Only a correction can change it."
 )
+# What to do about an entry that may duplicate another, for each kind of ``conflicts.py``.
 ADVICE = {
     RIVAL: N_(
         "You each entered an amount, so compare them. Only the other entry can be confirmed."
@@ -48,18 +58,25 @@ ADVICE = {
 
 
 def describe_balance(balance: Amount, words: Words, *, is_confirmed: bool) -> str:
-    """Return the owner's balance after an entry, which may still need its confirmation."""
+    """Return the sentence about the owner's balance after an entry.
+
+    Unless ``is_confirmed``, it says that this is the balance once the entry is confirmed.
+    """
     amount = format_amount(Amount(abs(balance.value), balance.unit), words)
     if balance.value < 0:
-        now = N_("You now owe {amount} in this account.", amount=amount)
-        later = N_("Once it is confirmed, you owe {amount} in this account.", amount=amount)
+        if_confirmed = N_("You now owe {amount} in this account.", amount=amount)
+        if_unconfirmed = N_(
+            "Once it is confirmed, you owe {amount} in this account.", amount=amount
+        )
     elif balance.value > 0:
-        now = N_("You are now owed {amount} in this account.", amount=amount)
-        later = N_("Once it is confirmed, you are owed {amount} in this account.", amount=amount)
+        if_confirmed = N_("You are now owed {amount} in this account.", amount=amount)
+        if_unconfirmed = N_(
+            "Once it is confirmed, you are owed {amount} in this account.", amount=amount
+        )
     else:
-        now = N_("Your balance is now zero.")
-        later = N_("Once it is confirmed, your balance is zero.")
-    return words.translate(now if is_confirmed else later)
+        if_confirmed = N_("Your balance is now zero.")
+        if_unconfirmed = N_("Once it is confirmed, your balance is zero.")
+    return words.translate(if_confirmed if is_confirmed else if_unconfirmed)
 
 
 def describe_final_balance(balance: Amount, words: Words) -> str:
@@ -88,7 +105,12 @@ def old_circle_title(title: str) -> Phrase:
 
 
 def describe_replaced_creditor(creditor: ReplacedCreditor) -> Phrase:
-    """Return the warning beside a repayment to somebody whose key was replaced."""
+    """Return the warning beside a repayment to somebody whose key was replaced.
+
+    Only the steward's word shows that both keys are one person's, so an impostor could be paid. The
+    state "waiting" means that the new key has yet to agree to the account, "carried" that it has
+    taken the balance over, and "stranded" that it cannot.
+    """
     # Both keys usually have the same name, so the old one is told by its id.
     short_id = f"{creditor.old[:9]}…"
     old = f"{creditor.old_name} ({short_id})" if creditor.old_name else short_id
@@ -115,12 +137,15 @@ def describe_replaced_creditor(creditor: ReplacedCreditor) -> Phrase:
 
 
 def describe_open_shares(unconfirmed: int, disputed: int, words: Words) -> str:
-    """Return how many people have not answered a bill, and how many dispute their share."""
-    counts = (
+    """Return how many people have not answered their share of a bill, and how many dispute it.
+
+    ``unconfirmed`` includes the disputed shares. A count of zero is left out.
+    """
+    phrases = (
         N_many("{n} has not confirmed", "{n} have not confirmed", unconfirmed - disputed),
         N_many("{n} disputes their share", "{n} dispute their share", disputed),
     )
-    return " · ".join(words.translate(each) for each in counts if each.n)
+    return " · ".join(words.translate(phrase) for phrase in phrases if phrase.n)
 
 
 def describe_hindrance(hindrance: Hindrance, name: str = "") -> Phrase:
@@ -140,6 +165,7 @@ def describe_hindrance(hindrance: Hindrance, name: str = "") -> Phrase:
             "This entry waits for somebody who cannot read new entries any more. "
             "Its author can withdraw it, and ask that person to write it."
         )
+    # The remaining kind is "left". A refused action passes no name.
     if not name:
         return N_(
             "One of the two people is not in the circle, so this entry cannot be confirmed. "
@@ -153,7 +179,12 @@ def describe_hindrance(hindrance: Hindrance, name: str = "") -> Phrase:
 
 
 def describe_gap(account: Account, gap: Gap, name: str, other: str) -> Phrase:
-    """Return the warning about a gap, given the names of its people."""
+    """Return the warning about a *gap*: a reason why balances may differ or stay unsettled.
+
+    ``name`` and ``other`` are the names of ``gap.person`` and ``gap.other``.
+    """
+    # Somebody who has left, and was not given the circle's new key, can write entries but not read
+    # the owner's.
     if gap.is_absence and not account.can_ask(gap.person):
         return N_(
             "{name} has an open balance, but cannot read new entries any more. "

@@ -1,4 +1,9 @@
-"""The request and the result of splitting a bill. Its shares are answered like any entry."""
+"""The request and the result of splitting a bill in an account; ``service.py`` has the method.
+
+The *owner*, whose key this peer holds, has paid the bill. Each other person's equal *share* becomes
+an ordinary entry in a mutual credit account. It counts once that person confirms it, with the
+methods of ``accounts/api.py``.
+"""
 
 from collections.abc import Sequence
 from decimal import Decimal
@@ -20,12 +25,15 @@ class Share(Struct, frozen=True):
 
 
 class Split(Struct, frozen=True, rename="camel"):
-    """A bill and its shares. These and ``rest`` add up to ``total``."""
+    """A bill and its shares, without withdrawn ones.
+
+    The shares and ``rest`` add up to ``total``.
+    """
 
     id: str
-    """Repeating the request with it enters no share twice."""
+    """The bill's id. Repeating the request with it enters no share twice."""
     account: MsgId | None
-    """None in a dry run that would open it."""
+    """The account's id; None if the circle has none yet, and nothing was published."""
     unit: str
     total: Decimal
     limit: Decimal
@@ -34,13 +42,20 @@ class Split(Struct, frozen=True, rename="camel"):
     rest: Decimal
     """What the owner bears: their share, what rounding leaves over, and the shares left out."""
     left_out: dict[FeedId, str]
-    """Whose share is not entered: ``limit`` if they would exceed it, or ``declined``."""
+    """Whose share is not entered, and why. The other shares stay the same.
+
+    ``limit``: they would owe more than the limit. ``declined``: they have declined or left the
+    account.
+    """
     is_repeated: bool
     """Some or all of the shares had been entered before."""
     reserved: dict[FeedId, Decimal] = {}
     """What the owner's unconfirmed entries ask of those left out. It counts towards the limit."""
     replaced: list[FeedId] = []
-    """Those asked now whose key a continuation has replaced. Only that key can confirm a share."""
+    """Those asked now who have a new key in a later circle that continues the account's.
+
+    In this account, only their old key can confirm a share.
+    """
 
 
 class SplitBill(Request[Split]):
@@ -73,3 +88,4 @@ class SplitBill(Request[Split]):
     """For a new account. By default ten times the bill, rounded up, and at least 1,000."""
     language: str = "en"
     dry_run: bool = False
+    """Return what would be entered, and publish nothing."""

@@ -1,4 +1,12 @@
-"""The cards of bills and repayments, for Home and other pages. Call these in a thread."""
+"""The cards of bills and repayments: what the chat, Home, Activity and a bill's page show.
+
+A *bill* is a set of entries in an account, one *share* for each person, written by whoever paid. A
+*repayment* is an entry in which a debtor says that they have paid back. Either counts once the
+other person confirms it, which a card lets the *owner* (this peer's user) do with one tap.
+
+``templates/bills/parts.html`` draws the cards, and calls their methods. They derive from
+``Hidden``, which keeps their private text out of logs. Call the functions in a thread.
+"""
 
 from collections import Counter
 from decimal import Decimal
@@ -19,7 +27,7 @@ from lichen.sdk import FeedId, MsgId, Peer, Words, network_of
 from lichen.words import N_many, Phrase
 
 WAITING_MAX = 5
-"""The cards on Home and on the page of a circle. Answering one makes room for the next."""
+"""The most cards on Home and on a circle's page. Answering one makes room for the next."""
 
 
 class Card(Hidden, frozen=True):
@@ -27,15 +35,23 @@ class Card(Hidden, frozen=True):
 
     bill: Bill
     own: Entry | None
-    """The owner's share. Its amount and note, and nothing of ``bill``, are what Agree signs."""
+    """The owner's share; None if the owner has paid the bill, or has no share in it.
+
+    Agree confirms this entry, so the card shows its own amount and note. The figures in ``bill``
+    are only the author's word.
+    """
     note: str
     """Empty if the owner blocks the author."""
     act: str
-    """``agree``; ``join`` if that agrees to the account too; ``account`` if that comes first."""
+    """What the card offers; empty unless the owner has a share that can still be answered.
+
+    ``agree`` confirms the share. ``join`` also agrees to the account. ``account`` links to the
+    account's page, if the owner cannot join with one tap.
+    """
     doubt: str
-    """A warning that the owner's share may duplicate an entry of theirs."""
+    """A warning that the owner's share may duplicate an entry of theirs; otherwise empty."""
     hindrance: Hindrance | None
-    """Why the owner cannot agree."""
+    """The change of members or keys that keeps the owner's share from being confirmed."""
     corrected: dict[MsgId, Decimal]
     """The present amounts of the shares that were corrected."""
 
@@ -52,7 +68,7 @@ class Card(Hidden, frozen=True):
     @property
     def rest(self) -> Decimal:
         """Return the part of the total that the author asks of nobody."""
-        asked = (self.now(each) for each in self.bill.shares if each.state != "withdrawn")
+        asked = (self.now(share) for share in self.bill.shares if share.state != "withdrawn")
         return self.bill.terms.total - sum(asked, ZERO)
 
     @property
@@ -62,14 +78,14 @@ class Card(Hidden, frozen=True):
         The total itself cannot be corrected, so ``rest`` then means nothing.
         """
         asked = [share.id for share in self.bill.shares if share.state != "withdrawn"]
-        return bool(asked) and all(key in self.corrected for key in asked)
+        return bool(asked) and all(share_id in self.corrected for share_id in asked)
 
     def now(self, share: Entry) -> Decimal:
         """Return the amount of a share after its confirmed corrections."""
         return self.corrected.get(share.id, share.amount)
 
     def why_not(self, name: str) -> Phrase:
-        """Return the text of the hindrance, given the name of its person."""
+        """Return the explanation of ``hindrance``, given the name of the person it is about."""
         assert self.hindrance is not None, "only a hindrance has a text"
         return describe_hindrance(self.hindrance, name)
 
@@ -78,29 +94,33 @@ class Card(Hidden, frozen=True):
         return format_amount(self.bill.account.amount(value), words)
 
     def typed_limit(self, words: Words) -> str:
-        """Return the account's limit, as a form sends it."""
+        """Return the account's limit as the text that a ``join`` form sends back.
+
+        So the owner agrees to the limit that the card has shown.
+        """
         account = self.bill.account
         return typed(in_hours(account.amount(account.lowest_limit)), words.language)
 
     def outcome(self, words: Words) -> str:
         """Return what the owner's balance is after agreeing."""
         assert self.own is not None, "only a share can be agreed to"
-        return _outcome(self.account, self.own, words)
+        return _describe_outcome(self.account, self.own, words)
 
     def progress(self, words: Words) -> str:
-        """Return how far the bill is answered, and what is no longer or was never asked for."""
+        """Return a line on how many shares are open, confirmed, withdrawn, corrected or unsent."""
         bill = self.bill
         if bill.is_withdrawn:
             return words.gettext("withdrawn")
-        count = Counter(each.state for each in bill.shares)
+        state_counts = Counter(share.state for share in bill.shares)
         if bill.open_shares:
-            parts = [describe_open_shares(len(bill.open_shares), count["disputed"], words)]
-        elif count["withdrawn"] or not bill.has_all_shares:
-            confirmed = N_many("{n} has confirmed", "{n} have confirmed", count["confirmed"])
+            parts = [describe_open_shares(len(bill.open_shares), state_counts["disputed"], words)]
+        # "All shares are confirmed" is said only if it is certain that nobody was left out.
+        elif state_counts["withdrawn"] or not bill.has_all_shares:
+            confirmed = N_many("{n} has confirmed", "{n} have confirmed", state_counts["confirmed"])
             parts = [words.translate(confirmed)]
         else:
             parts = [words.gettext("All shares are confirmed")]
-        if n := count["withdrawn"]:
+        if n := state_counts["withdrawn"]:
             parts.append(
                 words.translate(N_many("{n} share is withdrawn", "{n} shares are withdrawn", n))
             )
@@ -119,7 +139,7 @@ class Repayment(Hidden, frozen=True):
     account: Account
     entry: Entry
     doubt: str
-    """A warning that the owner may have entered it too."""
+    """A warning that the owner may have entered the repayment too; otherwise empty."""
 
     @property
     def author(self) -> FeedId:
@@ -132,12 +152,15 @@ class Repayment(Hidden, frozen=True):
 
     def outcome(self, words: Words) -> str:
         """Return what the owner's balance is after confirming."""
-        return _outcome(self.account, self.entry, words)
+        return _describe_outcome(self.account, self.entry, words)
 
 
-def read_card(peer: Peer, key: MsgId, account: Account | None = None) -> Card | None:
-    """Return the card of the bill that a share belongs to; None for any other entry."""
-    bill = queries.read_bill(peer, key, account)
+def read_card(peer: Peer, share_id: MsgId, account: Account | None = None) -> Card | None:
+    """Return the card of the bill that a share belongs to; None for any other entry.
+
+    A caller that has the ``account`` already can pass it, to save reading it again.
+    """
+    bill = queries.read_bill(peer, share_id, account)
     if bill is None:
         return None
     own = bill.share_of(peer.id)
@@ -147,8 +170,8 @@ def read_card(peer: Peer, key: MsgId, account: Account | None = None) -> Card | 
         bill=bill,
         own=own,
         note="" if is_blocked else (own or bill.shares[0]).note,
-        act=_act(peer, bill.account) if is_open else "",
-        doubt=_doubt(peer, own) if own and is_open else "",
+        act=_button_for(peer, bill.account) if is_open else "",
+        doubt=_duplicate_warning(peer, own) if own and is_open else "",
         hindrance=bill.account.hindrance(own, peer.id) if own else None,
         corrected=queries.corrected_shares(peer, bill),
     )
@@ -156,17 +179,17 @@ def read_card(peer: Peer, key: MsgId, account: Account | None = None) -> Card | 
 
 def waiting_cards(peer: Peer, circle: MsgId | None = None) -> list[Card | Repayment]:
     """Return the oldest bills and repayments that wait for the owner, or those of a circle."""
-    found = [
+    waiting = [
         (entry, account)
         for account in accounts.accounts_of(peer)
         if circle in (None, account.circle)
         for entry in (*queries.waiting_shares(peer, account), *_repayments(peer, account))
     ]
-    found.sort(key=lambda each: each[0].at_ms)
+    waiting.sort(key=lambda pair: pair[0].at_ms)
     cards: list[Card | Repayment] = []
-    for entry, account in found[:WAITING_MAX]:
+    for entry, account in waiting[:WAITING_MAX]:
         if entry.is_repayment:
-            cards.append(Repayment(account, entry, _doubt(peer, entry)))
+            cards.append(Repayment(account, entry, _duplicate_warning(peer, entry)))
         elif card := read_card(peer, entry.id, account):
             cards.append(card)
     return cards
@@ -175,21 +198,27 @@ def waiting_cards(peer: Peer, circle: MsgId | None = None) -> list[Card | Repaym
 def _repayments(peer: Peer, account: Account) -> list[Entry]:
     """Return the repayments that the owner can confirm. The account's page explains any other."""
     asked = accounts.to_confirm(peer, account) if peer.id in account.traders else []
-    return [each for each in asked if each.is_repayment and not account.hindrance(each, peer.id)]
+    return [
+        entry for entry in asked if entry.is_repayment and not account.hindrance(entry, peer.id)
+    ]
 
 
-def _outcome(account: Account, entry: Entry, words: Words) -> str:
+def _describe_outcome(account: Account, entry: Entry, words: Words) -> str:
+    """Return the sentence about the balance after confirming. The owner is the entry's payer."""
     after = account.balances.get(entry.payer, ZERO) - entry.amount
     return describe_balance(account.amount(after), words, is_confirmed=False)
 
 
-def _doubt(peer: Peer, entry: Entry) -> str:
+def _duplicate_warning(peer: Peer, entry: Entry) -> str:
     advice = accounts.advice_for(peer, [entry]).get(entry.id)
     return ADVICE[advice.kind] if advice else ""
 
 
-def _act(peer: Peer, account: Account) -> str:
+def _button_for(peer: Peer, account: Account) -> str:
+    """Return ``Card.act`` for an owner who has an open share."""
     if peer.id in account.traders:
         return "agree"
+    # Agreeing would take over the balance of an earlier key. That is a decision of its own, made on
+    # the account's page, which shows the figure.
     can_join = peer.id in account.people and peer.id not in account.to_carry.values()
     return "join" if can_join else "account"

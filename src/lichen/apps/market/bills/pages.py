@@ -1,4 +1,13 @@
-"""The page of a bill, and the cards of the shares and repayments that wait on Home."""
+"""The page of a bill, the cards that wait on Home, and the routes of both and of ``form.py``.
+
+A *bill* is a set of entries in an account, one *share* for each person, and the id of any share
+names it. A share counts once its person agrees to it. A *card* (``cards.py``) is a bill or a
+repayment as the *owner*, this peer's user, sees it.
+
+An open page repeats its *watch*, and is fetched again when the ``version``, a digest of its data,
+has changed. ``everyday`` opens the routes to paired devices. ``needing_circles`` makes them wait
+while much of the owner's circles has yet to be stored or indexed.
+"""
 
 import asyncio
 
@@ -19,65 +28,81 @@ async def show_home_part(visit: Visit) -> Shown | None:
     """Show the bills and repayments that wait for the owner, if there are any."""
     peer = visit.peer
     await folded(peer)
+    # Much of the circles has yet to be stored or indexed, so the cards would be incomplete.
     if peer.circles.is_catching_up():
         return None
-    found = await asyncio.to_thread(cards.waiting_cards, peer)
-    if not found:
+    waiting = await asyncio.to_thread(cards.waiting_cards, peer)
+    if not waiting:
         return None
     faces: dict[FeedId, Face] = {}
-    for card in found:
-        key = card.account.circle
-        circle = await asyncio.to_thread(peer.circles.get, key) if key else None
+    for card in waiting:
+        circle_id = card.account.circle
+        # People are called as in the circle of the card's account.
+        circle = await asyncio.to_thread(peer.circles.get, circle_id) if circle_id else None
         faces |= await peer.faces([card.author], circle=circle)
-    data = {"cards": found, "faces": faces, "version": digest_of(found)}
+    data = {"cards": waiting, "faces": faces, "version": digest_of(waiting)}
     return Shown("market/bills/home.html", data)
 
 
 async def show_bill(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show a bill with everybody's share, and the owner's balance."""
-    key = message_at(visit, "share")
-    card, data = await _read(visit.peer, key)
+    share_id = message_at(visit, "share")
+    card, data = await _read_bill_page(visit.peer, share_id)
     account = card.bill.account
-    people = [card.bill.author, *(each.payer for each in card.bill.shares)]
+    people = [card.bill.author, *(share.payer for share in card.bill.shares)]
     draft = draft_of(visit, "answer", card.own.id) if card.own else None
-    data |= {"key": key, "version": digest_of(data), "is_disputing": "dispute" in visit.query}
+    data |= {"key": share_id, "version": digest_of(data), "is_disputing": "dispute" in visit.query}
     return await accounts.render(visit, "bills/one", people, error, draft, (), account, **data)
 
 
 async def answer_bill(visit: Visit) -> Answer:
     """Agree to a share or dispute it, or withdraw a bill. A second tap changes nothing."""
     peer = visit.peer
-    key = message_at(visit, "share")
+    share_id = message_at(visit, "share")
     act = visit.form.get("act")
-    share = await open_entry(peer, key)
+    share = await open_entry(peer, share_id)
     if act not in {"agree", "dispute", "withdraw"} or share.bill is None:
         raise ApiError("usage", N_("This form could not be read."))
     try:
         if act == "withdraw":
-            await actions.withdraw(peer, key)
+            await actions.withdraw(peer, share_id)
+        # A card's form has no token against repeats, so a share in the wanted state is left alone.
         elif share.state != ("confirmed" if act == "agree" else "disputed"):
             account = await open_account(peer, share.account)
-            typed = visit.form.get("limit")
-            limit = entries.read_value(typed, visit.words.language, account) if typed else None
-            await entries.answer(peer, key, act == "agree", visit.form.get("note", ""), limit)
+            # The form has a limit if agreeing to the share also joins the account.
+            typed_limit = visit.form.get("limit")
+            limit = (
+                entries.read_value(typed_limit, visit.words.language, account)
+                if typed_limit
+                else None
+            )
+            note = visit.form.get("note", "")
+            await entries.answer(peer, share_id, confirms=act == "agree", note=note, limit=limit)
     except ApiError as error:
         return await show_bill(visit, error)
-    return Moved(bill_path(key))
+    return Moved(bill_path(share_id))
 
 
 async def watch_bill(visit: Visit) -> JsonValue:
-    """Return the version of the page of the bill with the share ``of``."""
-    key = parse_key(visit.query.get("of", ""))
+    """Return the version of the page of the bill with the share ``?of=``; empty without one."""
+    share_id = parse_key(visit.query.get("of", ""))
     try:
-        _card, data = await _read(visit.peer, key)
+        _card, data = await _read_bill_page(visit.peer, share_id)
     except ApiError:
         return {"version": ""}
     return {"version": digest_of(data)}
 
 
-async def _read(peer: Peer, key: MsgId | None) -> tuple[cards.Card, dict[str, object]]:
+async def _read_bill_page(
+    peer: Peer, share_id: MsgId | None
+) -> tuple[cards.Card, dict[str, object]]:
+    """Return a bill's card and the data of its page. Raises ApiError if it is not stored.
+
+    Beside the card, the page shows whom the owner can pay back, which creditors have a new key, and
+    the total of the owner's repayments that wait for confirmation.
+    """
     await folded(peer)
-    card = await asyncio.to_thread(cards.read_card, peer, key) if key else None
+    card = await asyncio.to_thread(cards.read_card, peer, share_id) if share_id else None
     if card is None:
         raise ApiError("not-found", N_("This entry is not here."))
     account = card.account

@@ -1,4 +1,17 @@
-"""Checks a request to split a bill, and decides which shares to enter. It publishes nothing."""
+"""Checks a request to split a bill, and decides which shares to enter. It publishes nothing.
+
+The *owner* (this peer's user) has paid the bill. Each other person's equal *share* becomes an entry
+in an account, and the owner bears the rest. ``actions.split`` publishes the ``Plan``, or returns it
+as a dry run. A ``Place`` is the account or the circle that the request names.
+
+A request may repeat an interrupted one, so a plan has only the shares that are still missing. The
+*earlier* attempt is the owner's bill with the request's id or, for a request without an id, an
+equal bill of the last hour. If the id is new, such an equal bill is a *twin*, about which the form
+asks.
+
+Whoever has declined the account, or would owe more than its limit, is *left out*. The shares of the
+others stay the same.
+"""
 
 import secrets
 from collections.abc import Mapping
@@ -20,6 +33,7 @@ from lichen.sdk import ApiError, FeedId, MsgId, Peer
 from lichen.words import N_
 
 ID_BYTES = 12
+"""The random bytes of a bill's id, which has twice as many hexadecimal digits."""
 
 
 class IdTakenError(ApiError):
@@ -27,14 +41,16 @@ class IdTakenError(ApiError):
 
 
 class Plan(Hidden, frozen=True):
-    """What a request comes to."""
+    """What has to be published for a request, and what an earlier attempt has published."""
 
     account: Account
-    """Its id is empty while it is still to be opened."""
+    """The account that takes the shares. Its id is empty if it has yet to be opened."""
     terms: BillTerms
     people_digest: str
+    """A hash of all who share the bill, including those left out. Each share carries it."""
     note: str
     share: Decimal
+    """The amount of one share, rounded down."""
     earlier: Bill | None
     """What an earlier attempt has entered."""
     corrected: dict[MsgId, Decimal]
@@ -44,20 +60,27 @@ class Plan(Hidden, frozen=True):
     asked: list[FeedId]
     """Whose shares are to be entered now."""
     left_out: dict[FeedId, str]
+    """Who gets no share, each with ``rules.OVER_LIMIT`` or ``rules.DECLINED``."""
     reserved: dict[FeedId, Decimal]
-    """What the owner's open entries already ask of each person."""
+    """What the owner's open entries already ask of each person. It counts towards the limit."""
     replaced: list[FeedId]
-    """Those of ``asked`` whose key a continuation of the account's circle has replaced."""
+    """Those of ``asked`` who have a new key in a later circle that continues the account's.
 
-    def result(self, made: Mapping[FeedId, MsgId]) -> Split:
-        """Return the bill, given the entries that were published for ``asked``."""
+    Only their old key can confirm a share, so the owner is warned.
+    """
+
+    def result(self, entry_ids: Mapping[FeedId, MsgId]) -> Split:
+        """Return the API's result, given the entries that were published for ``asked``.
+
+        In a dry run ``entry_ids`` is empty.
+        """
         earlier = self.earlier.shares if self.earlier else []
         shares = [
             Share(entry.payer, self.corrected.get(entry.id, entry.amount), entry.id)
             for entry in earlier
             if entry.state != "withdrawn"
         ]
-        shares += [Share(feed, self.share, made.get(feed)) for feed in self.asked]
+        shares += [Share(feed, self.share, entry_ids.get(feed)) for feed in self.asked]
         return Split(
             id=self.terms.id,
             account=self.account.id or None,
@@ -65,10 +88,12 @@ class Plan(Hidden, frozen=True):
             total=self.terms.total,
             limit=self.account.lowest_limit,
             shares=shares,
-            rest=self.terms.total - sum(each.amount for each in shares),
+            rest=self.terms.total - sum(share.amount for share in shares),
             left_out=self.left_out,
             is_repeated=self.earlier is not None,
-            reserved={f: each for f, each in self.reserved.items() if f in self.left_out},
+            reserved={
+                feed: amount for feed, amount in self.reserved.items() if feed in self.left_out
+            },
             replaced=self.replaced,
         )
 
@@ -86,21 +111,24 @@ def plan_for(peer: Peer, place: Place, request: SplitBill, now_ms: float) -> Pla
         raise ApiError("usage", N_("Say what you paid for."))
     if request.id and not content.BILL_ID.fullmatch(request.id):
         raise ApiError("usage", N_("The id of a bill has up to 64 letters, digits, - and _."))
-    account = place.account_for(total.unit) or _unopened(peer, place, total, request)
-    people = _people(peer, account, request)
+    account = place.account_for(total.unit) or _unopened_account(peer, place, total, request)
+    people = _sharers(peer, account, request)
     share = rules.divide(total, len(people))
     if not share:
         raise ApiError("usage", N_("This amount is too small to split among these people."))
     terms = BillTerms(request.id or new_id(), total.value, len(people))
     recent = queries.recent_bills(peer, place.accounts, note, now_ms)
-    equal = next((each for each in recent if _is_same(each, place, total, note, people)), None)
+    equal = next((bill for bill in recent if _is_same_bill(bill, place, total, note, people)), None)
     earlier = queries.own_bill(peer, request.id) if request.id else equal
-    if earlier and not _is_same(earlier, place, total, note, people):
+    if earlier and not _is_same_bill(earlier, place, total, note, people):
         raise IdTakenError("refused", N_("You have sent this bill already, with other details."))
+    # The missing shares must join the same account and bill id as the earlier ones.
     if earlier:
         account = earlier.account
         terms = earlier.terms
-    missing = [f for f in people if f != peer.id and not (earlier and earlier.share_of(f))]
+    # A withdrawn share is not missing, so repeating a request does not bring it back.
+    others = [feed for feed in people if feed != peer.id]
+    missing = [feed for feed in others if not (earlier and earlier.share_of(feed))]
     reserved = accounts.reserved_in(peer, account)
     left_out = _left_out(peer, account, missing, share, reserved) if missing else {}
     asked = [feed for feed in missing if feed not in left_out]
@@ -121,7 +149,8 @@ def plan_for(peer: Peer, place: Place, request: SplitBill, now_ms: float) -> Pla
     )
 
 
-def _unopened(peer: Peer, place: Place, total: Amount, request: SplitBill) -> Account:
+def _unopened_account(peer: Peer, place: Place, total: Amount, request: SplitBill) -> Account:
+    """Return the account that the bill would open, with the requested or a default limit."""
     limit = rules.proposed_limit(total.value)
     if request.limit:
         text, language = as_typed("limit", request.limit, request.language)
@@ -129,9 +158,10 @@ def _unopened(peer: Peer, place: Place, total: Amount, request: SplitBill) -> Ac
     return place.unopened(peer.id, total.unit, limit)
 
 
-def _people(peer: Peer, account: Account, request: SplitBill) -> list[FeedId]:
-    named = dict.fromkeys(request.people or rules.usual_people(account))
-    others = [feed for feed in named if feed != peer.id]
+def _sharers(peer: Peer, account: Account, request: SplitBill) -> list[FeedId]:
+    """Return everybody among whom the total is divided, which usually includes the owner."""
+    requested = dict.fromkeys(request.people or rules.usual_people(account))
+    others = [feed for feed in requested if feed != peer.id]
     people = others if request.without_owner else [peer.id, *others]
     if not {*people} <= {*account.people}:
         raise ApiError("refused", N_("A bill can be split only among the account's people."))
@@ -143,9 +173,10 @@ def _people(peer: Peer, account: Account, request: SplitBill) -> list[FeedId]:
     return people
 
 
-def _is_same(bill: Bill, place: Place, total: Amount, note: str, people: list[FeedId]) -> bool:
+def _is_same_bill(bill: Bill, place: Place, total: Amount, note: str, people: list[FeedId]) -> bool:
+    """Return whether a stored bill has this place, total, note and people."""
     return (
-        any(each.id == bill.account.id for each in place.accounts)
+        any(account.id == bill.account.id for account in place.accounts)
         and bill.account.amount(bill.terms.total) == total
         and bill.shares[0].note == note
         and bill.may_be_among(people)
@@ -159,8 +190,16 @@ def _left_out(
     share: Decimal,
     reserved: Mapping[FeedId, Decimal],
 ) -> dict[FeedId, str]:
+    """Return which of ``people`` cannot be asked for a share, and why.
+
+    Raises ApiError if the owner can enter no share at all: they lack the group's newest key, or
+    cannot join the account.
+    """
     if accounts.lacks_key(peer, account):
         raise ApiError("refused", NO_KEY)
-    actions.joined(peer, account, account.lowest_limit)  # so that a dry run is refused alike
-    found = {f: rules.obstacle(account, f, reserved.get(f, ZERO), share) for f in people}
-    return {feed: why for feed, why in found.items() if why}
+    # Called only for its refusals, so that a dry run is refused like the real one.
+    actions.with_owner_joined(peer, account, account.lowest_limit)
+    obstacles = {
+        feed: rules.obstacle(account, feed, reserved.get(feed, ZERO), share) for feed in people
+    }
+    return {feed: obstacle for feed, obstacle in obstacles.items() if obstacle}

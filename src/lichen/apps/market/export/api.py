@@ -1,4 +1,4 @@
-"""The request of the method that exports the market."""
+"""The request of the method that exports the owner's market data; ``service.py`` answers it."""
 
 from lichen.sdk import StreamRequest
 
@@ -12,9 +12,13 @@ class ExportMarket(StreamRequest[str]):
     METHOD = "market.export"
     IS_PRIVATE = True
     what: str = ""
-    """Required. CSV: ``entries``, ``deals``, ``expenses``. iCalendar: ``due``. JSON-LD: ``all``."""
+    """Which file to export. It is required: the empty default is refused.
+
+    ``entries`` (of accounts), ``deals`` and ``expenses`` are CSV tables. ``due`` is an iCalendar
+    file with the due dates of deals. ``all`` is JSON-LD in the terms of Value Flows.
+    """
     account: str = ""
-    """With ``entries``: only those of this account."""
+    """With ``entries``: only those of the account with this id. By default those of all."""
     language: str = "en"
     """Decides the decimal mark and separator of CSV, and the language of calendar entries."""
     circle: str = ""

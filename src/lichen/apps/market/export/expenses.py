@@ -1,7 +1,14 @@
-"""A circle's expenses in an export: their ids, and the table ``expenses.csv``.
+"""A circle's expenses in an export: the table ``expenses.csv``, and the ids of bills.
+
+A ``Book`` has the expenses of one private circle. A *bill* is what one member paid, divided into
+*shares*. Refunds, repayments (``payment``) and forgiven debts (``waiver``) are stored as bills too.
+A share is *counted* unless it is disputed, waiting or the payer's own. A bill names people by
+*tags*, the first characters of their keys, and each edit is a new *version* of it.
 
 The table has a row for each person in each bill, including a payer who has no share. So the column
 ``change`` adds up to each person's balance, and no amount is repeated from row to row.
+``service.py`` offers the table. ``jsonld.py`` uses the same ids, which survive edits and new keys,
+so that a program can replace what it imported earlier.
 """
 
 from collections import Counter
@@ -28,6 +35,7 @@ def kind_of(book: Book, bill: Bill) -> ExportedKind:
     """Return what a bill is called in an export."""
     if bill.terms.value < 0:
         return "refund"
+    # A repayment or waiver without exactly one known recipient is shown as an ordinary bill.
     return bill.terms.kind if payee_of(bill, book) else "bill"
 
 
@@ -42,10 +50,10 @@ def bill_uri(book: Book, bill: Bill) -> str:
 
 
 def share_uris(book: Book, bill: Bill) -> dict[FeedId, str]:
-    """Return the id of each counted share of a bill.
+    """Return the id of each counted share of a bill, by its person.
 
-    The id has the tag with which the bill first named the person, so that it stays when the
-    person gets a new key and an edit names that key.
+    The id has the tag with which the bill first named the person. So it stays the same when the
+    person gets a new key, and an edit names that key.
     """
     first_tags: dict[FeedId, Tag] = {}
     for version in sorted(bill.versions, key=lambda version: (version.number, version.key)):
@@ -68,6 +76,8 @@ def encode_expenses(records: Records) -> Iterator[str]:
 
 def _distinct_names(book: Book, names: Mapping[FeedId, str]) -> dict[FeedId, str]:
     """Return the names of a book's people. Namesakes get a short id, so sums by name are right."""
+    # A person may have had several keys. ``person_by_key`` maps each to the one that stands for
+    # them.
     own_names = {person: names[person] for person in book.roster.person_by_key.values()}
     bearers = Counter(name.casefold() for name in own_names.values())
     return {
@@ -79,15 +89,17 @@ def _distinct_names(book: Book, names: Mapping[FeedId, str]) -> dict[FeedId, str
 def _rows_of(book: Book, bill: Bill, names: Mapping[FeedId, str]) -> Iterator[list[Cell]]:
     """Yield the payer's row, and then one for each other person with a share."""
     terms = bill.terms
-    about = date.fromisoformat(terms.date), book.home.name, kind_of(book, bill), terms.note
+    bill_cells = date.fromisoformat(terms.date), book.home.name, kind_of(book, bill), terms.note
     ids = bill_uri(book, bill), to_uri(book.id), to_uri(bill.payer)
     for person in dict.fromkeys([bill.payer, *bill.shares]):
+        # The total is in the payer's row alone, so that the column can be summed.
         paid = terms.value if person == bill.payer else Decimal(0)
         share = value_of(bill.shares.get(person, 0), terms.unit)
         change = value_of(bill.change_for(person), terms.unit)
-        cells: list[Cell] = [*about, names[bill.payer], names[person], paid, share, change]
+        cells: list[Cell] = [*bill_cells, names[bill.payer], names[person], paid, share, change]
         yield [*cells, terms.unit, bill.state_of(person), *ids, to_uri(person)]
 
 
 def _segment(tag: Tag) -> str:
+    """Return a tag in URL-safe base64, so that it has no "/" within an id."""
     return tag.replace("+", "-").replace("/", "_")

@@ -1,4 +1,10 @@
-"""The export formats, and the method ``market.export``."""
+"""The formats in which the market's data can be exported, and the method ``market.export``.
+
+An export has two steps: ``Format.read`` collects the ``Records``, and ``Format.pieces`` encodes
+them bit by bit, since an account can have very many entries. The method streams the pieces to its
+caller, and ``pages.py`` sends them as a download. The data is that of the *owner*, whose key this
+peer holds. A *book* has the shared expenses of one private circle.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator
@@ -23,9 +29,12 @@ class Format(Struct, frozen=True):
     """One kind of export."""
 
     file: str
+    """The name of the download, and the last segment of its path."""
     media_type: str
     lines: Callable[[Records], Iterator[str]]
+    """The encoder, which yields the file a line or a node at a time."""
     has_expenses: bool = False
+    """The file includes circles' expenses. The other formats skip reading them."""
 
     async def read(self, peer: Peer, words: Words, *, account: str, circle: str) -> Records:
         """Return the file's data. An empty ``account`` or ``circle`` means all. Raises ApiError."""
@@ -39,6 +48,7 @@ class Format(Struct, frozen=True):
             yield piece
 
 
+# The keys are the values of ``ExportMarket.what``.
 FORMATS = {
     "entries": Format("entries.csv", "text/csv; charset=utf-8", formats.encode_entries),
     "deals": Format("deals.csv", "text/csv; charset=utf-8", formats.encode_deals),
@@ -51,7 +61,10 @@ FORMATS = {
 
 
 async def _read_books(peer: Peer, circle: str) -> list[books.Book]:
-    """Return the expenses of one circle, or else of each of the owner's that has a bill."""
+    """Return the book of a circle, given its id or name.
+
+    With an empty ``circle``, return each of the owner's books that has a bill.
+    """
     if circle:
         return [await books.open_book(peer, circle)]
     await books.folded(peer)
@@ -75,6 +88,7 @@ async def _export(peer: Peer, request: ExportMarket) -> AsyncIterator[str]:
     words = words_for(choose_language(request.language))
     records = await FORMATS[what].read(peer, words, account=account, circle=request.circle)
     pieces = FORMATS[what].pieces(records)
+    # Encoding reads the database, so each piece is made in a thread. An empty piece is the end.
     while piece := await asyncio.to_thread(next, pieces, ""):
         yield piece
 
