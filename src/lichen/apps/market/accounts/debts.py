@@ -54,7 +54,7 @@ class OwnPayments(NamedTuple):
     to_pay: dict[FeedId, Decimal]
     """By recipient, the likeliest first.
 
-    Somebody who has left settles only with those they dealt with, so the owner may have to pass
+    Somebody who has left settles first with those they dealt with, so the owner may have to pass
     money on. The sum can then exceed the owner's debt.
     """
     to_get: dict[FeedId, Decimal]

@@ -149,7 +149,10 @@ def _inputs_version(peer: Peer) -> object:
 
 
 def _deal_partners(peer: Peer) -> set[FeedId]:
-    """Return the other party of each deal of the owner that is open, or has just ended."""
+    """Return the other party of each open or recently ended deal of the owner.
+
+    Only deals in which the owner has taken a step count, since anybody can send a request.
+    """
     tables = (peer.views, True), (peer.private.views, False)
     # A peer whose owner has taken no step in a deal does not import the code of deals.
     if not any(views.read(sql_for(_OWN_STEP, public), (peer.id,)) for views, public in tables):

@@ -38,7 +38,7 @@ def waiting_items(peer: Peer) -> list[ActivityItem]:
     Proposals by people whom the owner does not know are left out; they are listed under Requests.
     """
     # Every page counts the items of Activity. ``cached`` calls its function again only when the
-    # further arguments have changed.
+    # further arguments, or the people whom the owner knows, have changed.
     if not cached(peer, queries.has_any_account, peer.private.views.changes(AccountsView.name)):
         return []
     changes = [peer.private.views.changes(name) for name in (AccountsView.name, "groups")]
@@ -81,7 +81,8 @@ def _leaver_items(peer: Peer, account: Account) -> Iterator[ActivityItem]:
     community = peer.circles.community(circle)
     if not community.is_here(peer.id):
         return
-    # A community is a circle with its continuations. All keys of a person count as one here.
+    # A community is a circle with its continuations by deputies. All keys of a person count as one
+    # here.
     for feed, balance in added_up(account.balances, community.replaced).items():
         has_opposite_sign = balance * own_balance < 0
         if has_opposite_sign and community.member(feed).standing in {"left", "removed"}:

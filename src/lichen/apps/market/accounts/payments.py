@@ -114,7 +114,7 @@ def _settles(plan: Plan, balances: Mapping[FeedId, int]) -> bool:
 def _passes_debts_to_leavers(plan: Plan, books: Books) -> bool:
     """Return whether anybody pays a leaver money that a third person owes that leaver.
 
-    A leaver settles only with those they dealt with.
+    A leaver is meant to settle first with those they dealt with.
     """
     return any(
         amount > books.owed(debtor, creditor) - books.waiting[debtor, creditor]

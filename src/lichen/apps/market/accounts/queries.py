@@ -140,8 +140,8 @@ SELECT (SELECT ifnull(sum(total), 0) FROM market_totals
         WHERE book = ?1 AND (at_ms, key) > (?3, ?4) AND at_ms < ((?3 >> ?5) + 1) << ?5
         AND state = 3)
 """
-# The accounts for which ?1 has named no limit, and that are addressed to ?1 or to a group. One that
-# names a circle counts only if that is among the circles ?3.
+# The accounts that ?1 has neither agreed to nor declined, and that are addressed to ?1 or to a
+# group. One that names a circle counts only if that is among the circles ?3.
 _PROPOSED = """
 SELECT key, author, name, readers, circle FROM (
     SELECT *, row_number() OVER (PARTITION BY author, circle) AS place FROM market_accounts a
@@ -265,9 +265,10 @@ def group_name(peer: Peer, group: str) -> str:
 def statement_of(
     peer: Peer, account: Account, after: Entry | None = None, count: int = PAGE_ENTRIES
 ) -> Statement:
-    """Return ``count`` entries that are older than ``after``, and all that is still open.
+    """Return a statement with ``count`` entries that are older than ``after``.
 
-    ``gaps.open_statement`` adds the warnings and the proposed payments.
+    With None they are the newest. Every page also has the owner's open entries and the open bills,
+    in lists of limited length. ``gaps.open_statement`` adds the warnings and the proposed payments.
     """
     # One more entry shows whether there is an older page.
     page_and_next = _entries_page(peer, account, after, count + 1)

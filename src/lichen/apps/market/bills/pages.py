@@ -66,7 +66,7 @@ async def answer_bill(visit: Visit) -> Answer:
     try:
         if act == "withdraw":
             await actions.withdraw(peer, share_id)
-        # A card's form has no token against repeats, so a share in the wanted state is left alone.
+        # A share's form has no token against repeats, so a share in the wanted state is left alone.
         elif share.state != ("confirmed" if act == "agree" else "disputed"):
             account = await open_account(peer, share.account)
             # The form has a limit if agreeing to the share also joins the account.
