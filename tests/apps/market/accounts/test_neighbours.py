@@ -15,6 +15,7 @@ from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.apps.market.accounts.gaps import request_feeds
+from lichen.apps.market.accounts.queries import PAGE_ENTRIES
 from lichen.apps.market.matters import open_in_group
 from lichen.feed.message import RawMessage
 from lichen.node.errors import ApiError
@@ -206,6 +207,21 @@ def test_balances_that_differ_because_of_a_block_have_a_warning(play: Play) -> N
         await cy.service.publish([{"type": "contact", "contact": ada.id, "blocking": False}])
         await meet(ada, bo, cy)
         assert await gaps(ada, account) == [("unanswered", cy.id, None)]
+
+    play(scene, 2)
+
+
+def test_entries_of_a_blocked_member_push_no_other_entry_out(play: Play) -> None:
+    async def scene(_site: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
+        _group, account = await common_account(ada, bo, cy)
+        for _ in range(PAGE_ENTRIES):
+            await cy.do("charge", account, amount="1 min", person=ada.id)
+        await meet(ada, cy)
+        await ada.service.publish([{"type": "contact", "contact": cy.id, "blocking": True}])
+        charged = await bo.do("charge", account, amount="1", person=ada.id)
+        await meet(ada, bo)
+        statement = await ada.ask("statement", account)
+        assert [entry["id"] for entry in statement["waiting"]] == [charged]
 
     play(scene, 2)
 

@@ -513,10 +513,11 @@ def _asked_of_owner(peer: Peer, account: Account) -> list[Entry]:
 
     Those of blocked people are left out, except in the account of a circle.
     """
-    sql = "SELECT rowid FROM market_entries WHERE book = ? AND asked = ? AND state = 0 LIMIT ?"
-    entries = select_entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
-    blocks = network_of(peer, peer.id).blocks if entries and account.circle is None else ()
-    return [entry for entry in entries if entry.author not in blocks]
+    # The query leaves them out, so that they cannot use up its limit.
+    sql = """SELECT rowid FROM market_entries WHERE book = ? AND asked = ? AND state = 0
+        AND author NOT IN (SELECT value FROM json_each(?)) LIMIT ?"""
+    blocks = network_of(peer, peer.id).blocks if account.circle is None else ()
+    return select_entries(peer, sql, account.book, peer.id, as_list(blocks), PAGE_ENTRIES)
 
 
 def _proposals(peer: Peer) -> list[Proposal]:
