@@ -1,4 +1,16 @@
-"""The ``lichen git`` commands for repositories."""
+"""The ``lichen git`` command group, and its commands for repositories.
+
+Each command sends requests of ``api.py`` to the peer. Pushing and fetching are left to git, which
+reaches the peer through the *remote helper*, the program ``git-remote-ssb``. The docstrings of
+commands are their translated help. ``out.value`` prints its first argument with ``--json``, and
+otherwise its second. Other people's text goes through ``safe_line``, so that it cannot control the
+terminal.
+
+A push is published as messages and *packs*: files of git objects, which may arrive later. The peer
+*keeps* a repository that the user created, cloned or starred: it fetches the packs, and stores them
+for others. The *home* is the data folder, which selects the peer; ``session.named_home`` is empty
+if that is the default one.
+"""
 
 import asyncio
 import os
@@ -85,7 +97,8 @@ async def create_command(
     The default name is that of the working copy. What you push cannot be deleted. The readers of
     a circle's repository change with the circle; those of --to cannot be changed.
     """
-    adds_remote = not no_remote and _may_add(remote)
+    # A message cannot be taken back, so check first that this working copy will be able to push.
+    adds_remote = not no_remote and _can_add_remote(remote)
     if adds_remote:
         check_version()
         if local_git("rev-parse", "--show-object-format") == "sha256":
@@ -93,13 +106,15 @@ async def create_command(
     if name is None:
         name = Path(local_git("rev-parse", "--show-toplevel") or "").name
     async with session.client() as client:
+        # None makes it public, unless there is a circle. An empty list is private for the user
+        # alone.
         readers = await resolve_feeds(client, to, PERSON) if is_private or to else None
         repo = await api.CreateRepo(name, description, readers, circle).call(client)
         names = Names(client)
-        await names.learn(each.id for each in repo.readers)
+        await names.learn(reader.id for reader in repo.readers)
     if repo.readers:
         session.out.warning("\n".join(team.reader_lines(repo.readers, names)))
-    if repo.group:
+    if repo.group:  # the private group of a circle reads it
         session.out.info(_("Whoever joins the circle later can read all of it too."))
     _announce(session, repo, remote if adds_remote else None)
 
@@ -117,16 +132,20 @@ async def fork_command(
 
     A fork has the branches and tags of the original until you push your own, and the same readers.
     """
-    adds_remote = not no_remote and _may_add(remote)
+    adds_remote = not no_remote and _can_add_remote(remote)
     fork = await api.Fork(resolve_repo(repo), name).call(session)
     _announce(session, fork, remote if adds_remote else None)
 
 
-def _may_add(remote: str) -> bool:
-    """Return whether this folder is in a repository. Raises ApiError if the name is unusable."""
+def _can_add_remote(remote: str) -> bool:
+    """Return whether a remote can be added here: False outside a git repository.
+
+    Raises ApiError if the name is taken or invalid.
+    """
     remotes = local_git("remote")
     if remotes is None:
         return False
+    # Git's own rule: the name must be valid as part of a tracking ref.
     is_valid = local_git("check-ref-format", f"refs/remotes/{remote}/x") is not None
     if remote in remotes.split() or not is_valid:
         raise usage_error(
@@ -137,20 +156,23 @@ def _may_add(remote: str) -> bool:
 
 
 def _announce(session: Session, repo: Repo, remote: str | None) -> None:
+    """Print a new repository's URL and how to push to it. Add it as ``remote``, unless None."""
     url = repo.url
     session.out.value(repo, url)
     if remote is None or local_git("remote", "add", "--", remote, url) is None:
+        # The repository is published anyway, and git can push to a URL too.
         remote = url
     elif session.named_home:
+        # The remote helper, and later commands in this folder, must use the same peer.
         local_git("config", "lichen.home", str(session.home.directory))
     session.out.info(_("Published. Push to it: git push {remote} HEAD").format(remote=remote))
-    _check_path(session)
+    _warn_if_helper_missing(session)
 
 
-def _check_path(session: Session) -> None:
+def _warn_if_helper_missing(session: Session) -> None:
     if shutil.which("git-remote-ssb") is None:
-        words = _("Git cannot find git-remote-ssb. Add this folder to PATH: {path}")
-        session.out.info(words.format(path=sysconfig.get_path("scripts")))
+        message = _("Git cannot find git-remote-ssb. Add this folder to PATH: {path}")
+        session.out.info(message.format(path=sysconfig.get_path("scripts")))
 
 
 @command("clone", examples=("lichen git clone notes", "lichen git clone %Kwa6Ey work"), exits=EXITS)
@@ -159,9 +181,11 @@ def _check_path(session: Session) -> None:
 async def clone_command(session: Session, repo: str, folder: str | None) -> None:
     """Clone a repository into a folder, by default one with its name, and keep it from now on."""
     async with session.client() as client:
-        found = await api.Get(resolve_repo(repo)).call(client)
-        url = found.url
+        repository = await api.Get(resolve_repo(repo)).call(client)
+        url = repository.url
         warnings: list[JsonValue] = []
+        # Wait for the packs here, with progress. The remote helper then need not: see
+        # LICHEN_GIT_WAIT.
         try:
             async for step in api.Open(url).stream(client):
                 print_phrases(session, step.progress or [])
@@ -169,15 +193,24 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
         except ApiError:  # on success, the remote helper prints them
             print_phrases(session, warnings)
             raise
-    folder = folder or re.sub(r"[^\w.]+", "-", found.name).strip(".-") or "repo"
-    home = ["--config", f"lichen.home={session.home.directory}"] if session.named_home else []
-    # Git must find the remote helper, and the helper this peer.
-    path = os.pathsep.join((sysconfig.get_path("scripts"), os.environ.get("PATH", os.defpath)))
-    variables = {"PATH": path, "LICHEN_HOME": str(session.home.directory), "LICHEN_GIT_WAIT": "0"}
+    # Somebody else may have chosen the name, so it must not lead to another or a hidden folder.
+    folder = folder or re.sub(r"[^\w.]+", "-", repository.name).strip(".-") or "repo"
+    home_option = (
+        ["--config", f"lichen.home={session.home.directory}"] if session.named_home else []
+    )
+    # Git must find the remote helper, and the helper this peer. It waits 0 seconds for packs.
+    search_path = os.pathsep.join(
+        (sysconfig.get_path("scripts"), os.environ.get("PATH", os.defpath))
+    )
+    variables = {
+        "PATH": search_path,
+        "LICHEN_HOME": str(session.home.directory),
+        "LICHEN_GIT_WAIT": "0",
+    }
     git = await asyncio.create_subprocess_exec(
         find_git(),
         "clone",
-        *home,
+        *home_option,
         "--",
         url,
         folder,
@@ -186,22 +219,22 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
     )
     _output, errors = await git.communicate()
     if git.returncode:
-        words = safe_line((errors or b"").decode("utf-8", "replace"))
-        raise ApiError("failed", _("Git could not clone the repository."), words)
-    if session.out.is_json:  # the helper's output was captured
+        git_errors = safe_line((errors or b"").decode("utf-8", "replace"))
+        raise ApiError("failed", _("Git could not clone the repository."), git_errors)
+    if session.out.is_json:  # the helper's warnings were captured; see ``hasWarnings``
         print_phrases(session, warnings, is_urgent=True)
     session.out.value(
         {"url": url, "folder": folder, "hasWarnings": bool(warnings)}, safe_line(folder)
     )
-    _check_path(session)
+    _warn_if_helper_missing(session)
 
 
 @command("name", examples=("lichen git name notes", "lichen git name %Kwa6Ey notes"), exits=EXITS)
 @click.argument("words", metavar="[REPO] NAME", nargs=-1, required=True)
 async def name_command(session: Session, words: tuple[str, ...]) -> None:
     """Give a repository a name. All who can read the repository can read the name."""
-    named = await api.Name(*split_repo(words)).call(session)
-    session.out.value(named, safe_line(named.name))
+    repo = await api.Name(*split_repo(words)).call(session)
+    session.out.value(repo, safe_line(repo.name))
 
 
 @command(
@@ -212,33 +245,43 @@ async def name_command(session: Session, words: tuple[str, ...]) -> None:
 @click.argument("words", metavar="[[REPO] BRANCH]", nargs=-1)
 async def default_branch_command(session: Session, words: tuple[str, ...]) -> None:
     """Change the branch on which clones start. Without arguments, print it."""
-    done = await api.DefaultBranch(*split_repo(words or ("",))).call(session)
-    name = safe_line(done.branch or "")
-    session.out.value(done, name or _("This repository has no branch yet"))
+    # An empty branch only asks for the present one.
+    default = await api.DefaultBranch(*split_repo(words or ("",))).call(session)
+    name = safe_line(default.branch or "")
+    session.out.value(default, name or _("This repository has no branch yet"))
 
 
 async def _read_list[Item: Repo | api.LoggedPush](
     session: Session, request: StreamRequest[Item], since: Since
 ) -> tuple[list[Item], Names]:
-    """Return a page of a list with the names of its people; with ``--json``, print it instead."""
-    field, person = (
-        ("pushedMs", "author") if isinstance(request, api.Log) else ("createdMs", "owner")
-    )
+    """Return a page of a list with the names of its people.
+
+    With ``--json`` it prints the items instead, and returns none.
+    """
+    # ``--since`` compares the time in the items' JSON form.
+    if isinstance(request, api.Log):
+        time_key = "pushedMs"
+        person_field = "author"
+    else:
+        time_key = "createdMs"
+        person_field = "owner"
     async with session.client() as client:
         if isinstance(request, api.ListRepos) and request.owner:
             (request.owner,) = await resolve_feeds(client, [request.owner])
-        items, names = await since.page(client, request, field=field), Names(client)
+        items = await since.page(client, request, field=time_key)
+        names = Names(client)
         if session.out.is_json:
-            for each in items:
-                session.out.line_of_json(each)
+            for item in items:
+                session.out.line_of_json(item)
             return [], names
-        await names.learn(getattr(item, person) for item in items)
+        await names.learn(getattr(item, person_field) for item in items)
     return items, names
 
 
 def _end_page(
     session: Session, items: Sequence[Repo | api.LoggedPush], limit: int, if_empty: str
 ) -> None:
+    """Say that a list is empty, or after a full page how to go on. ``--json`` shows neither."""
     if not items:
         session.out.info(if_empty)
     elif len(items) == limit:
@@ -260,7 +303,7 @@ async def list_command(
         (
             safe_line(repo.name, 40),
             names.name(repo.owner),
-            _marks(repo),
+            _flags_of(repo),
             repo.url,
         )
         for repo in repos
@@ -272,13 +315,13 @@ async def list_command(
     )
 
 
-def _marks(repo: api.ListedRepo) -> str:
-    marks = []
-    if repo.recps:
-        marks.append(_("private"))
+def _flags_of(repo: api.ListedRepo) -> str:
+    flags = []
+    if repo.recps:  # it has recipients, and so is encrypted
+        flags.append(_("private"))
     if repo.is_kept:
-        marks.append(_("kept"))
-    return ", ".join(marks)
+        flags.append(_("kept"))
+    return ", ".join(flags)
 
 
 @command("forks", examples=("lichen git forks",), exits=EXITS)
@@ -303,7 +346,7 @@ async def log_command(
     """List pushes, last received first, as their authors describe them."""
     request = api.Log(None if is_all else resolve_repo(repo), limit, before)
     out = session.out
-    if request.repo is not None:  # the list may end before the newest push
+    if request.repo is not None:  # warn if the peer knows that it lacks newer pushes
         print_phrases(session, (await api.GetStatus(request.repo).call(session)).warnings)
     pushes, names = await _read_list(session, request, since)
     for push in pushes:
@@ -353,6 +396,7 @@ async def sync_command(
 
     Without --timeout, it gives up 60 seconds after the last byte of a pack.
     """
+    # ``wait`` is a deadline. Without it, ``patience`` counts from the last byte that has arrived.
     request = api.Sync(resolve_repo(repo), replicas=replicas, wait=timeout, patience=SYNC_WAIT_S)
     async with session.client() as client:
         if replicas and not client.is_live:
@@ -360,27 +404,31 @@ async def sync_command(
         request.authors = await resolve_feeds(client, authors)
         if replicas:
             session.out.info(_("Waiting for other peers to confirm their copies…"))
-        async for state in request.stream(client):
-            if isinstance(state, api.Progress):
-                print_phrases(session, state.progress)
-        assert isinstance(state, api.Synced), "the stream ends with the result"
+        async for step in request.stream(client):
+            if isinstance(step, api.Progress):
+                print_phrases(session, step.progress)
+        assert isinstance(step, api.Synced), "the stream ends with the result"
         names = Names(client)
-        await names.learn(state.holders)
-    print_phrases(session, state.warnings)
-    holders = state.holders
-    words = _("Packs here: {here} of {total}. Other peers with a copy: {count}.")
-    if not (state.is_complete or state.missing):  # the packs of missing messages are not counted
-        words = _("The repository is incomplete. Other peers with a copy: {count}.")
-    words = words.format(here=state.packs - state.missing, total=state.packs, count=len(holders))
-    session.out.value(state, "\n  ".join([words, *map(names.name, holders)]))
-    lacks_copies_without_reason = len(holders) < replicas and not state.warnings
-    if timeout is not None and (state.missing or lacks_copies_without_reason):
+        await names.learn(step.holders)
+    synced = step
+    print_phrases(session, synced.warnings)
+    holders = synced.holders  # the connected peers that have confirmed a full copy
+    summary = _("Packs here: {here} of {total}. Other peers with a copy: {count}.")
+    # If only messages are missing, their packs are unknown, and "5 of 5" would mislead.
+    if not (synced.is_complete or synced.missing):
+        summary = _("The repository is incomplete. Other peers with a copy: {count}.")
+    stored_count = synced.packs - synced.missing
+    summary = summary.format(here=stored_count, total=synced.packs, count=len(holders))
+    session.out.value(synced, "\n  ".join([summary, *map(names.name, holders)]))
+    # General advice is given only if no warning has named a cause.
+    lacks_copies_without_reason = len(holders) < replicas and not synced.warnings
+    if timeout is not None and (synced.missing or lacks_copies_without_reason):
         session.out.info(_("Without --timeout, it waits for as long as packs are transferred."))
     if lacks_copies_without_reason:
         session.out.info(
             _("Too few copies. Connect to more friends, or to a pub that follows you.")
         )
-    return Exit.DONE if state.is_complete and len(holders) >= replicas else Exit.PARTLY_DONE
+    return Exit.DONE if synced.is_complete and len(holders) >= replicas else Exit.PARTLY_DONE
 
 
 @command("star", examples=("lichen git star notes",), exits=EXITS)
@@ -388,23 +436,24 @@ async def sync_command(
 @click.option("--undo", is_flag=True, help=_("Take the star back."))
 async def star_command(session: Session, repo: str | None, undo: bool) -> None:
     """Publish a star for a repository, and keep a copy of it."""
-    done = await api.Star(resolve_repo(repo), not undo).call(session)
-    session.out.value(done, _("Not starred.") if undo else _("Starred."))
+    starred = await api.Star(resolve_repo(repo), not undo).call(session)
+    session.out.value(starred, _("Not starred.") if undo else _("Starred."))
 
 
 @command("forget", examples=("lichen git forget notes",), exits=EXITS)
 @click.argument("repo")
 async def forget_command(session: Session, repo: str) -> None:
     """Remove the peer's copy of a cloned repository. Working copies stay."""
-    done = await api.Forget(resolve_repo(repo)).call(session)
-    session.out.value(done, _("Removed. It is kept again after the next fetch."))
+    forgotten = await api.Forget(resolve_repo(repo)).call(session)
+    session.out.value(forgotten, _("Removed. It is kept again after the next fetch."))
 
 
 @command("quota", examples=("lichen git quota", "lichen git quota 5000"), exits=EXITS)
 @click.argument("megabytes", type=click.IntRange(0, 10**7), required=False)
 async def quota_command(session: Session, megabytes: int | None) -> None:
     """Show or set how much disk space all repositories may take."""
-    usage = await api.Quota(megabytes and megabytes * 10**6).call(session)
+    new_quota = None if megabytes is None else megabytes * 10**6
+    usage = await api.Quota(new_quota).call(session)
     sizes = {"used": WORDS.size(usage.used), "quota": WORDS.size(usage.quota)}
     session.out.value(usage, _("Repositories take {used} of {quota}.").format(**sizes))
 

@@ -1,4 +1,16 @@
-"""The ``lichen git issue`` and ``lichen git pr`` commands."""
+"""The ``lichen git issue`` and ``lichen git pr`` commands.
+
+A pull request is an issue whose ``pull`` asks to merge a *head* branch into a *base* branch, so the
+two groups share several commands. Each push to the head is a *revision*. An *event* is a comment,
+review or change. A *checker* is a bot that the repository's owner has named, and whose review
+counts as a check. With a *threshold* above 1, that many maintainers must merge. An issue is
+*missing* if a maintainer refers to it, but this peer lacks its message.
+
+Each command sends requests of ``issues/api.py`` to the peer, which decides who may do what. The
+parameter ``key`` is an issue's id or its beginning. The docstrings of commands are their translated
+help. ``out.value`` prints its first argument with ``--json``, and otherwise its second. Other
+people's text is made safe first, so that it cannot control the terminal.
+"""
 
 import asyncio
 import os
@@ -62,7 +74,8 @@ Function = Callable[..., object]
 id_argument = click.argument("key", metavar="ID")
 title_option = click.option("-t", "--title", help=_("The title; by default the first line."))
 _remove = click.option("--remove", is_flag=True, help=_("Remove instead of adding."))
-_CUT = "# ------------------------ >8 ------------------------"
+_CUT_LINE = "# ------------------------ >8 ------------------------"
+"""Git's scissors line. It and all below it are removed from the editor's text."""
 
 
 _revision = click.option(
@@ -74,20 +87,24 @@ _revision = click.option(
 
 
 def _text_options(function: Function) -> Function:
+    """Add the options ``--message`` and ``--encoding`` to a command."""
     encoding = click.option("--encoding", metavar="NAME", help=_("The encoding of standard input."))
-    words = _("The text, in place of the editor; - reads standard input.")
-    return click.option("-m", "--message", "--body", "text", help=words)(encoding(function))
+    help_text = _("The text, in place of the editor; - reads standard input.")
+    return click.option("-m", "--message", "--body", "text", help=help_text)(encoding(function))
 
 
 @contextmanager
 def _message_text(
-    session: Session, given: str | None, encoding: str | None, hint: str, start: str = ""
+    session: Session, message: str | None, encoding: str | None, hint: str, initial_text: str = ""
 ) -> Iterator[str]:
-    """Yield the text of ``--message``, or else the editor's, which is printed on an error."""
-    if given is not None:
-        yield read_stdin(encoding) if given == "-" else given
+    """Yield the text of ``--message``, or else ask for one in the editor, above ``hint``.
+
+    If the block raises ApiError, the editor's text is printed, since its file is gone by then.
+    """
+    if message is not None:
+        yield read_stdin(encoding) if message == "-" else message
         return
-    text = _edit(f"{start}\n\n{_CUT}\n# {hint}\n")
+    text = _text_from_editor(f"{initial_text}\n\n{_CUT_LINE}\n# {hint}\n")
     try:
         yield text
     except ApiError:
@@ -95,16 +112,18 @@ def _message_text(
         raise
 
 
-def _edit(start: str) -> str:
-    is_named = any(os.environ.get(name) for name in ("GIT_EDITOR", "VISUAL", "EDITOR"))
-    if not (is_named or sys.stdin.isatty()):
+def _text_from_editor(initial_text: str) -> str:
+    """Return what the user writes in the editor. Raises ApiError if that fails or is empty."""
+    has_editor = any(os.environ.get(name) for name in ("GIT_EDITOR", "VISUAL", "EDITOR"))
+    # In a script, a default editor such as vi would have nobody to talk to.
+    if not (has_editor or sys.stdin.isatty()):
         raise usage_error(_("Give the text with --message, or set EDITOR."))
     with tempfile.TemporaryDirectory(prefix="lichen-") as folder:
         file = Path(folder, "TEXT.md")
-        file.write_text(start, "utf-8")
+        file.write_text(initial_text, "utf-8")
         try:
             _run_editor(file)
-            text = decode_text(file.read_bytes(), None).partition(_CUT)[0].strip()
+            text = decode_text(file.read_bytes(), None).partition(_CUT_LINE)[0].strip()
         except (subprocess.CalledProcessError, OSError) as error:
             raise ApiError("failed", _("The editor failed, so nothing was published.")) from error
         except TextError as error:
@@ -128,15 +147,23 @@ async def publish(session: Session, request: api.TextRequest | api.React) -> Non
 
 
 async def publish_titled(
-    session: Session, request: api.CreateIssue | api.Edit, encoding: str | None, start: str = ""
+    session: Session,
+    request: api.CreateIssue | api.Edit,
+    encoding: str | None,
+    initial_text: str = "",
 ) -> None:
-    """Publish a title and a description. If neither is given, the editor asks for both."""
+    """Publish a title and a description. If neither is given, the editor asks for both.
+
+    A title alone opens no editor. A text alone supplies the title of a new issue in its first line,
+    but in an edit replaces only the description.
+    """
     if request.title is not None and request.text is None:
         await publish(session, request)
         return
     hint = _("Write the title in the first line, and the description below it.")
-    with _message_text(session, request.text, encoding, hint, start) as text:
-        if request.title is None and (isinstance(request, api.CreateIssue) or request.text is None):
+    with _message_text(session, request.text, encoding, hint, initial_text) as text:
+        is_new = isinstance(request, api.CreateIssue)
+        if request.title is None and (is_new or request.text is None):
             request.title, _newline, request.text = text.strip().partition("\n")
         else:
             request.text = text
@@ -146,51 +173,52 @@ async def publish_titled(
 async def publish_comment(session: Session, request: api.Comment, encoding: str | None) -> None:
     """Publish a comment. Without a text, the editor asks for one."""
     if request.text is None:
-        await _read(session, request.id)  # a wrong id fails before the editor opens
+        await _read_issue(session, request.id)  # a wrong id fails before the editor opens
     hint = _("Write your comment above this line.")
     with _message_text(session, request.text, encoding, hint) as text:
         request.text = text
         await publish(session, request)
 
 
-async def _read(session: Session, key: str) -> tuple[api.IssueWithRevisions, str]:
-    """Return an issue with its discussion, and both as text."""
+async def _read_issue(session: Session, key: str) -> tuple[api.IssueWithRevisions, str]:
+    """Return an issue with its events, and the text that ``show`` prints for it."""
     async with session.client() as client:
-        issue, *events = [each async for each in api.Read(key).stream(client)]
+        issue, *events = [item async for item in api.Read(key).stream(client)]
         assert isinstance(issue, api.IssueWithRevisions), "the stream starts with the issue"
-        issue.events = [each for each in events if isinstance(each, Event)]
+        issue.events = [event for event in events if isinstance(event, Event)]
         names = Names(client)
-        await names.learn([issue.author, *(each.author for each in issue.revisions)])
+        await names.learn([issue.author, *(revision.author for revision in issue.revisions)])
         await names.learn([*issue.checkers, *issue.mergers])
         await names.learn(
-            feed for each in issue.events for feed in (each.author, *each.change.assignees)
+            feed for event in issue.events for feed in (event.author, *event.change.assignees)
         )
-        written = [issue.text, *(each.text for each in issue.events)]
-        texts = {text: await render_text(text, names) for text in written if text}
+        raw_texts = [issue.text, *(event.text for event in issue.events)]
+        texts = {text: await render_text(text, names) for text in raw_texts if text}
     return issue, "\n".join(_issue_lines(issue, names, texts))
 
 
-def _result_of(result: CheckResult) -> str:
-    words = {"passed": _("Checks passed"), "failed": _("Checks failed")}
-    return words.get(result, _("Waiting for checks"))
+def _check_label(result: CheckResult) -> str:
+    labels = {"passed": _("Checks passed"), "failed": _("Checks failed")}
+    return labels.get(result, _("Waiting for checks"))
 
 
-def _state_of(issue: Issue) -> str:
+def _state_label(issue: Issue) -> str:
     if issue.state == "open":
         state = _("Draft") if issue.is_draft else _("Open")
-        return f"{state} · {_result_of(issue.checks)}" if issue.checks else state
+        return f"{state} · {_check_label(issue.checks)}" if issue.checks else state
     return _("Merged") if issue.state == "merged" else _("Closed")
 
 
 def _listed_state(issue: api.ListedIssue) -> str:
-    state = _state_of(issue)
+    state = _state_label(issue)
     return f"{state} · {_('Needs another base')}" if issue.lacks_base else state
 
 
 def _issue_lines(
     issue: IssueWithRevisions, names: Names, texts: Mapping[str, str]
 ) -> Iterator[str]:
-    yield f"{safe_line(issue.title)}  [{_state_of(issue)}]"
+    """Yield the lines of ``show``. ``texts`` maps each Markdown text to its form for a terminal."""
+    yield f"{safe_line(issue.title)}  [{_state_label(issue)}]"
     yield _byline(issue.id, issue, names)
     if pull := issue.pull:
         yield safe_line(f"{pull.head_repo[:9]}:{pull.head} → {pull.base}")
@@ -201,11 +229,12 @@ def _issue_lines(
         yield safe_line(f"{_('Merging closes:')} {closed.id[:9]} {closed.title}")
     for fix in issue.fixes:
         yield safe_line(f"{_('Pull requests that fix this:')} {fix.id[:9]} {fix.title}")
-    for each in issue.revisions:
-        label = _("Revision {number}").format(number=each.number)
-        yield _byline(f"{label}  {each.commit[:8]}", each, names)
+    for revision in issue.revisions:
+        label = _("Revision {number}").format(number=revision.number)
+        yield _byline(f"{label}  {revision.commit[:8]}", revision, names)
     for feed, result in issue.checkers.items():
-        yield f"{_result_of(result)}: {names.name(feed)}"
+        yield f"{_check_label(result)}: {names.name(feed)}"
+    # These maintainers' merges wait for the threshold.
     if issue.mergers:
         who = ", ".join(map(names.name, issue.mergers))
         yield f"{_('Merged so far by')}: {who}. {_('More maintainers must merge it.')}"
@@ -213,11 +242,12 @@ def _issue_lines(
         yield safe_line(f"{_('Labels')}: {', '.join(issue.labels)}")
     if issue.assignees:
         yield f"{_('Assignees')}: {', '.join(map(names.name, issue.assignees))}"
-    yield from _body(issue, texts)
+    yield from _body_lines(issue, texts)
     for event in issue.events:
         yield "\n" + _byline(event.id[:9], event, names)
-        yield from (safe_line(each) for each in _changes(event.change, names))
-        for change in _changes(event.ignored, names):
+        yield from (safe_line(description) for description in _change_lines(event.change, names))
+        # Changes that their author may not make are listed, but have no effect.
+        for change in _change_lines(event.ignored, names):
             yield safe_line(f"{change} ({_('does not count')})")
         if review := event.review:
             verdict = _("Approved") if review.verdict == "approve" else _("Changes requested")
@@ -226,7 +256,7 @@ def _issue_lines(
         if line := event.line:
             side = "-" if line.side == "old" else ""
             yield safe_line(f"{line.commit[:8]} {line.path}:{side}{line.number}")
-        yield from _body(event, texts)
+        yield from _body_lines(event, texts)
 
 
 def _base_remedy(issue: Issue) -> str:
@@ -238,15 +268,17 @@ def _byline(label: str, item: Issue | Revision | Event, names: Names) -> str:
     return f"{label}  {names.name(item.author)}  {WORDS.moment(item.created_ms / 1000)}"
 
 
-def _body(item: Issue | Event, texts: Mapping[str, str]) -> Iterator[str]:
+def _body_lines(item: Issue | Event, texts: Mapping[str, str]) -> Iterator[str]:
+    """Yield the text of an issue or comment, and the number of each of its reactions."""
     if item.text:
         yield texts[item.text]
     if item.reactions:
         yield safe_line(", ".join(f"{emoji} {len(who)}" for emoji, who in item.reactions.items()))
 
 
-def _changes(change: IssueChange, names: Names) -> Iterator[str]:
-    commit = (change.object or "")[:8]
+def _change_lines(change: IssueChange, names: Names) -> Iterator[str]:
+    """Yield a line for each thing that an event changes. The caller makes them safe to print."""
+    commit = (change.object or "")[:8]  # the commit that closed the issue, or was merged
     if change.merged:
         yield f"{_('Merged')} {commit}"
     elif change.open is not None:
@@ -254,6 +286,7 @@ def _changes(change: IssueChange, names: Names) -> Iterator[str]:
         yield f"{state} {commit}"
     if change.pull:
         yield f"{_('Pull request')}: {change.pull[:9]}"
+    # In a merge, ``base`` only says which branch was merged into.
     if change.base and not change.merged:
         yield f"{_('Base branch')}: {change.base}"
     if change.draft is not None:
@@ -310,14 +343,16 @@ async def list_command(
     before: int | None,
 ) -> None:
     """List issues or pull requests, last received first."""
-    above = click.get_current_context().parent
+    # Both groups have this command, so the group's name says what to list.
+    group_context = click.get_current_context().parent
     out = session.out
-    is_pulls = above is not None and above.info_name == "pr"
+    is_pulls = group_context is not None and group_context.info_name == "pr"
     is_narrowed = bool(label or assignee or search or before)
     if missing:
         if is_narrowed or state:
             raise usage_error(_("Missing ones cannot be filtered."))
-        if not await _print_missing(session, api.ListMissing(resolve_repo(repo), is_pulls), "all"):
+        request_missing = api.ListMissing(resolve_repo(repo), is_pulls)
+        if not await _print_missing(session, request_missing, "all"):
             out.info(_("Nothing found."))
         return
     request = api.ListIssues(
@@ -330,32 +365,46 @@ async def list_command(
         before=before,
     )
     async with session.client() as client:
-        with suppress(ApiError):  # the list needs no git, and reports a wrong repository itself
+        # Warn if the repository is incomplete here. An error is ignored: the status needs git,
+        # which the list does not, and the list reports a wrong repository itself.
+        with suppress(ApiError):
             status = await GetStatus(request.repo).call(client)
-            print_phrases(session, [] if status.is_complete else status.warnings)
+            if not status.is_complete:
+                print_phrases(session, status.warnings)
         if assignee:
             request.assignee = await resolve_id(client, assignee, FEED)
-        found, names = await since.page(client, request, field="createdMs"), Names(client)
-        await names.learn(each.author for each in found)
+        issues = await since.page(client, request, field="createdMs")
+        names = Names(client)
+        await names.learn(issue.author for issue in issues)
     if out.is_json:
-        for each in found:
-            out.line_of_json(each)
-    elif found:
+        for issue in issues:
+            out.line_of_json(issue)
+    elif issues:
         rows = [
-            (e.id[:9], _listed_state(e), names.name(e.author), ", ".join(e.labels), e.title)
-            for e in found
+            (
+                issue.id[:9],
+                _listed_state(issue),
+                names.name(issue.author),
+                ", ".join(issue.labels),
+                issue.title,
+            )
+            for issue in issues
         ]
         out.table(("ID", _("State"), _("Author"), _("Labels"), _("Title")), rows)
     else:
         out.info(_("Nothing found."))
-    if len(found) == request.limit:
-        out.info(_("For more, add: --before {number}").format(number=found[-1].received_no))
+    if len(issues) == request.limit:
+        out.info(_("For more, add: --before {number}").format(number=issues[-1].received_no))
+    # Missing issues have no title or labels to filter by, and other fields in JSON.
     if not (out.is_json or is_narrowed):
         await _print_missing(session, api.ListMissing(request.repo, is_pulls), request.state)
 
 
 async def _print_missing(session: Session, request: api.ListMissing, state: str) -> bool:
-    """Print the missing issues of a state, and how to fetch them. Return whether there are any."""
+    """Print the missing issues of a state, and how to fetch them. Return whether it listed any.
+
+    For the state "open", it also prints the number of closed ones.
+    """
     out = session.out
     async with session.client() as client:
         missing = [issue async for issue in request.stream(client)]
@@ -378,17 +427,17 @@ async def _print_missing(session: Session, request: api.ListMissing, state: str)
         ]
         out.table((_("Missing here"), _("State"), _("Maintainer"), _("Author")), rows)
         if authors := dict.fromkeys(issue.author for issue in issues if issue.author):
-            words = _("This fetches their authors' messages, without following them: {command}")
-            out.info(words.format(command=fetch_command(authors)))
+            hint = _("This fetches their authors' messages, without following them: {command}")
+            out.info(hint.format(command=fetch_command(authors)))
         if any(issue.author is None for issue in issues):
             out.info(_("Where the author is unknown, ask the maintainer for their id."))
     if closed_count:
-        words = N_many(
+        note = N_many(
             "{n} closed one is missing here. See it with --missing.",
             "{n} closed ones are missing here. See them with --missing.",
             closed_count,
         )
-        out.info(WORDS.translate(words))
+        out.info(WORDS.translate(note))
     return bool(issues)
 
 
@@ -396,7 +445,7 @@ async def _print_missing(session: Session, request: api.ListMissing, state: str)
 @id_argument
 async def show_command(session: Session, key: str) -> None:
     """Show an issue or pull request with its discussion."""
-    issue, text = await _read(session, key)
+    issue, text = await _read_issue(session, key)
     session.out.value(issue, text)
 
 
@@ -449,10 +498,11 @@ async def edit_pr_command(
 
 async def _publish_edit(session: Session, request: api.Edit, encoding: str | None) -> None:
     """Publish an edit. If it gives nothing to change, the editor opens with the present text."""
+    # A new base is a change in itself, so no editor opens.
     if request.base is not None and request.text is None:
         await publish(session, request)
         return
-    issue, _text = await _read(session, request.id)
+    issue, _text = await _read_issue(session, request.id)
     await publish_titled(session, request, encoding, f"{issue.title}\n\n{issue.text}")
 
 
@@ -501,6 +551,7 @@ async def react_command(
 ) -> None:
     """React with an emoji, by default thumbs up."""
     if remove:
+        # An empty reaction replaces the user's earlier one.
         emoji = ""
     elif emoji is None:
         emoji = LIKE
@@ -542,10 +593,18 @@ async def create_pr_command(
     head = head or local_git("branch", "--show-current")
     if not head:
         raise usage_error(_("Name the branch with --head."))
-    fork = await Get(resolve_repo(source or repo)).call(session)
-    target = resolve_repo(repo) if repo else fork.upstream or resolve_repo(None)
+    # The repository that has the branch: --from, or else REPO, or else this folder's remote.
+    head_repo = await Get(resolve_repo(source or repo)).call(session)
+    target = resolve_repo(repo) if repo else head_repo.upstream or resolve_repo(None)
     request = api.CreateIssue(
-        target, title, text=text, pulls=True, base=base, head_repo=fork.id, head=head, draft=draft
+        target,
+        title,
+        text=text,
+        pulls=True,
+        base=base,
+        head_repo=head_repo.id,
+        head=head,
+        draft=draft,
     )
     await publish_titled(session, request, encoding)
 
@@ -568,10 +627,11 @@ async def comment_pr_command(
     """Publish a comment."""
     request = api.Comment(key, revision=revision, text=text)
     if line is not None:
-        if not (found := re.fullmatch(r"(.+):(-?)([0-9]{1,9})", line)):
+        if not (position := re.fullmatch(r"(.+):(-?)([0-9]{1,9})", line)):
             raise usage_error(_("Give a line as FILE:N, for example main.c:12."))
-        request.path, request.line = found[1], int(found[3])
-        request.side = "old" if found[2] else "new"
+        request.path = position[1]
+        request.line = int(position[3])
+        request.side = "old" if position[2] else "new"
     await publish_comment(session, request, encoding)
 
 
@@ -589,6 +649,7 @@ async def review_command(
     encoding: str | None,
 ) -> None:
     """Approve a revision, or request changes."""
+    # An approval needs no text, so no editor opens. A request for changes asks for one.
     if verdict == "approve":
         text = text or ""
     request = api.Comment(key, verdict, revision, text=text)
@@ -612,15 +673,15 @@ async def diff_command(session: Session, key: str, revision: str, since: str) ->
     async with session.client() as client:
         pieces = api.GetDiff(key, revision, since).stream(client)
         with _explaining_wait(session):
-            text = "".join([each.text async for each in pieces])
+            text = "".join([piece.text async for piece in pieces])
     session.out.value({"text": text}, escape_patch(text).removesuffix("\n"))
 
 
 @contextmanager
 def _explaining_wait(session: Session) -> Iterator[None]:
-    """Say what a block may be waiting for, if it takes long."""
-    words = _("Still working. Missing commits are fetched from peers first.")
-    timer = asyncio.get_running_loop().call_later(SILENCE_S_MAX, session.out.info, words)
+    """Tell the user what the ``with`` block may be waiting for, if it takes long."""
+    message = _("Still working. Missing commits are fetched from peers first.")
+    timer = asyncio.get_running_loop().call_later(SILENCE_S_MAX, session.out.info, message)
     try:
         yield
     finally:
@@ -628,12 +689,16 @@ def _explaining_wait(session: Session) -> Iterator[None]:
 
 
 def escape_patch(patch: str) -> str:
-    """Escape a patch for a terminal. Removing an escape sequence would hide the code within it."""
+    """Return a patch with the characters that are unsafe in a terminal spelt as ``<U+001B>``.
 
-    def spell(found: re.Match[str]) -> str:
-        sign = found[0]
-        return sign if safe_block(sign) == sign else f"<U+{ord(sign):04X}>"
+    They are not removed as elsewhere: removing an escape sequence would hide the code within it.
+    """
 
+    def spell(match: re.Match[str]) -> str:
+        character = match[0]
+        return character if safe_block(character) == character else f"<U+{ord(character):04X}>"
+
+    # Printable ASCII, tabs and line ends pass. A lone carriage return could overwrite its line.
     return re.sub(r"[^\t\r\n -~]|\r(?!\n)", spell, patch)
 
 
@@ -643,23 +708,29 @@ def escape_patch(patch: str) -> str:
 async def checkout_command(session: Session, key: str, revision: str) -> None:
     """Fetch a revision into the current folder, and switch to a branch for it."""
     with _explaining_wait(session):
-        found = await api.Locate(key, revision).call(session)
-    await require_same_data_folder(session, found.path)
-    commit = found.commit
-    branch = f"review-{segment_of(found.id)[:8]}-{found.commit[:12]}"
-    _git("-c", "protocol.version=2", "fetch", "-q", "--no-tags", found.path, commit)
+        located = await api.Locate(key, revision).call(session)
+    # Git fetches straight from the peer's bare repository, so this process must see the same
+    # folder.
+    await require_same_data_folder(session, located.path)
+    commit = located.commit
+    # Each revision gets its own branch. If that exists already, the user's commits on it stay.
+    branch = f"review-{segment_of(located.id)[:8]}-{located.commit[:12]}"
+    # An earlier revision may be in no ref. Version 2 of git's protocol can still fetch it by its
+    # id.
+    _run_git("-c", "protocol.version=2", "fetch", "-q", "--no-tags", located.path, commit)
     if local_git("rev-parse", "--verify", f"refs/heads/{branch}"):
-        _git("switch", branch)
+        _run_git("switch", branch)
     else:
-        _git("switch", "-c", branch, commit)
-    session.out.value({"id": found.id, "branch": branch, "commit": commit}, branch)
+        _run_git("switch", "-c", branch, commit)
+    session.out.value({"id": located.id, "branch": branch, "commit": commit}, branch)
 
 
-def _git(*arguments: str) -> None:
-    done = subprocess.run([find_git(), *arguments], capture_output=True, check=False)  # noqa: S603 (the user's git)
-    if done.returncode:
-        words = safe_line(done.stderr.decode("utf-8", "replace"), 300)
-        raise ApiError("failed", _("Git failed: {words}").format(words=words))
+def _run_git(*arguments: str) -> None:
+    """Run git in the current folder. Unlike ``local_git``, raise ApiError with its message."""
+    process = subprocess.run([find_git(), *arguments], capture_output=True, check=False)  # noqa: S603 (the user's git)
+    if process.returncode:
+        git_errors = safe_line(process.stderr.decode("utf-8", "replace"), 300)
+        raise ApiError("failed", _("Git failed: {words}").format(words=git_errors))
 
 
 @command("merge", examples=("lichen git pr merge %Kwa6Ey --revision 2",), exits=EXITS)
@@ -674,20 +745,23 @@ async def merge_command(session: Session, key: str, revision: str, yes: bool) ->
     It warns of failed checks and requested changes. On a terminal it asks first, if the repository
     has checkers.
     """
-    if session.out.can_ask() and not yes and not await _is_agreed(session, key):
+    if session.out.can_ask() and not yes and not await _confirm_merge(session, key):
         session.out.info(_("Nothing was published."))
         return Exit.REFUSED
     with _explaining_wait(session):
-        done = await api.Merge(key, revision).call(session)
-    print_phrases(session, done.notes)
-    lines = (safe_line(f"{name} {commit}") for name, commit in done.refs.items())
-    session.out.value(done, "\n".join(lines))
+        merged = await api.Merge(key, revision).call(session)
+    print_phrases(session, merged.notes)
+    lines = (safe_line(f"{name} {commit}") for name, commit in merged.refs.items())
+    session.out.value(merged, "\n".join(lines))
     return Exit.DONE
 
 
-async def _is_agreed(session: Session, key: str) -> bool:
-    """Ask before a merge over an objection. Without checkers, a merge has never had to wait."""
-    issue, _text = await _read(session, key)
+async def _confirm_merge(session: Session, key: str) -> bool:
+    """Return whether to merge. Ask first if a check has failed or somebody requests changes.
+
+    It does not ask in a repository without checkers, where ``issue.checks`` is None.
+    """
+    issue, _text = await _read_issue(session, key)
     if not (issue.checks and issue.objectors()):
         return True
     async with session.client() as client:
@@ -700,10 +774,10 @@ async def _is_agreed(session: Session, key: str) -> bool:
 
 
 def _for_pulls(shared: Any) -> Any:
-    """Return a shared command with the examples of ``git pr``."""
-    made = copy(shared)
-    made.examples = [each.replace("git issue", "git pr") for each in shared.examples]
-    return made
+    """Return a copy of a shared command, with the examples of ``git pr``."""
+    pull_command = copy(shared)
+    pull_command.examples = [example.replace("git issue", "git pr") for example in shared.examples]
+    return pull_command
 
 
 SHARED = (

@@ -1,4 +1,9 @@
-"""The ``lichen git release`` commands."""
+"""The ``lichen git release`` commands. A release is a pushed tag with notes and files.
+
+Each sends a request of ``api.py`` to the peer, which checks and publishes. REPO is by default the
+``ssb://`` remote of the current folder. The docstrings of commands are their translated help.
+``out.value`` prints its first argument with ``--json``, and otherwise its second.
+"""
 
 from pathlib import Path
 
@@ -49,9 +54,11 @@ async def create_command(
     """Publish a release of a tag that you have pushed, as a maintainer, and print its id."""
     repo, tag = split_repo(words)
     text = read_stdin(encoding) if text == "-" else text
-    paths = [str(each.absolute()) for each in files]
-    made = await api.CreateRelease(repo, tag, title, text, paths).call(session)
-    session.out.value(made, made.id)
+    # The peer reads the files itself, and may run in another folder.
+    paths = [str(file.absolute()) for file in files]
+    request = api.CreateRelease(repo, tag, title=title, text=text, files=paths)
+    release = await request.call(session)
+    session.out.value(release, release.id)
 
 
 @command("list", examples=("lichen git release list",), exits=EXITS)
@@ -61,15 +68,18 @@ async def list_command(session: Session, repo: str | None, limit: int) -> None:
     """List releases, newest first, with the links of their files."""
     out = session.out
     async with session.client() as client:
-        found = [each async for each in api.ListReleases(resolve_repo(repo), limit).stream(client)]
+        releases = [
+            release async for release in api.ListReleases(resolve_repo(repo), limit).stream(client)
+        ]
         names = Names(client)
-        await names.learn(each.author for each in found)
-    for each in found:
-        moment = WORDS.moment(each.created_ms / 1000)
-        cells = (each.tag, each.commit[:8], names.name(each.author), moment, each.title)
-        files = (f"  {safe_line(file.name)}  {safe_line(file.link)}" for file in each.files)
-        out.value(each, "\n".join(["  ".join(map(safe_line, cells)), *files]))
-    if not found:
+        await names.learn(release.author for release in releases)
+    for release in releases:
+        moment = WORDS.moment(release.created_ms / 1000)
+        cells = (release.tag, release.commit[:8], names.name(release.author), moment, release.title)
+        files = (f"  {safe_line(file.name)}  {safe_line(file.link)}" for file in release.files)
+        # Other people wrote these texts, so ``safe_line`` keeps them from controlling the terminal.
+        out.value(release, "\n".join(["  ".join(map(safe_line, cells)), *files]))
+    if not releases:
         out.info(_("No releases yet"))
 
 

@@ -1,4 +1,15 @@
-"""The commands ``lichen git who``, ``hand-over`` and ``republish``."""
+"""The commands ``lichen git who``, ``hand-over`` and ``republish``.
+
+Anybody can push to a repository, but only the pushes of *maintainers* count and move refs. They are
+its *owner*, the people whom the owner has *named* for everybody, and those whom the user has
+*added* for themselves, unless the user blocks them. With a *threshold* above 1, that many must push
+a commit. Any other push is a *proposal*. A *checker* is a bot whose reviews are shown as checks.
+The *readers* are those who can decrypt a private repository.
+
+Each command sends requests of ``api.py`` to the peer, which decides whether a change is allowed.
+``Names`` must learn people's names while the client is open, to print them afterwards. The
+docstrings of commands are their translated help.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -76,28 +87,31 @@ async def who_command(
     request = api.Who(resolve_repo(repo), threshold=threshold, from_now=from_now, dry_run=dry_run)
     request.cancel_from = [*cancel_from]
     async with session.client() as client:
+        # ``PERSON`` takes the name of somebody who has moved for their new key. A removal may mean
+        # the old one.
         request.add = await resolve_feeds(client, add, PERSON)
         request.remove = await resolve_feeds(client, remove)
         request.add_checkers = await resolve_feeds(client, add_checker, PERSON)
         request.remove_checkers = await resolve_feeds(client, remove_checker)
-        who = await request.call(client)
+        people = await request.call(client)
         names = Names(client)
-        await _learn(names, who)
+        await _learn_names(names, people)
         repository = await api.Get(request.repo).call(client)
-    _print_people(session, who, names)
-    if repository.group:
+    _print_people(session, people, names)
+    if repository.group:  # the private group of a circle reads it
         session.out.info(_("A newcomer gets the repository by joining its circle."))
     else:
-        words = _("A newcomer fetches the repository's messages with: {command}")
-        session.out.info(words.format(command=fetch_command(who.feeds)))
+        message = _("A newcomer fetches the repository's messages with: {command}")
+        session.out.info(message.format(command=fetch_command(people.feeds)))
+    changes_history = bool(remove or threshold) and not (from_now or cancel_from)
     if dry_run:
         session.out.info(_("Nothing was published."))
-    elif who.moved and not from_now and not cancel_from and (remove or threshold):
-        words = _(
+    elif people.moved and changes_history:  # ``moved`` has the refs that the change has moved
+        message = _(
             "This change applies to the whole history. To keep the earlier work, change it back, "
             "and repeat it with --from-now."
         )
-        session.out.warning(words)
+        session.out.warning(message)
 
 
 @command(
@@ -115,28 +129,33 @@ async def hand_over_command(
 ) -> Exit:
     """Make somebody else the owner of your repository. Only they can hand it back."""
     out = session.out
-    repo, typed = split_repo(words)
+    repo, heir_text = split_repo(words)
     async with session.client() as client:
-        (heir,) = await resolve_feeds(client, [typed], PERSON)
-        name = safe_line((await api.Get(repo).call(client)).name)
-        request = api.HandOver(repo, heir, leave, anyway, dry_run=dry_run or not yes)
-        who = await request.call(client)
+        (heir,) = await resolve_feeds(client, [heir_text], PERSON)
+        repo_name = safe_line((await api.Get(repo).call(client)).name)
+        # A hand-over is final. So without --yes it starts as a dry run, whose notes the user sees
+        # before the question.
+        request = api.HandOver(repo, heir, leave=leave, anyway=anyway, dry_run=dry_run or not yes)
+        people = await request.call(client)
         names = Names(client)
-        await _learn(names, who)
+        await _learn_names(names, people)
         if not (yes or dry_run):
-            print_phrases(session, who.notes, is_urgent=True)
+            print_phrases(session, people.notes, is_urgent=True)
             if not out.can_ask():
                 raise usage_error(_("Nothing was published."), _("To agree, add --yes."))
-            question = _("Hand {repo} over to {name}?").format(repo=name, name=names.name(heir))
+            question = _("Hand {repo} over to {name}?").format(
+                repo=repo_name, name=names.name(heir)
+            )
             if not out.confirm(question):
                 out.info(_("Nothing was published."))
                 return Exit.REFUSED
-            shown = who.moved
+            previewed_moves = people.moved
             request.dry_run = False
-            who = await request.call(client)
-            if who.moved == shown:
-                who.notes.clear()
-    _print_people(session, who, names)
+            people = await request.call(client)
+            # Do not repeat the notes, unless other refs have moved than the dry run said.
+            if people.moved == previewed_moves:
+                people.notes.clear()
+    _print_people(session, people, names)
     if dry_run:
         out.info(_("Nothing was published."))
     return Exit.DONE
@@ -153,61 +172,72 @@ async def republish_command(session: Session, repo: str | None) -> Exit:
     do this.
     """
     async with session.client() as client:
-        done = await api.Republish(resolve_repo(repo)).call(client)
+        republished = await api.Republish(resolve_repo(repo)).call(client)
         names = Names(client)
-        await names.learn(done.people)
-    if done.updates:
-        words = _("Republished the work of {who}. Objects: {count}.")
-        who = ", ".join(map(names.name, done.people))
-        session.out.value(done, words.format(who=who, count=WORDS.number(done.objects)))
+        await names.learn(republished.people)
+    if republished.updates:
+        message = _("Republished the work of {who}. Objects: {count}.")
+        authors = ", ".join(map(names.name, republished.people))
+        count = WORDS.number(republished.objects)
+        session.out.value(republished, message.format(who=authors, count=count))
         session.out.info(_("To wait for a copy: lichen git sync --replicas 1"))
     else:
-        session.out.value(done, _("There is nothing to republish."))
-    if done.is_self_contained:
+        session.out.value(republished, _("There is nothing to republish."))
+    # The aim is reached if the present maintainers' messages alone give a clone the same refs.
+    if republished.is_self_contained:
         return Exit.DONE
-    words = _(
+    message = _(
         "A clone without the former maintainers' messages would still differ from yours. Merge any "
         "conflicts, push each branch once more, and try again."
     )
-    session.out.warning(words)
+    session.out.warning(message)
     return Exit.PARTLY_DONE
 
 
-async def _learn(names: Names, who: api.People) -> None:
-    people = (who.owner, *who.named, *who.added, *who.former, *who.checkers, *who.pushers)
-    await names.learn([*people, *(each.id for each in who.readers)])
+async def _learn_names(names: Names, people: api.People) -> None:
+    team = (people.owner, *people.named, *people.added, *people.former, *people.checkers)
+    await names.learn([*team, *people.pushers, *(reader.id for reader in people.readers)])
 
 
-def _print_people(session: Session, who: api.People, names: Names) -> None:
-    print_phrases(session, who.warnings)
-    print_phrases(session, who.notes, is_urgent=bool(who.moved))
-    session.out.value(who, "\n".join(_lines(who, names)))
-    for feed in who.withheld:
-        words = _("Not all pushes by {who} were fetched. To get them: lichen git sync --from {id}")
-        session.out.info(words.format(who=names.name(feed), id=feed))
+def _print_people(session: Session, people: api.People, names: Names) -> None:
+    print_phrases(session, people.warnings)
+    # If the change moves refs, its notes are printed even with --quiet.
+    print_phrases(session, people.notes, is_urgent=bool(people.moved))
+    session.out.value(people, "\n".join(_people_lines(people, names)))
+    # The peer fetches only a limited amount of a stranger's pushes, unless the user asks for all.
+    for feed in people.withheld:
+        message = _(
+            "Not all pushes by {who} were fetched. To get them: lichen git sync --from {id}"
+        )
+        session.out.info(message.format(who=names.name(feed), id=feed))
 
 
-def _lines(who: api.People, names: Names) -> Iterator[str]:
-    roles = dict.fromkeys(who.added, _("added by you"))
-    roles |= dict.fromkeys(who.named, _("named by the owner"))
-    roles[who.owner] = _("owner")
-    others = dict.fromkeys((*who.pushers, *roles), _("does not count"))
-    others |= dict.fromkeys(who.former, _("former maintainer; earlier work counts"))
-    yield from (f"{names.name(feed)}  {roles[feed]}" for feed in who.counted)
-    yield from (f"{names.name(feed)}  {others[feed]}" for feed in others if feed not in who.counted)
-    yield from (f"{names.name(feed)}  {_('checker')}" for feed in who.checkers)
-    yield _("Threshold: {count}").format(count=who.threshold)
-    if who.readers:
+def _people_lines(people: api.People, names: Names) -> Iterator[str]:
+    """Yield the maintainers, other people, checkers, threshold, readers and proposals."""
+    # A later role replaces an earlier one of the same person.
+    roles = dict.fromkeys(people.added, _("added by you"))
+    roles |= dict.fromkeys(people.named, _("named by the owner"))
+    roles[people.owner] = _("owner")
+    # Somebody with a role is not ``counted`` if the user blocks them.
+    others = dict.fromkeys((*people.pushers, *roles), _("does not count"))
+    others |= dict.fromkeys(people.former, _("former maintainer; earlier work counts"))
+    yield from (f"{names.name(feed)}  {roles[feed]}" for feed in people.counted)
+    yield from (
+        f"{names.name(feed)}  {others[feed]}" for feed in others if feed not in people.counted
+    )
+    yield from (f"{names.name(feed)}  {_('checker')}" for feed in people.checkers)
+    yield _("Threshold: {count}").format(count=people.threshold)
+    if people.readers:
         yield ""
-        yield from reader_lines(who.readers, names)
-    if who.proposals:
+        yield from reader_lines(people.readers, names)
+    if people.proposals:
         yield from ("", _("Proposals; get one with git fetch REMOTE REF:"))
-    for each in who.proposals:
-        yield f"  {str(each.sha)[:8]}  {names.name(each.author)}  {safe_line(each.ref)}"
+    for proposal in people.proposals:
+        yield f"  {str(proposal.sha)[:8]}  {names.name(proposal.author)}  {safe_line(proposal.ref)}"
 
 
 def reader_lines(readers: Sequence[api.Reader], names: Names) -> Iterator[str]:
     """Yield a heading, and a line for each person who has the key."""
     yield _("Who has the key:")
-    for each in readers:
-        yield f"  {names.name(each.id)}  {WORDS.translate(api.ROLES[each.role])}"
+    for reader in readers:
+        yield f"  {names.name(reader.id)}  {WORDS.translate(api.ROLES[reader.role])}"

@@ -8,8 +8,11 @@ from lichen.sdk.web import Shown, digest_of
 
 
 async def show_part(peer: Peer, group: str) -> Shown | None:
-    """Show the repositories of a circle's group, if it has any."""
+    """Show the repositories that a private circle's ``group`` can read; None if there are none.
+
+    ``app.py`` calls it for the circle's page, which refreshes itself when ``version`` changes.
+    """
     repos = await asyncio.to_thread(queries.repos_in, peer, group)
-    return (
-        Shown("git/circle.html", {"repos": repos, "version": digest_of(repos)}) if repos else None
-    )
+    if not repos:
+        return None
+    return Shown("git/circle.html", {"repos": repos, "version": digest_of(repos)})

@@ -1,4 +1,13 @@
-"""What a repository's pages share: its lookup, links to it, and the data of ``git/repo.html``."""
+"""What a repository's pages share: its lookup, links to it, and the data of ``git/repo.html``.
+
+That template is the frame around each page: a heading, the tabs, and warnings about pushes that are
+missing or in conflict. ``routes.py`` wraps most page functions in ``in_repo``, and they answer with
+``show_in_repo``.
+
+A ``Visit`` is one request for a page. A ``Mirror`` is this peer's bare repository, which is built
+from pushes (``git-update`` messages) and their *packs*: files of git objects, which may arrive
+later. The *user* is this peer's owner.
+"""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping
@@ -21,21 +30,24 @@ from lichen.words import N_
 
 NO_PAGE = N_("This page does not exist.")
 REPOS_MAX = 1_000
-"""The number of repositories listed for one person, who can create any number."""
+"""The limit of each query in ``ties_with``. One person can create any number of repositories."""
 _OWNED = "SELECT key FROM git_repos WHERE owner = ? LIMIT ?"
 _PUSHED = "SELECT DISTINCT repo FROM git_messages WHERE author = ? AND type = 'git-update' LIMIT ?"
 
 
 class Heading(msgspec.Struct, frozen=True):
-    """The header above the tabs. ``state`` changes when refs or packs do."""
+    """What the frame shows besides the repository's name and owner."""
 
     upstream: Repo | None
+    """The repository of which this is a fork; None if there is none, or it is not here."""
     stars: int
     is_starred: bool
+    """The user has starred it."""
     warnings: list[str]
     state: str
+    """The result of ``state_of``. The open page sends it back to learn whether it is stale."""
     circle: tuple[MsgId, str] | None
-    """The id and name of the circle that the repository belongs to."""
+    """The id and name of the private circle whose members read the repository, if any."""
 
 
 def repo_path(repo: Repo) -> str:
@@ -46,10 +58,10 @@ def repo_path(repo: Repo) -> str:
 async def repo_of(visit: Visit) -> Repo:
     """Return the repository that ``{repo}`` in the path names. Raises ApiError."""
     try:
-        key = message_of(visit.path["repo"])
+        repo_id = message_of(visit.path["repo"])
     except RefError:
         raise ApiError("not-found", NO_PAGE) from None
-    return await open_repo(visit.peer, key)
+    return await open_repo(visit.peer, repo_id)
 
 
 async def mirror_of(visit: Visit) -> Mirror:
@@ -58,7 +70,10 @@ async def mirror_of(visit: Visit) -> Mirror:
 
 
 def state_of(peer: Peer, mirror: Mirror) -> str:
-    """Return a digest that changes when refs or packs do."""
+    """Return a digest of the refs, the number of missing packs, and the last push received.
+
+    The push is included because a proposal, such as a non-maintainer's push, moves no ref.
+    """
     return digest_of(
         [mirror.refs, mirror.fetch.missing, keys_of(peer, mirror.repo, "git-update", 1)]
     )
@@ -72,21 +87,33 @@ async def show_in_repo(
     people: Iterable[FeedId] = (),
     status: int = 200,
 ) -> Shown:
-    """Return a page that extends ``git/repo.html``; it gets ``repo``, ``root`` and ``faces``."""
+    """Return a page whose template extends ``git/repo.html``.
+
+    Besides ``data``, it gets ``repo``, ``root`` (the repository's path), ``heading`` and ``faces``:
+    the names and pictures of the repository's owner and of ``people``.
+    """
     peer = visit.peer
     repo = mirror.repo
 
-    def read() -> Heading:
+    def read_heading() -> Heading:
         stars = stars_of(peer, repo)
-        warnings = [visit.words.translate(each) for each in warnings_of(peer, mirror)]
+        warnings = [visit.words.translate(warning) for warning in warnings_of(peer, mirror)]
         upstream = get_repo(peer, repo.upstream)
         circles = peer.circles.in_group(repo.group) if repo.group else []
+        # A circle can be carried on by a new one. The link leads to the latest.
         latest = followed_community(peer, circles[0]).latest if circles else None
         circle = (latest.id, latest.name) if latest else None
         state = state_of(peer, mirror)
-        return Heading(upstream, len(stars), peer.id in stars, warnings, state, circle)
+        return Heading(
+            upstream=upstream,
+            stars=len(stars),
+            is_starred=peer.id in stars,
+            warnings=warnings,
+            state=state,
+            circle=circle,
+        )
 
-    heading = await asyncio.to_thread(read)
+    heading = await asyncio.to_thread(read_heading)
     faces = await peer.faces({repo.owner, *people})
     frame = {"repo": repo, "root": repo_path(repo), "heading": heading, "faces": faces}
     return Shown(template, {**frame, **data}, status)
@@ -95,7 +122,11 @@ async def show_in_repo(
 def in_repo(
     page: Callable[[Visit, Mirror], Awaitable[Answer]],
 ) -> Callable[[Visit], Awaitable[Answer]]:
-    """Pass a page its mirror. A not-found error is shown below the warnings that explain it."""
+    """Wrap a page function, so that it gets the mirror of the repository that the path names.
+
+    If the function finds no such branch, commit or file, its error is shown in the frame. The
+    warnings there may explain it, as when a push has not fully arrived.
+    """
 
     async def show(visit: Visit) -> Answer:
         mirror = await mirror_of(visit)
@@ -104,37 +135,46 @@ def in_repo(
         except ApiError as error:
             if error.slug != "not-found":
                 raise
-            return await show_in_repo(visit, mirror, "git/repo.html", {"missing": error}, (), 404)
+            data = {"missing": error}
+            return await show_in_repo(visit, mirror, "git/repo.html", data, status=404)
 
     return show
 
 
 async def people_in(peer: Peer, form: Mapping[str, str], field: str) -> list[FeedId]:
-    """Resolve the names or ids in a form field. Raises ApiError."""
+    """Resolve the names or ids that a form field lists with commas. Raises ApiError."""
     texts = filter(None, map(clean_pasted, split_commas(form.get(field, ""))))
-    return [await asyncio.to_thread(_person, peer, text) for text in texts]
+    return [await asyncio.to_thread(_resolve_person, peer, text) for text in texts]
 
 
-def _person(peer: Peer, text: str) -> FeedId:
+def _resolve_person(peer: Peer, text: str) -> FeedId:
     """Resolve a name or id. Only known people match by name, since anybody can take a name."""
-    if feed := text if is_feed_id(text) else feed_in(text):
+    feed = text if is_feed_id(text) else feed_in(text)
+    if feed:
         return FeedId(feed)
     named = feeds_named(peer, peer.id, text.removeprefix("@"))
-    newest = {*map(network_of(peer, peer.id).preferred, named)}
-    followed = [each for each in newest if each == peer.id or peer.relation(each) == 1]
-    found = followed or [each for each in newest if each in peer.known()]
-    if len(found) != 1:
-        words = N_(
+    # Somebody who has moved to a new identity is one person, under the key that the user follows.
+    people = {*map(network_of(peer, peer.id).preferred, named)}
+    # The user and those whom they follow (relation 1) win over members of their circles and groups.
+    followed = [person for person in people if person == peer.id or peer.relation(person) == 1]
+    matches = followed or [person for person in people if person in peer.known()]
+    if len(matches) != 1:
+        message = N_(
             "You know nobody called {name}, or several people. Enter the person's id.",
             name=clean_line(text, 60),
         )
-        raise ApiError("usage", words)
-    return found[0]
+        raise ApiError("usage", message)
+    return matches[0]
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return the repositories that would lack commits without a feed."""
+    """Return the repositories that depend on a feed: those that it pushed to, created or owns.
+
+    This is the app's hook ``ties``, by which the peer learns what would lack messages without the
+    feed. It is called in a thread.
+    """
     rows = [row for sql in (_PUSHED, _OWNED) for row in read_both(peer, sql, feed, REPOS_MAX)]
+    # ``_OWNED`` finds only the repositories that the feed has created.
     rows += [(repo.id,) for repo in handed_to(peer, feed)]
-    repos = filter(None, (get_repo(peer, key) for (key,) in dict.fromkeys(rows)))
+    repos = filter(None, (get_repo(peer, repo_id) for (repo_id,) in dict.fromkeys(rows)))
     return [Tie("repository", N_("Repository"), repo.name, repo_path(repo)) for repo in repos]

@@ -1,4 +1,13 @@
-"""The pages that list and manage repositories: forks, stars and releases."""
+"""The pages that list and manage repositories: forks, stars and releases.
+
+``routes.py`` maps paths to these functions. A ``Visit`` is one request, and a ``Mirror`` is this
+peer's bare repository. A repository is *kept* if the user created, cloned or starred it, so that
+the peer fetches its *packs*, the files of git objects. ``hidden`` are the people whom the user
+blocks or mutes, or whom others' blocks hide.
+
+A ``watch_…`` function is a query that an open page runs again when messages arrive. In a page's
+data, ``next`` is the ``?before=`` or ``?skip=`` of the following page, or 0 if there is none.
+"""
 
 import asyncio
 from contextlib import suppress
@@ -29,45 +38,62 @@ from lichen.text.search_keys import word_filter
 
 PAGE_REPOS = 50
 FORKS_MAX = 200
+"""The size of the tree of forks that is read, with its root. Anybody can add to it."""
 NAMES_MAX = 100
-"""The number of repositories that one page may ask about."""
+"""The number of repositories that one call of ``watch_names`` may ask about."""
 PAGE_RELEASES = 20
 
 
 async def show_repos(visit: Visit, error: ApiError | None) -> Answer:
-    """List all repositories or the kept ones. ``q`` is part of a name, or a URL to open."""
+    """List all repositories, or with ``?kept=`` the kept ones, and the form for a new one.
+
+    ``?q=`` has words of a name or description, or a repository's URL or id to open. ``error`` is
+    why ``create`` has refused the form.
+    """
     peer = visit.peer
     search = clean_pasted(visit.query.get("q", ""))
-    if is_msg_id(key := extract_ref(search)):
-        return Moved(f"/git/{segment_of(key)}")
-    await queries.folded(peer)
+    if is_msg_id(repo_id := extract_ref(search)):
+        return Moved(f"/git/{segment_of(repo_id)}")
+    await queries.folded(peer)  # until the views have the stored messages
     is_kept = bool(visit.query.get("kept"))
     before = query_number(visit, "before") or EVERYTHING
-    repos, after = await asyncio.to_thread(_page, peer, search, is_kept, before)
-    data = {"repos": repos, "next": after, "q": search, "is_kept": is_kept}
+    repos, next_before = await asyncio.to_thread(_page_of_repos, peer, search, is_kept, before)
+    data = {"repos": repos, "next": next_before, "q": search, "is_kept": is_kept}
     faces = await peer.faces({repo.owner for repo in repos})
-    circles = {} if visit.is_twin else {each.id: each.name for each in await own_circles(peer)}
+    # The circles are choices in the form, which the page's JSON form (its twin) does not need.
+    circles = (
+        {} if visit.is_twin else {circle.id: circle.name for circle in await own_circles(peer)}
+    )
     return shown_form(visit, "git/list.html", data | {"faces": faces, "circles": circles}, error)
 
 
-def _page(peer: Peer, search: str, is_kept: bool, before: int) -> tuple[list[Repo], int]:
+def _page_of_repos(peer: Peer, search: str, is_kept: bool, before: int) -> tuple[list[Repo], int]:
+    """Return a page of repositories, last received first, and the next page's ``before``.
+
+    ``before`` is a ``received_no``, a position in this peer's log. Blocking.
+    """
+    # A search filters here and not in the database, so it reads many more than it shows.
     limit = SEARCHED_MAX if search else PAGE_REPOS + 1
     repos = kept_repos(peer) if is_kept else queries.list_repos(peer, limit=limit, before=before)
     has_words = word_filter(search)
     repos = [
-        each
-        for each in repos
-        if each.received_no < before and has_words(f"{each.name} {each.description}")
+        repo
+        for repo in repos
+        if repo.received_no < before and has_words(f"{repo.name} {repo.description}")
     ]
+    # A kept repository is listed even if its owner is hidden. Others are dropped after the page is
+    # cut, so a page can be short and still have a next one.
     hidden = () if is_kept else network_of(peer, peer.id).hidden
-    shown = [each for each in repos[:PAGE_REPOS] if each.owner not in hidden]
-    return shown, repos[PAGE_REPOS - 1].received_no if repos[PAGE_REPOS:] else 0
+    visible = [repo for repo in repos[:PAGE_REPOS] if repo.owner not in hidden]
+    next_before = repos[PAGE_REPOS - 1].received_no if repos[PAGE_REPOS:] else 0
+    return visible, next_before
 
 
 async def create(visit: Visit) -> Answer:
     """Publish a repository. Naming readers or a circle makes it private."""
-    name, description = (visit.form.get(each, "").strip() for each in ("name", "description"))
+    name, description = (visit.form.get(field, "").strip() for field in ("name", "description"))
     readers = await people_in(visit.peer, visit.form, "readers")
+    # None is public, unless there is a circle. An empty list is private for the user alone.
     recps = readers if readers or "private" in visit.form else None
     circle = visit.form.get("circle", "")
     repo = await actions.create_repo(
@@ -80,14 +106,14 @@ async def show_forks(visit: Visit, mirror: Mirror) -> Answer:
     """List the direct and indirect forks of a repository."""
 
     def read() -> list[Repo]:
-        found = [mirror.repo]
+        tree = [mirror.repo]
         hidden = network_of(visit.peer, visit.peer.id).hidden
-        for repo in found:
-            found += queries.forks_of(visit.peer, repo, max(0, FORKS_MAX - len(found)))
-        return [each for each in found[1:] if each.owner not in hidden]
+        for repo in tree:  # also visits the forks that it appends
+            tree += queries.forks_of(visit.peer, repo, max(0, FORKS_MAX - len(tree)))
+        return [repo for repo in tree[1:] if repo.owner not in hidden]
 
     forks = await asyncio.to_thread(read)
-    people = (each.owner for each in forks)
+    people = (fork.owner for fork in forks)
     return await show_in_repo(visit, mirror, "git/forks.html", {"forks": forks}, people)
 
 
@@ -105,24 +131,33 @@ async def star(visit: Visit) -> Answer:
 
 
 async def open_message(visit: Visit) -> Answer:
-    """Redirect from a message to the page of its repository that shows it."""
+    """Redirect from a message to the page of its repository that shows it.
+
+    Cards of the app's messages link here, since the link is made from the message's id alone.
+    """
     message = None
     with suppress(RefError):
         message = queries.get_message(visit.peer, message_of(visit.path["message"]))
     if message is None:
         raise ApiError("not-found", NO_PAGE)
     page = {
+        # The list starts with this push.
         "git-update": f"/activity?before={message.received_no + 1}",
         "git-release": "/releases",
         "git-maintainers": "/people",
     }.get(str(message.content.get("type")), "")
-    key = message.content.get("repo")
-    repo = await open_repo(visit.peer, key if page and is_msg_id(key) else message.key)
+    repo_id = message.content.get("repo")
+    # Any other message is taken to be the one that created the repository.
+    repo = await open_repo(visit.peer, repo_id if page and is_msg_id(repo_id) else message.key)
     return Moved(repo_path(repo) + page)
 
 
 async def watch_repo(visit: Visit) -> JsonValue:
-    """Report whether pushes or packs have arrived since ``state``. Starts no process."""
+    """Return the label of a button to reload, if a repository's page is stale; else None.
+
+    ``?state=`` is ``state_of`` from when the page was rendered. This reads the mirror as it was
+    last built, and starts no git process. So it also looks for packs that have arrived since.
+    """
     with suppress(RefError):
         builder = builders_of(visit.peer).get(message_of(visit.query.get("repo", "")))
         if builder and (mirror := builder.mirror):
@@ -133,7 +168,10 @@ async def watch_repo(visit: Visit) -> JsonValue:
 
 
 async def watch_names(visit: Visit) -> JsonValue:
-    """Return the current names of the repositories in ``of``."""
+    """Return the current names of the public repositories that ``?of=`` lists with commas.
+
+    A message's card shows the name with which its repository was created, and a script replaces it.
+    """
 
     def read() -> JsonValue:
         names: dict[str, JsonValue] = {}
@@ -147,29 +185,34 @@ async def watch_names(visit: Visit) -> JsonValue:
 
 
 async def show_releases(visit: Visit, mirror: Mirror, error: ApiError | None = None) -> Answer:
-    """List releases, newest first."""
+    """List releases, newest first, with the form for a new one.
+
+    ``error`` is why ``create_release`` has refused the form, which is filled again from ``typed``.
+    """
     peer = visit.peer
     skip = query_number(visit, "skip") or 0
     await releases_folded(peer, mirror.repo)
-    found = await asyncio.to_thread(releases_of, peer, mirror, skip, PAGE_RELEASES + 1)
+    releases = await asyncio.to_thread(releases_of, peer, mirror, skip, PAGE_RELEASES + 1)
     data = {
-        "releases": found[:PAGE_RELEASES],
-        "next": skip + PAGE_RELEASES if found[PAGE_RELEASES:] else 0,
+        "releases": releases[:PAGE_RELEASES],
+        "next": skip + PAGE_RELEASES if releases[PAGE_RELEASES:] else 0,
         "tags": newest_first(ref.removeprefix(TAGS) for ref in mirror.refs if ref.startswith(TAGS)),
         "may_push": peer.id in mirror.trust.counted,
         "typed": visit.form,
         "fault": error,
     }
-    people = (each.author for each in found)
+    people = (release.author for release in releases)
     status = 400 if error else 200
-    return await show_in_repo(visit, mirror, "git/releases.html", data, people, status)
+    return await show_in_repo(visit, mirror, "git/releases.html", data, people, status=status)
 
 
 async def create_release(visit: Visit, mirror: Mirror) -> Answer:
     """Publish a release."""
     tag, title, text = (visit.form.get(name, "") for name in ("tag", "title", "text"))
     try:
-        await publish_release(visit.peer, mirror, tag, title, text, list(visit.uploads.values()))
+        await publish_release(
+            visit.peer, mirror, tag, title=title, text=text, files=list(visit.uploads.values())
+        )
     except ApiError as error:
         return await show_releases(visit, mirror, error)
     return Moved(f"{repo_path(mirror.repo)}/releases")

@@ -1,4 +1,11 @@
-"""The routes and watches of all pages of the git app."""
+"""The routes and watches of all pages of the git app, which ``app.py`` loads on first use.
+
+A ``Page`` is a path and its function, for ``GET`` unless it names a method. ``{repo}`` is a
+repository's id. ``in_repo`` passes a function the peer's up-to-date bare repository; one that is
+not wrapped does its own lookup. A ``Watch`` is a query that an open page runs again when messages
+arrive. ``everyday`` opens routes to paired devices, such as the user's phone; the others work only
+on the peer's computer.
+"""
 
 from typing import NoReturn
 
@@ -18,6 +25,10 @@ _EXPORTS = (
     Page("/git/{repo}.git/git-upload-pack", code.upload, "POST", is_fetch=True),
     Page("/git/{repo}/source.zip", in_repo(code.send_archive)),
 )
+"""The routes that hand out a whole repository. A phone is easily lost, so it gets none.
+
+The two with ``is_fetch`` serve ``git clone http://…``, which sends a token and has no session.
+"""
 PAGES: tuple[Page, ...] = _EXPORTS + everyday(
     *issues.PAGES,
     *form_page("/git", repos.show_repos, repos.create),
@@ -52,5 +63,6 @@ async def _refuse(_visit: Visit) -> NoReturn:
     raise no_git_hosting()
 
 
+# Git hosting does not work on Windows. The pages exist there, but only say so.
 if not HAS_SHELL:
-    PAGES = tuple(replace(each, function=_refuse) for each in PAGES)
+    PAGES = tuple(replace(page, function=_refuse) for page in PAGES)

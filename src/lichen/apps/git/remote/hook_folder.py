@@ -1,7 +1,12 @@
 """Finds a folder from which git can run the hooks of a push.
 
-Git ignores a hook that it may not run, and the data folder can be on a ``noexec`` mount. So the
-hooks are installed with Lichen's code, which has to be on a mount that allows programs.
+The remote helper (``helper.py``) receives a push in a *scratch* repository, a temporary one in the
+data folder. Two shell scripts take part: ``proc-receive`` hands the push to the helper, and
+``update`` refuses any ref that has bypassed it.
+
+Git ignores a hook that it may not run. The push would then change only the scratch repository, and
+seem to succeed. The data folder can be on a ``noexec`` mount, so the hooks are installed with
+Lichen's code, which has to be on a mount that allows programs.
 """
 
 import os
@@ -16,7 +21,10 @@ HOOKS = ("proc-receive", "update")
 
 
 def hook_folder(scratch: Path) -> Path:
-    """Return the value of ``core.hooksPath`` for a scratch repository. Raises ApiError."""
+    """Return the value of ``core.hooksPath`` for a scratch repository. Raises ApiError.
+
+    If the installed hooks cannot run, they are copied into ``scratch``, and are removed with it.
+    """
     if _can_run_hooks(INSTALLED):
         return INSTALLED
     # Some ways of copying or unpacking the source drop the permission to run a file.
@@ -25,6 +33,7 @@ def hook_folder(scratch: Path) -> Path:
     for name in HOOKS:
         shutil.copyfile(INSTALLED / name, copies / name)
         (copies / name).chmod(0o700)
+    # On a ``noexec`` mount the copies cannot run either, whatever their mode.
     if _can_run_hooks(copies):
         return copies
     raise ApiError(

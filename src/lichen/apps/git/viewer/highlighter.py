@@ -1,4 +1,9 @@
-"""A program that highlights standard input, line by line. Its argument is the file name."""
+"""A program that highlights the source code on standard input, and writes it as HTML.
+
+Its argument is the file's name, which selects the lexer. Crafted input can keep a lexer busy for
+hours, so ``objects.highlight`` runs this in a process with resource limits. It splits the output
+into lines, which the page numbers, and shows plain text if there is none.
+"""
 
 import html
 import sys
@@ -22,24 +27,33 @@ _CLASSES = {
         Token.Generic.Subheading,
     ),
 }
-"""The kinds of tokens that get each CSS class. The first class that matches applies."""
-_MARKS = [(parent, mark) for mark, parents in _CLASSES.items() for parent in parents]
+"""The kinds of tokens that get each CSS class, with their subkinds.
+
+The first class that matches applies, so a preprocessor line is a keyword and not a comment.
+"""
+_CLASS_BY_KIND = [(kind, css_class) for css_class, kinds in _CLASSES.items() for kind in kinds]
 
 
 def highlight(name: str, text: str) -> str:
     """Return a text as HTML; "" if no lexer matches, or if the lexer changes the text."""
     try:
+        # ``stripnl`` would drop leading and trailing empty lines, and so change the numbers of
+        # lines.
         tokens = list(get_lexer_for_filename(name, stripnl=False).get_tokens(text))
     except ClassNotFound:
         return ""
-    if "".join(value for _kind, value in tokens) not in {text, f"{text}\n"}:
+    # The page must show the code as it is. A lexer may only add a missing final newline.
+    if "".join(token for _kind, token in tokens) not in {text, f"{text}\n"}:
         return ""
     pieces = []
-    for kind, value in tokens:
-        mark = next((mark for parent, mark in _MARKS if kind in parent), "")
-        lines = html.escape(value).split("\n")
-        marked = (f'<span class="{mark}">{each}</span>' if mark else each for each in lines)
-        pieces.append("\n".join(marked).replace(f'<span class="{mark}"></span>', ""))
+    for kind, token in tokens:
+        css_class = next((css_class for parent, css_class in _CLASS_BY_KIND if kind in parent), "")
+        # A token can cover several lines. Each gets its own span, since the output is split there.
+        lines = html.escape(token).split("\n")
+        spans = (
+            f'<span class="{css_class}">{line}</span>' if css_class else line for line in lines
+        )
+        pieces.append("\n".join(spans).replace(f'<span class="{css_class}"></span>', ""))
     return "".join(pieces)
 
 
