@@ -9,7 +9,7 @@ terminal.
 A push is published as messages and *packs*: files of git objects, which may arrive later. The peer
 *keeps* a repository that the user created, cloned or starred: it fetches the packs, and stores them
 for others. The *home* is the data folder, which selects the peer; ``session.named_home`` is empty
-if that is the default one.
+unless the user or the working copy has named one.
 """
 
 import asyncio
@@ -184,8 +184,8 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
         repository = await api.Get(resolve_repo(repo)).call(client)
         url = repository.url
         warnings: list[JsonValue] = []
-        # Wait for the packs here, with progress. The remote helper then need not: see
-        # LICHEN_GIT_WAIT.
+        # Wait for the packs here, with progress. So the remote helper gets
+        # LICHEN_GIT_WAIT=0 below.
         try:
             async for step in api.Open(url).stream(client):
                 print_phrases(session, step.progress or [])
@@ -396,7 +396,8 @@ async def sync_command(
 
     Without --timeout, it gives up 60 seconds after the last byte of a pack.
     """
-    # ``wait`` is a deadline. Without it, ``patience`` counts from the last byte that has arrived.
+    # ``wait`` limits the whole wait for each pack. Without it, ``patience`` counts from the last
+    # byte that has arrived.
     request = api.Sync(resolve_repo(repo), replicas=replicas, wait=timeout, patience=SYNC_WAIT_S)
     async with session.client() as client:
         if replicas and not client.is_live:

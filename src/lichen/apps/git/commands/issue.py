@@ -115,7 +115,7 @@ def _message_text(
 def _text_from_editor(initial_text: str) -> str:
     """Return what the user writes in the editor. Raises ApiError if that fails or is empty."""
     has_editor = any(os.environ.get(name) for name in ("GIT_EDITOR", "VISUAL", "EDITOR"))
-    # In a script, a default editor such as vi would have nobody to talk to.
+    # A default editor such as vi needs a terminal, which a script may lack.
     if not (has_editor or sys.stdin.isatty()):
         raise usage_error(_("Give the text with --message, or set EDITOR."))
     with tempfile.TemporaryDirectory(prefix="lichen-") as folder:
@@ -395,7 +395,7 @@ async def list_command(
         out.info(_("Nothing found."))
     if len(issues) == request.limit:
         out.info(_("For more, add: --before {number}").format(number=issues[-1].received_no))
-    # Missing issues have no title or labels to filter by, and other fields in JSON.
+    # Missing issues have no title or labels to filter by, and their JSON has a different form.
     if not (out.is_json or is_narrowed):
         await _print_missing(session, api.ListMissing(request.repo, is_pulls), request.state)
 

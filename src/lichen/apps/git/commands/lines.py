@@ -1,8 +1,8 @@
 """Summaries of the git app's messages, for commands that print messages of any type.
 
 The command line finds each function by its name, ``TYPE_line``, for the types that ``__init__.py``
-lists, and passes all the same three arguments. The first line of a result says what the author did,
-and any others are shown below it. Anybody can write a content, so a member may be missing or of the
+lists. Each gets the same three arguments. The first line of a result says what the author did, and
+any others are shown below it. Anybody can write a content, so a member may be missing or of the
 wrong type; ``text_in`` then gives "".
 """
 

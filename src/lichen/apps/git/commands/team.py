@@ -87,8 +87,8 @@ async def who_command(
     request = api.Who(resolve_repo(repo), threshold=threshold, from_now=from_now, dry_run=dry_run)
     request.cancel_from = [*cancel_from]
     async with session.client() as client:
-        # ``PERSON`` takes the name of somebody who has moved for their new key. A removal may mean
-        # the old one.
+        # With ``PERSON``, the name of somebody who has moved to a new identity means their new key.
+        # A removal goes without it, because it may be meant for the old key.
         request.add = await resolve_feeds(client, add, PERSON)
         request.remove = await resolve_feeds(client, remove)
         request.add_checkers = await resolve_feeds(client, add_checker, PERSON)

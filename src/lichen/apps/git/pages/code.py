@@ -134,8 +134,8 @@ async def _file_data(
     """Return what the template shows of a file, or of a link's target path.
 
     ``item.name`` must be the full path. The result has ``html`` for rendered Markdown, or else
-    ``lines``. Those are None if the file is binary or too large. ``is_markdown`` treats a file as
-    Markdown whatever its name, and ``?source`` in the query shows Markdown as lines.
+    ``lines``. If the file is binary or too large, ``lines`` stays None. ``is_markdown`` treats a
+    file as Markdown whatever its name, and ``?source`` in the query shows Markdown as lines.
     """
     folder, _, name = item.name.rpartition("/")
     file_data: dict[str, object] = {"name": name, "size": item.size, "html": "", "lines": None}
@@ -205,7 +205,7 @@ async def advertise(visit: Visit) -> Answer:
     if visit.query.get("service") != "git-upload-pack":
         message = N_("This address is only for fetching. Push to {url}", url=mirror.repo.url)
         raise ApiError("refused", message)
-    # Git would clone an empty repository without a word, although pushes are only missing here.
+    # Otherwise git would clone an empty repository and succeed, without saying why it has no refs.
     if not mirror.refs and (warnings := warnings_of(visit.peer, mirror)):
         raise ApiError("not-found", " ".join(map(visit.words.translate, warnings)))
     refs = await read_git(mirror.path, *_UPLOAD_PACK, "--advertise-refs", ".")
@@ -230,7 +230,7 @@ def _stream_upload_pack(git: str, path: Path, body: bytes) -> Iterator[bytes]:
         with subprocess.Popen(  # noqa: S603 (constants)
             [git, *_UPLOAD_PACK, "."],
             cwd=path,
-            # No configuration of the user applies, since there is no ``HOME``, nor of the system.
+            # Git reads neither the system's configuration nor, without ``HOME``, the user's.
             env={"PATH": os.environ.get("PATH", os.defpath), "GIT_CONFIG_NOSYSTEM": "1"},
             stdin=request,
             stdout=subprocess.PIPE,

@@ -81,8 +81,8 @@ def _page_of_repos(peer: Peer, search: str, is_kept: bool, before: int) -> tuple
         for repo in repos
         if repo.received_no < before and has_words(f"{repo.name} {repo.description}")
     ]
-    # A kept repository is listed even if its owner is hidden. Others are dropped after the page is
-    # cut, so a page can be short and still have a next one.
+    # The list of kept repositories leaves out only blocked owners, in ``kept_repos``. The full list
+    # drops hidden owners after the page is cut, so a page can be short and still have a next one.
     hidden = () if is_kept else network_of(peer, peer.id).hidden
     visible = [repo for repo in repos[:PAGE_REPOS] if repo.owner not in hidden]
     next_before = repos[PAGE_REPOS - 1].received_no if repos[PAGE_REPOS:] else 0
@@ -133,7 +133,8 @@ async def star(visit: Visit) -> Answer:
 async def open_message(visit: Visit) -> Answer:
     """Redirect from a message to the page of its repository that shows it.
 
-    Cards of the app's messages link here, since the link is made from the message's id alone.
+    The cards of repositories, pushes, releases and lists of maintainers link here, since such a
+    link is made from the message's id alone.
     """
     message = None
     with suppress(RefError):

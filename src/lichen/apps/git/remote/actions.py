@@ -324,8 +324,9 @@ def _check_names(before: Mapping[str, str], refs: Refs) -> None:
 def _set_head(peer: Peer, push: Push, refs: Refs, current: str) -> None:
     """Set the member ``head``, the default branch, if the option ``head`` names one.
 
-    Without the option, it chooses one if the default branch does not exist before or after the
-    push: on the first push, or when that branch is deleted. ``refs`` are all refs after the push.
+    Without the option, it chooses one unless the default branch exists both before and after the
+    push. So it does on the first push, and when that branch is deleted, if the user may set the
+    default branch. ``refs`` are all refs after the push.
     """
     names = {name for name, sha in refs.items() if sha}
     if "head" in push.options:
@@ -336,8 +337,8 @@ def _set_head(peer: Peer, push: Push, refs: Refs, current: str) -> None:
     elif push.mirror.head not in names or push.mirror.head not in push.mirror.refs:
         is_pushed = current.startswith(HEADS) and current in names
         head = rules.choose_head(current if is_pushed else f"{HEADS}main", names)
-        # While a ref is ``behind``, a branch may be absent only because its objects have not
-        # arrived.
+        # A ref is ``behind`` if the objects of its newest value are missing or were refused. Then
+        # the default branch may exist for others, although it is absent here.
         may_set = push.mirror.trust.sets_head(peer.id) and not push.mirror.resolved.behind
         if head in names and may_set:
             push.members["head"] = head

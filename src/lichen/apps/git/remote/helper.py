@@ -147,8 +147,8 @@ async def _open(client: "Client", url: str, is_quiet: bool, **members: Any) -> d
     request = {"repo": url, "wait": int(wait) if wait.isdecimal() else None, **members}
     async for step in client.source("git.open", request):
         _print(*(() if is_quiet else step.get("progress", ())))
-        # ``unmerged`` are the warnings about conflicts, before a push. That may be the merge which
-        # they ask for, so they are held back until it is done.
+        # ``unmerged`` are the warnings that a push can end, such as those about conflicts. This
+        # push may be the merge that they ask for, so they are held back until it is done.
         unmerged = step.get("unmerged", ())
         _print(*(warning for warning in step.get("warnings", ()) if warning not in unmerged))
         opened |= step

@@ -4,9 +4,9 @@ The remote helper (``helper.py``) receives a push in a *scratch* repository, a t
 data folder. Two shell scripts take part: ``proc-receive`` hands the push to the helper, and
 ``update`` refuses any ref that has bypassed it.
 
-Git ignores a hook that it may not run. The push would then change only the scratch repository, and
-seem to succeed. The data folder can be on a ``noexec`` mount, so the hooks are installed with
-Lichen's code, which has to be on a mount that allows programs.
+Git ignores a hook that it may not run, and without ``proc-receive`` it rejects the push. The data
+folder can be on a ``noexec`` mount, so the hooks are installed with Lichen's code, which has to be
+on a mount that allows programs.
 """
 
 import os

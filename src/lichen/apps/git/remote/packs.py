@@ -6,8 +6,9 @@ the pack. git-ssb joins packs and drops duplicate objects, which would break suc
 
 Git writes most packs, but cannot split an object. A file that is too large for one pack is
 therefore sent as a series of growing prefixes, each a git blob in a pack of its own. The first is
-complete, and each later one is a ``REF_DELTA``: the id of the previous prefix, and instructions to
-copy it and append a piece. The last prefix is the file itself, so it has the file's id.
+stored as it is, and each later one as a ``REF_DELTA``: the id of the previous prefix, and
+instructions to copy it and append a piece. The last prefix is the file itself, so it has the file's
+id.
 
 gitformat-pack(5) describes the bytes. A pack is a header of 12 bytes, its entries, and a SHA-1 of
 20 bytes.

@@ -1,10 +1,10 @@
 """The diff between two commits, limited to what one page shows.
 
 The pages of a commit, a comparison and a pull request call ``read_diff`` on the peer's bare
-repository. Anybody can push a commit of any size, so git runs twice, with resource limits. The
-first run lists all changed files with their numbers of lines. The second gets the patches of only
-those files that fit on the page. Any other file is listed without ``lines``, and the page links to
-one for that file alone.
+repository. Anybody can push a commit of any size, so git runs with resource limits, in two steps.
+The first lists all changed files with their numbers of lines. The second gets the patches of only
+those files that fit on the page. A file that does not fit is listed without ``lines``, with a link
+to a page that shows its changes alone.
 
 Paths are in the escaped form of ``objects.path_text``.
 """

@@ -1,8 +1,8 @@
 """A program that highlights the source code on standard input, and writes it as HTML.
 
 Its argument is the file's name, which selects the lexer. Crafted input can keep a lexer busy for
-hours, so ``objects.highlight`` runs this in a process with resource limits. It splits the output
-into lines, which the page numbers, and shows plain text if there is none.
+hours, so ``objects.highlight`` runs this in a process with resource limits. That function splits
+the output into lines, which the page numbers. Without output, it falls back to plain text.
 """
 
 import html

@@ -54,7 +54,7 @@ _LOG_FIELDS = ("%H", "%P", "%an", "%at", "%s", "%b")
 _KIND_BY_MODE = {b"040000": "folder", b"120000": "link", b"160000": "submodule"}
 """The kind of a folder's entry by git's mode. Any other is a file."""
 _HIDDEN = "\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069"
-"""Control characters but tab and newline, line separators, and controls of text direction.
+"""Control characters (except tab and newline), line separators, and controls of text direction.
 
 They could make code look different from what it does.
 """
@@ -233,7 +233,7 @@ def checked_path(text: str) -> str:
 async def find_item(path: Path, commit: str, file: str) -> Item:
     """Return the entry of a commit at a checked path. Raises ApiError."""
     if not file:
-        # Git takes a commit's id for its root folder.
+        # ``ls-tree`` accepts a commit's id in place of that of its root folder.
         return Item("", "folder", commit)
     rows = await _list_tree(path, commit, "--", os.fsdecode(path_bytes(file)))
     if not rows:
