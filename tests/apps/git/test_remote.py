@@ -115,6 +115,10 @@ def test_a_merge_is_not_warned_of_and_a_cancelled_commit_is(
     two.connect(one.address)
     wait_until(lambda: one.call("git.who", {"repo": url})["conflicts"], 120)
     assert b"Merge it and push" in ours.run("git", "push", "-q", "ssb", "main").stderr
+    cloned = ours.run("lichen", "git", "clone", "--json", url, "../copy")
+    assert json.loads(cloned.stdout)["hasWarnings"]
+    warnings = [json.loads(line)["warning"] for line in cloned.stderr.splitlines()]
+    assert any("Merge it and push" in warning for warning in warnings)
     ours.git("fetch", "ssb")
     ours.git("merge", concurrent)
     pushed = ours.run("git", "push", "-q", "ssb", "main")

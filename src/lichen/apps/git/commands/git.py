@@ -57,6 +57,7 @@ from lichen.sdk.cli import (
     since_option,
     usage_error,
 )
+from lichen.words import parse_phrase
 
 _REMOTE_HELP = _("Name of the remote that is added to the current folder.")
 _no_remote = click.option("--no-remote", is_flag=True, help=_("Add no remote."))
@@ -221,8 +222,9 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
     if git.returncode:
         git_errors = safe_line((errors or b"").decode("utf-8", "replace"))
         raise ApiError("failed", _("Git could not clone the repository."), git_errors)
-    if session.out.is_json:  # the helper's warnings were captured; see ``hasWarnings``
-        print_phrases(session, warnings, is_urgent=True)
+    if session.out.is_json:  # the helper's warnings were captured with git's other output
+        for warning in warnings:
+            session.out.alert(WORDS.translate(parse_phrase(warning) or str(warning)))
     session.out.value(
         {"url": url, "folder": folder, "hasWarnings": bool(warnings)}, safe_line(folder)
     )
