@@ -1,4 +1,13 @@
-"""Requests and results of the methods for deals."""
+"""Requests and results of the API methods for deals, which ``service.py`` implements.
+
+A deal begins when somebody *accepts* an offer or need, which only asks for it. It binds both once
+the offer's author agrees. The *giver* hands something over to the *taker*, and both confirm that
+with *steps*. An *act* is the kind of a step. A *mark* tells an offer's readers that it is promised,
+without saying to whom. *The owner* is the person whose key this peer holds.
+
+``queries.cases_of`` builds each ``Case``, for pages and commands too. The docstrings of the classes
+and fields go into the API reference.
+"""
 
 from collections.abc import Sequence
 from decimal import Decimal
@@ -22,26 +31,40 @@ class Case(Struct, frozen=True, rename="camel"):
     offer: Offer | None
     """Null if it is not stored here."""
     section: str
-    """``asked``, ``promises``, ``borrowed``, ``lent``, ``witnessed`` or ``past``."""
+    """The list that shows it.
+
+    ``asked`` (not agreed yet), ``promises`` (agreed), ``borrowed``, ``lent``, ``witnessed`` or
+    ``past``.
+    """
     acts: list[str]
-    """The owner's possible steps, with ``release`` or ``restock`` if the offer is outdated."""
+    """The steps that the owner can take.
+
+    If the owner's offer is outdated, ``release`` removes its mark as promised, and ``restock``
+    publishes how much of it is left.
+    """
     warning: str
-    """``unfit``, ``forked``, ``taken``, ``twice``, ``unmarked`` or empty."""
+    """Why to be careful, or empty.
+
+    ``unfit``: the deal does not match its offer. ``forked``: the feed of the offer's author has
+    split into two versions. ``taken``: the offer is promised to somebody else. ``twice``: it is
+    promised in this deal and in another. ``unmarked``: its author has not marked it as promised.
+    """
     is_turn: bool
+    """The other party waits for the owner's step, or the owner's offer is outdated."""
     urgency: str
-    """``soon``, ``overdue`` or empty."""
+    """``soon`` if it is due today or tomorrow, ``overdue``, or empty."""
     is_new: bool
     """The other party has agreed, cancelled or extended since the owner last opened it."""
     is_request: bool = False
-    """It is about no offer of the owner's, and only unknown people have taken steps in it."""
+    """The deal is about no offer of the owner's, and only unknown people have acted in it."""
     stage: str = ""
     """How far a deal within a circle is, where nobody waits for a receipt; otherwise empty.
 
-    ``asked``, ``taken`` (by somebody else), ``gone``, ``agreed``, ``reported`` (as finished by the
-    taker), ``done`` or ``cancelled``.
+    ``asked``, ``taken`` (by somebody else), ``gone`` (the offer is closed or unlisted), ``agreed``,
+    ``reported`` (as finished by the taker), ``done`` or ``cancelled``.
     """
     is_other_replaced: bool = False
-    """It is agreed and ``deal.state`` is not final, but the other party has a new identity.
+    """The deal is agreed and ``deal.state`` is not final, but the other party has a new identity.
 
     Their new key cannot take a step, so the owner's ``finish`` or ``cancel`` ends it for the owner.
     """
@@ -53,9 +76,10 @@ class Case(Struct, frozen=True, rename="camel"):
 
     @property
     def offered_acts(self) -> list[str]:
-        """Return ``acts``, after ``finish`` if the owner can end a deal outside circles alone.
+        """Return ``acts``, with ``finish`` if the owner can end a deal outside circles alone.
 
-        Released programs know ``finish`` in ``acts`` only together with a ``stage``.
+        Programs written for released versions expect ``finish`` in ``acts`` only together with a
+        ``stage``, so it is added here and not in the field.
         """
         is_left_alone = self.is_other_replaced and not (self.stage or self.is_over)
         # A dispute ends with ``cancel``.
@@ -75,15 +99,18 @@ class Case(Struct, frozen=True, rename="camel"):
 
     @property
     def is_plain(self) -> bool:
-        """Return whether it has no terms to look at, so that one tap can agree to it."""
+        """Return whether the request adds no terms to its offer, so one tap can agree to it."""
         terms = self.deal.terms
         offer = self.offer
-        is_same = offer is not None and (terms.title, terms.price) == (offer.title, offer.price)
-        return is_same and not (terms.quantity or terms.due or terms.witnesses)
+        repeats_offer = offer is not None and (terms.title, terms.price) == (
+            offer.title,
+            offer.price,
+        )
+        return repeats_offer and not (terms.quantity or terms.due or terms.witnesses)
 
     @property
     def is_waiting(self) -> bool:
-        """Return whether it needs the owner's attention."""
+        """Return whether the deal needs the owner's attention. One that they witness does not."""
         is_endangered = self.warning in {"twice", "forked"} and not self.is_over
         reasons = (self.is_turn, self.is_new, self.urgency, is_endangered)
         return self.section != "witnessed" and any(reasons)
@@ -95,6 +122,7 @@ class Payment(Entry, frozen=True, kw_only=True):
     corrected: Decimal
     """Its amount after confirmed corrections."""
     advice: Advice | None
+    """Its conflict with another entry, such as a second payment of the same price; or null."""
 
 
 class CaseWithPayments(Case, frozen=True, kw_only=True):
@@ -123,7 +151,10 @@ class AcceptOffer(Request[Published]):
     quantity: str | int = ""
     """As people type it; by default all that is left."""
     price: str | int | None = None
-    """For this quantity; empty for none. The offer's price applies only to the whole quantity."""
+    """The price for this quantity; empty for no payment.
+
+    By default it is the offer's price, which applies only to the whole quantity.
+    """
     due: str = ""
     """The day on which a loan is returned, or anything else is handed over."""
     text: str = ""

@@ -1,7 +1,11 @@
-"""The messages of a deal; see docs/reference/messages.md.
+"""Writes and parses the messages of a deal; see docs/reference/messages.md.
 
-The accept contains all terms, and its id is the id of the deal. Every other message is a step that
-refers to it. An accept with an invalid term is ignored, since nobody agrees to part of a deal.
+An *accept* asks the author of an offer or need for a deal. It contains all terms, and its id is the
+id of the deal. Every other message is a *step* that refers to it, and an *act* is the kind of a
+step. An accept with an invalid term is ignored, since nobody agrees to part of a deal.
+
+The two *parties* are the giver and the taker. A *witness* can read the deal, and confirm its
+handover with ``seen``. ``view.py`` indexes these messages, and ``rules.py`` computes their state.
 """
 
 from collections.abc import Mapping
@@ -20,8 +24,13 @@ ACTS = (
     "accept", "agree", "handover", "receipt", "extend", "return", "returned", "cancel", "seen",
     "thanks",
 )  # fmt: skip
-"""The kinds of steps, in the order in which they are listed."""
+"""The kinds of steps, in the order in which a deal lists them.
+
+The giver signs ``handover`` and the taker ``receipt``. At the end of a loan, the borrower signs
+``return`` and the lender ``returned``.
+"""
 TYPES = {f"market/{act}": act for act in ACTS}
+"""The act of each message type."""
 MODES = ("give", "lend", "help")
 WITNESSES_MAX = 5
 """A private message has at most seven readers, and two of them are the parties."""
@@ -39,8 +48,9 @@ class DealTerms(Struct, frozen=True):
     taker: FeedId
     title: str
     mode: str
+    """``give``, ``lend`` or ``help``. A sale is ``give`` with a price."""
     salt: str
-    """Random, so that only readers of the deal can link it to its public mark."""
+    """Random, so that only readers of the deal can link it to its offer's mark as promised."""
     quantity: Amount | None = None
     price: Amount | None = None
     due: date | None = None
@@ -54,7 +64,7 @@ class DealTerms(Struct, frozen=True):
 
 
 def encode_accept(terms: DealTerms, text: str = "") -> dict[str, JsonValue]:
-    """Return the content that asks for a deal."""
+    """Return the content that asks for a deal, with the note ``text`` and no empty members."""
     content: dict[str, JsonValue] = {
         "type": "market/accept",
         "offer": terms.offer,
@@ -76,8 +86,9 @@ def encode_step(
     act: str, deal: MsgId, text: str = "", due: date | None = None
 ) -> dict[str, JsonValue]:
     """Return the content of a step after the accept; only ``extend`` has a due date."""
-    more = {"text": text, "due": due.isoformat() if due else ""}
-    return {"type": f"market/{act}", "deal": deal, **{k: each for k, each in more.items() if each}}
+    optional = {"text": text, "due": due.isoformat() if due else ""}
+    present = {name: value for name, value in optional.items() if value}
+    return {"type": f"market/{act}", "deal": deal, **present}
 
 
 def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> DealTerms | None:
@@ -91,39 +102,46 @@ def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> DealTerms |
     if not isinstance(witnesses, list) or len(witnesses) > WITNESSES_MAX:
         return None
     terms = DealTerms(
-        offer,
-        giver,
-        taker,
-        line_in(content, "title"),
-        _pinned_line_in(content, "mode"),
-        _pinned_line_in(content, "salt"),
-        read_amount(content.get("quantity")),
-        read_amount(content.get("price")),
-        parse_due(content.get("due")),
-        tuple(each for each in witnesses if is_feed_id(each)),
+        offer=offer,
+        giver=giver,
+        taker=taker,
+        title=line_in(content, "title"),
+        mode=_pinned_line_in(content, "mode"),
+        salt=_pinned_line_in(content, "salt"),
+        quantity=read_amount(content.get("quantity")),
+        price=read_amount(content.get("price")),
+        due=parse_due(content.get("due")),
+        witnesses=tuple(witness for witness in witnesses if is_feed_id(witness)),
     )
     is_valid = (
         author in {giver, taker}
+        # Nobody is named twice, and no witness was dropped as malformed.
         and len(set(terms.people)) == 2 + len(witnesses)
         and terms.mode in MODES
         and _pinned_line_in(content, "title")
+        # An optional term may be absent, but not unreadable.
         and all(getattr(terms, name) for name in ("quantity", "price", "due") if name in content)
     )
     return terms if is_valid else None
 
 
 def parse_due(text: object) -> date | None:
-    """Parse a date such as ``2031-05-17``, or return None."""
+    """Parse a date such as ``2031-05-17``. Return None if it is none, or outside ``DUE_YEARS``."""
     day = parse_date(text) if isinstance(text, str) else None
     return day if day and day.year in DUE_YEARS else None
 
 
 def line_in(content: Mapping[str, JsonValue], name: str) -> str:
-    """Return a member as one line for display; empty if it is not a string."""
+    """Return a member of a content as one line for display; empty if it is not a string."""
     text = content.get(name)
     return clean_line(text, TEXT_CHARACTERS_MAX) if isinstance(text, str) else ""
 
 
 def _pinned_line_in(content: Mapping[str, JsonValue], name: str) -> str:
+    """Return a member like ``line_in``, but the same in every version of Python.
+
+    Newer versions can print more characters. Peers must not disagree because of that on whether a
+    deal exists, or on its salt.
+    """
     text = content.get(name)
     return pinned_line(text, TEXT_CHARACTERS_MAX) if isinstance(text, str) else ""

@@ -1,4 +1,14 @@
-"""The latest news of a deal for Activity: a request, its answer, or its end."""
+"""The latest news of a deal for the page Activity: a request, its answer, or its end.
+
+The market's ``news.py`` asks for one item for each ``Case``, which is a deal as the owner of this
+peer sees it. ``deal.owner``, however, is the author of the offer or need. A deal within a circle
+has a ``stage``, such as ``reported`` when the taker has finished; other deals go by their
+``state``.
+
+Nothing is stored: the news is the other party's step that led to the present stage or state, so it
+goes once the deal moves on. ``name="{name}"`` keeps the placeholder in a sentence, and Activity
+fills in the item's author.
+"""
 
 from lichen.apps.market.app import deal_path, offer_path
 from lichen.apps.market.deals import stages
@@ -10,7 +20,7 @@ from lichen.sdk import ActivityItem, FeedId, Peer
 from lichen.words import N_, Phrase
 
 NAMES_WITNESS = N_("{name} names you as the witness of a deal", name="{name}")
-_STEPS = {
+_ACTS_LEADING_TO = {
     "asked": {"accept"},
     "taken": {"accept"},
     "agreed": {"agree"},
@@ -21,7 +31,7 @@ _STEPS = {
     "reported": {"receipt", "return"},
     "done": {"handover", "returned"},
 }
-"""The steps that lead to each stage or, outside circles, to each state."""
+"""The kinds of steps that lead to each stage or state. One that is not listed has no news."""
 _SENTENCES = {
     "agree": N_("{name} said yes", name="{name}"),
     "cancel": N_("{name} has cancelled", name="{name}"),
@@ -33,28 +43,31 @@ _SENTENCES = {
 
 
 def news_of(peer: Peer, case: Case) -> ActivityItem | None:
-    """Return what the other party did last, unless the owner has answered it. Blocking."""
+    """Return the latest news of a deal for the owner, or None if there is none. Blocking."""
     deal = case.deal
     offer = case.offer
+    # Anybody can send a request that names no stored offer, or does not match it (``unfit``).
     if offer is None or case.warning == "unfit":
         return None
     if not deal.is_party(peer.id):
         return _witness_news(peer, case)
+    # The owner has asked for a circle's offer, which is promised to somebody else. No step of this
+    # deal says so, only the mark on the offer.
     if case.stage and case.warning == "taken" and deal.owner != peer.id:
-        key = deal.id
+        message_id = deal.id
         sentence = N_("{name} has promised it to somebody else", name="{name}")
         if offer.side == "need":
             sentence = N_("{name} has found help", name="{name}")
         at_ms = promised_ms(peer, offer)
-    elif (step := _last_step(case, peer.id)) and (stored := peer.log.get(step.key)):
-        key = step.key
+    elif (step := _step_to_report(case, peer.id)) and (stored := peer.log.get(step.key)):
+        message_id = step.key
         sentence = _sentence(case, offer, step.act)
         at_ms = stored.received_ms
     else:
         return None
     return ActivityItem(
-        id=key,
-        message=key,
+        id=message_id,
+        message=message_id,
         author=deal.other(peer.id),
         sentence=sentence,
         text=case.title,
@@ -65,9 +78,10 @@ def news_of(peer: Peer, case: Case) -> ActivityItem | None:
 
 
 def _witness_news(peer: Peer, case: Case) -> ActivityItem | None:
+    """Return the news that the owner is named as a witness, until they act or it is cancelled."""
     deal = case.deal
     stored = peer.log.get(deal.id)
-    has_answered = any(each.author == peer.id for each in deal.steps)
+    has_answered = any(step.author == peer.id for step in deal.steps)
     if stored is None or has_answered or deal.state == "cancelled":
         return None
     return ActivityItem(
@@ -82,15 +96,19 @@ def _witness_news(peer: Peer, case: Case) -> ActivityItem | None:
     )
 
 
-def _last_step(case: Case, own: FeedId) -> Step | None:
+def _step_to_report(case: Case, own_id: FeedId) -> Step | None:
+    """Return the other party's step that led to the deal's stage or state, if it is news."""
     steps = case.deal.steps
     stage = case.stage or case.deal.state
-    if stage == "done" and not case.stage:  # both have confirmed it
+    if stage == "done" and not case.stage:  # outside circles, completion is not reported
         return None
-    if stage not in stages.REQUESTS and all(each.author != own for each in steps):
+    # Only an open request concerns an owner who has taken no step. One that was withdrawn
+    # before they answered does not.
+    if stage not in stages.REQUESTS and all(step.author != own_id for step in steps):
         return None
-    acts = _STEPS.get(stage, set())
-    return next((each for each in reversed(steps) if each.act in acts and each.author != own), None)
+    acts = _ACTS_LEADING_TO.get(stage, set())
+    causes = (step for step in reversed(steps) if step.act in acts and step.author != own_id)
+    return next(causes, None)
 
 
 def _sentence(case: Case, offer: Offer, act: str) -> Phrase:

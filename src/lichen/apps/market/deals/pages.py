@@ -1,4 +1,14 @@
-"""The pages of deals: the request form, one deal, Mine, and the history of a thing."""
+"""The pages of deals: the request form, one deal, “My deals”, and the history of a thing.
+
+A deal begins as a request to the author of an offer or need. A ``Case`` is a deal as the owner of
+this peer sees it. One within a private circle has a ``stage``, and ``lending/pages.py`` has shorter
+pages for it. ``actions.py`` checks and publishes what the forms send.
+
+A *watch* is a query that an open page runs again as messages arrive. The page reloads its content
+when the watch's ``version`` differs from its own, so both must hash the same data. The keys of a
+page's data are also those of its JSON form, and cannot change. ``everyday`` opens a route to paired
+devices, and ``keeping_draft`` saves a form's input until it is accepted.
+"""
 
 import asyncio
 from collections.abc import Container, Iterable, Mapping
@@ -34,7 +44,7 @@ from lichen.sdk.web import (
 )
 
 PAGE_DEALS = 30
-"""Past deals per page of Mine; open ones are all shown."""
+"""Past deals per page of “My deals”. Open ones are all on its first page."""
 CANDIDATES_MAX = 300
 """The most followed people who are offered as witnesses: twice a large follow list."""
 
@@ -42,21 +52,23 @@ CANDIDATES_MAX = 300
 async def show_request(visit: Visit) -> Answer:
     """Show the form that asks for a deal, or the request that was already sent."""
     await queries.folded(visit.peer)
-    offer = await open_offer(visit.peer, _key(visit))
+    offer = await open_offer(visit.peer, _message_id(visit))
     if earlier := await asyncio.to_thread(actions.open_request, visit.peer, offer):
         return Moved(deal_path(earlier.id))
     actions.check_open(visit.peer, offer, visit.now)
-    form = {
-        name: typed(each, visit.words.language, is_price=name == "price")
-        for name, each in zip(("quantity", "price"), offer.rest, strict=True)
-        if each
+    defaults = {
+        name: typed(amount, visit.words.language, is_price=name == "price")
+        for name, amount in zip(("quantity", "price"), offer.rest, strict=True)
+        if amount
     }
-    return await _request_form(visit, offer, draft_of(visit, "request", offer.id).fields or form)
+    draft = draft_of(visit, "request", offer.id)
+    return await _request_form(visit, offer, draft.fields or defaults)
 
 
 async def send_request(visit: Visit) -> Answer:
     """Ask for a deal; on an error, show the form again with its input."""
-    offer, form = await open_offer(visit.peer, _key(visit)), visit.form
+    offer = await open_offer(visit.peer, _message_id(visit))
+    form = visit.form
     request = AcceptOffer(
         offer=offer.id,
         quantity=form.get("quantity", ""),
@@ -74,19 +86,22 @@ async def send_request(visit: Visit) -> Answer:
 
 
 async def show_deal(visit: Visit, error: ApiError | None = None) -> Answer:
-    """Show a deal, and what the owner can do."""
+    """Show a deal and mark it as read. After an ``error``, its forms keep their input."""
     data = await _deal_data(visit)
     queries.mark_read(visit.peer, data["case"].deal)
     data |= {"version": digest_of(data), "fault": error, "text": visit.form.get("text", "")}
     data["due"] = visit.form.get("due", "")
     people = data["case"].deal.terms.people
+    # A stranger's request must not make this peer fetch or show their picture.
     unknown = {*people} - visit.peer.known() if data["case"].is_request else ()
-    return await _render(visit, "deal", data, people, unknown)
+    return await _render(visit, "deal", data, people, unpictured=unknown)
 
 
 async def take_step(visit: Visit) -> Answer:
     """Take the step of the button that was pressed, or pay."""
-    peer, form, deal = visit.peer, visit.form, await queries.open_deal(visit.peer, _key(visit))
+    peer = visit.peer
+    form = visit.form
+    deal = await queries.open_deal(peer, _message_id(visit))
     act = form.get("act", "")
     text = form.get("text", "")
     try:
@@ -102,41 +117,48 @@ async def take_step(visit: Visit) -> Answer:
 
 async def show_mine(visit: Visit) -> Answer:
     """Show requests, promises, loans and a page of earlier deals."""
-    cases, start = await _cases(visit), query_number(visit, "from") or 0
+    cases = await _listed_cases(visit)
+    start = query_number(visit, "from") or 0
+    # If no deal is outside a circle, “Lent and borrowed” takes the place of this page.
     if not visit.has_public_network and all(case.stage for case in cases):
         return Moved(LOANS_PATH)
-    lists = {name: [case for case in cases if case.section == name] for name in queries.LISTS}
+    sections = {name: [case for case in cases if case.section == name] for name in queries.LISTS}
     end = start + PAGE_DEALS
-    more = end if len(lists["past"]) > end else None
-    lists = {**({} if start else lists), "past": lists["past"][start:end]}
-    people = (feed for some in lists.values() for case in some for feed in case.deal.terms.people)
-    data = {"lists": lists, "more": more, "version": digest_of(cases)}
+    next_start = end if len(sections["past"]) > end else None
+    past = {"past": sections["past"][start:end]}
+    lists = past if start else {**sections, **past}
+    listed = (case for section in lists.values() for case in section)
+    people = (feed for case in listed for feed in case.deal.terms.people)
+    data = {"lists": lists, "more": next_start, "version": digest_of(cases)}
     return await _render(visit, "mine", data, people)
 
 
 async def show_thing(visit: Visit) -> Answer:
     """Show who has what is offered, how it got there, and the owner's open deals about it."""
-    mine, offer = await _cases(visit), await open_offer(visit.peer, _key(visit))
+    own_cases = await _listed_cases(visit)
+    offer = await open_offer(visit.peer, _message_id(visit))
     deals = await asyncio.to_thread(queries.agreed_deals, visit.peer, offer.id, offer.author)
-    cases = [case for case in mine if case.deal.terms.offer == offer.id and not case.is_over]
+    cases = [case for case in own_cases if case.deal.terms.offer == offer.id and not case.is_over]
     thing = await asyncio.to_thread(things.thing_of, offer, deals)
-    people = [feed for deal in (*deals, *(c.deal for c in cases)) for feed in deal.terms.people]
-    data = {"offer": offer, "thing": thing, "cases": cases, "version": digest_of(mine)}
+    all_deals = (*deals, *(case.deal for case in cases))
+    people = [feed for deal in all_deals for feed in deal.terms.people]
+    # The page uses ``watch_mine``, so its version covers all of the owner's deals.
+    data = {"offer": offer, "thing": thing, "cases": cases, "version": digest_of(own_cases)}
     return await _render(visit, "thing", data, [offer.author, *people])
 
 
 async def watch_waiting(visit: Visit) -> int:
-    """Count the deals that need the owner's attention."""
-    return sum(case.is_waiting for case in await _cases(visit, has_done=False))
+    """Count the deals that need the owner's attention, for the number in the menu."""
+    return sum(case.is_waiting for case in await _listed_cases(visit, has_done=False))
 
 
 async def watch_mine(visit: Visit) -> JsonValue:
     """Return the version of the owner's deals."""
-    return {"version": digest_of(await _cases(visit))}
+    return {"version": digest_of(await _listed_cases(visit))}
 
 
 async def watch_deal(visit: Visit) -> JsonValue:
-    """Return the version of one deal."""
+    """Return the version of the deal ``of``; an empty one if the deal cannot be read."""
     try:
         return {"version": digest_of(await _deal_data(visit))}
     except ApiError:
@@ -144,39 +166,49 @@ async def watch_deal(visit: Visit) -> JsonValue:
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
-    """Return the path of the deal that a private message belongs to."""
+    """Return the path of the deal that a private message belongs to, or None if there is none."""
     act = content.TYPES.get(str(opened.content.get("type")))
-    key = opened.stored.key if act == "accept" else opened.content.get("deal")
-    deal = queries.read_deal(peer, key) if act else None
+    deal_id = opened.stored.key if act == "accept" else opened.content.get("deal")
+    deal = queries.read_deal(peer, deal_id) if act else None
     return deal_path(deal.id) if deal else None
 
 
-def _key(visit: Visit) -> MsgId | None:
+def _message_id(visit: Visit) -> MsgId | None:
+    """Return the id in a page's path or in a watch's query ``of``; None if it is malformed."""
     return parse_key(visit.path.get("message") or visit.query.get("of", ""))
 
 
-async def _cases(visit: Visit, *, has_done: bool = True) -> list[Case]:
+async def _listed_cases(visit: Visit, *, has_done: bool = True) -> list[Case]:
+    """Return the owner's deals, without strangers' requests, which Activity lists instead.
+
+    Unless ``has_done``, completed deals are left out too.
+    """
     await queries.folded(visit.peer)
-    found = await asyncio.to_thread(queries.my_cases, visit.peer, visit.now, has_done=has_done)
-    return [case for case in found if not case.is_request]
+    cases = await asyncio.to_thread(queries.my_cases, visit.peer, visit.now, has_done=has_done)
+    return [case for case in cases if not case.is_request]
 
 
 async def _deal_data(visit: Visit) -> dict[str, Any]:
-    peer, case = visit.peer, await queries.open_case(visit.peer, _key(visit), visit.now)
+    """Return the data of a deal's page, of which its version is the hash. Raises ApiError."""
+    peer = visit.peer
+    case = await queries.open_case(peer, _message_id(visit), visit.now)
     deal = case.deal
     await accounts.folded(peer)
     payments = await asyncio.to_thread(actions.payments_of, peer, deal)
     possible = await asyncio.to_thread(actions.accounts_for, peer, deal)
     hidden = await asyncio.to_thread(unheard, peer)
     return {
+        # Showing the page marks the deal as read, which must not change its version.
         "case": replace(case, is_new=False),
-        "payments": [(each, Amount(each.amount, each.unit)) for each in payments],
+        "payments": [(payment, Amount(payment.amount, payment.unit)) for payment in payments],
         "is_payable": not actions.viable_payments(payments),
+        # The other party's entry of the price, if it waits for the owner to confirm it.
         "claim": actions.claim_of(deal, payments, peer.id),
         "accounts": [(account.id, account.name) for account, _price in possible],
         "rounded": {
             account.id: price for account, price in possible if not actions.is_exact(deal, price)
         },
+        # The notes of these people, who are blocked or are hidden strangers, are not shown.
         "hidden": [feed for feed in deal.terms.people if feed in hidden],
     }
 
@@ -184,12 +216,19 @@ async def _deal_data(visit: Visit) -> dict[str, Any]:
 async def _request_form(
     visit: Visit, offer: Offer, form: Mapping[str, str], error: ApiError | None = None
 ) -> Answer:
+    """Show the request form. Followed people can be chosen as witnesses, the named ones first."""
     network = await asyncio.to_thread(network_of, visit.peer, visit.peer.id)
-    known = sorted(network.follows - network.hidden - {offer.author})[:CANDIDATES_MAX]
-    faces = await visit.peer.faces(known)
-    known.sort(key=lambda feed: (not faces[feed].name, (faces[feed].name or "").casefold()))
-    data = {"offer": offer, "form": form, "known": known, "chosen": chosen_in(form), "fault": error}
-    return await _render(visit, "request", data, [offer.author, *known])
+    candidates = sorted(network.follows - network.hidden - {offer.author})[:CANDIDATES_MAX]
+    faces = await visit.peer.faces(candidates)
+    candidates.sort(key=lambda feed: (not faces[feed].name, (faces[feed].name or "").casefold()))
+    data = {
+        "offer": offer,
+        "form": form,
+        "known": candidates,
+        "chosen": chosen_in(form),
+        "fault": error,
+    }
+    return await _render(visit, "request", data, [offer.author, *candidates])
 
 
 async def _render(
@@ -199,7 +238,11 @@ async def _render(
     people: Iterable[FeedId],
     unpictured: Container[FeedId] = (),
 ) -> Answer:
-    shared = {
+    """Show the template ``name`` with the names and pictures of ``people``.
+
+    The pictures of ``unpictured`` are left out. ``data["fault"]`` is the error of a refused form.
+    """
+    common_data = {
         "faces": await visit.peer.faces(people, unpictured=unpictured, is_private=True),
         "telling": wording,
         "advice": ADVICE,
@@ -209,7 +252,7 @@ async def _render(
     }
     status = 400 if data.get("fault") else 200
     draft = {"draft_of": partial(draft_of, visit)}
-    return Shown(f"market/deals/{name}.html", {**data, **shared}, status, template_only=draft)
+    return Shown(f"market/deals/{name}.html", {**data, **common_data}, status, template_only=draft)
 
 
 PAGES = everyday(

@@ -1,8 +1,22 @@
 """Pure rules for the state of a deal, and for who can take which step.
 
-The state depends only on which steps exist, not on their order or on a clock. A thing changes hands
-when both parties say so; a loan ends when the lender says so. Witnesses and due dates do not affect
-the state.
+A deal has two *parties*, the giver and the taker. One asks for it with an ``accept``, and the other
+wrote the offer or need. Each message is a *step*, and its kind an *act*. The states are:
+
+    asked       the offer's author has not agreed yet
+    agreed      they have, and nobody reports a handover
+    claimed     the giver has signed ``handover`` or the taker ``receipt``, but not both
+    disputed    one party claims that, and only the other has cancelled
+    lent        both have confirmed the handover of a loan
+    returning   the borrower has signed ``return`` as well
+    done        both have confirmed a gift or help, or a claimed or lent thing is ``returned``
+    cancelled   a party has cancelled, and nobody upholds a handover
+
+Peers share no clock and receive messages in any order. So that they agree, the state depends only
+on which steps exist. A thing changes hands when both parties say so; a loan ends when the lender
+says so. A witness's ``seen``, thanks and due dates do not affect the state.
+
+``queries.py`` reads the steps and calls ``settle``. ``stages.py`` simplifies the states in circles.
 """
 
 import hashlib
@@ -14,7 +28,7 @@ from msgspec import Struct
 from lichen.apps.market.deals.content import ACTS, DealTerms
 from lichen.feed.message import FeedId, MsgId
 
-_NEXT = {
+_POSSIBLE_ACTS = {
     "asked": ("agree", "cancel"),
     "agreed": ("handover", "receipt", "seen", "extend", "cancel"),
     "claimed": ("handover", "receipt", "returned", "seen", "extend", "cancel"),
@@ -24,12 +38,14 @@ _NEXT = {
     "done": ("seen", "thanks"),
     "cancelled": (),
 }
-_AWAITED = {
+"""The steps that are offered in each state. A received step counts even if it is not listed."""
+_AWAITED_ACTS = {
     "asked": {"agree"},
     "claimed": {"handover", "receipt"},
     "disputed": {"cancel"},
     "returning": {"returned"},
 }
+"""The steps that somebody waits for in each state."""
 
 
 class Step(Struct, frozen=True, rename="camel"):
@@ -39,6 +55,7 @@ class Step(Struct, frozen=True, rename="camel"):
     act: str
     author: FeedId
     sequence: int = 0
+    """Its position in its author's feed."""
     at_ms: float = 0
     text: str = ""
     due: date | None = None
@@ -46,27 +63,34 @@ class Step(Struct, frozen=True, rename="camel"):
 
 
 class Deal(Struct, frozen=True, rename="camel"):
-    """A deal with the steps that count. ``owner`` wrote the offer or the need."""
+    """A deal with the steps that count."""
 
     id: MsgId
     terms: DealTerms
     owner: FeedId
+    """The party who wrote the offer or need, and whose agreement is asked for."""
     state: str
+    """How far the deal has come.
+
+    ``asked``, ``agreed``, ``claimed`` (one party reports the handover), ``disputed`` (and the other
+    has cancelled), ``lent``, ``returning``, ``done`` or ``cancelled``.
+    """
     steps: tuple[Step, ...]
+    """The accept, and then the other steps ordered by their kind, not by their time."""
     is_public: bool = False
     due: date | None = None
     """The day of the terms, or the later one to which the lender has extended the loan."""
 
     def step(self, act: str) -> Step | None:
         """Return a step of this kind, if there is one."""
-        return next((each for each in self.steps if each.act == act), None)
+        return next((step for step in self.steps if step.act == act), None)
 
     def is_party(self, feed: FeedId) -> bool:
         """Return whether a feed is the giver or the taker."""
         return feed in {self.terms.giver, self.terms.taker}
 
     def other(self, feed: FeedId) -> FeedId:
-        """Return the other party."""
+        """Return the other party. For somebody who is no party, that is the giver."""
         return self.terms.taker if feed == self.terms.giver else self.terms.giver
 
     @property
@@ -82,42 +106,61 @@ class Deal(Struct, frozen=True, rename="camel"):
 
     @property
     def promise(self) -> str:
-        """Return the text that marks it in public. The deal's id would reveal who asked."""
+        """Return the mark with which the offer's author shows that it is promised in this deal.
+
+        All readers of the offer see the mark. The deal's id would reveal who asked, so it is hashed
+        with a salt that only the deal's readers know.
+        """
         return hashlib.sha256(f"{self.id} {self.terms.salt}".encode()).hexdigest()[:32]
 
 
 def settle(
     accept: Step, terms: DealTerms, steps: Iterable[Step], *, is_public: bool = False
 ) -> Deal:
-    """Build a deal from its steps.
+    """Build a deal from its accept and the steps that name it, which may be in any order.
 
-    For each kind of step and each person allowed to take it, the first counts; for ``extend``, the
-    last.
+    For each kind of step and each person allowed to take it, the first in their feed counts. For
+    ``extend`` the last counts, since a loan can be extended again. Other steps are ignored.
     """
     owner = terms.taker if accept.author == terms.giver else terms.giver
-    first: dict[tuple[int, FeedId], Step] = {}
-    for step in sorted(steps, key=lambda each: each.sequence * (-1 if each.act == "extend" else 1)):
+    effective: dict[tuple[int, FeedId], Step] = {}
+    for step in sorted(steps, key=_precedence):
         if step.author in _who_may(step.act, terms, owner):
-            first.setdefault((ACTS.index(step.act), step.author), step)
-    counted = (accept, *(first[place] for place in sorted(first)))
+            effective.setdefault((ACTS.index(step.act), step.author), step)
+    counted = (accept, *(effective[act_and_author] for act_and_author in sorted(effective)))
+    # Only the lender's ``extend`` moves the due date. The borrower's merely asks for that.
     days = [terms.due, *(step.due for step in counted if step.author == terms.giver)]
     due = max(filter(None, days), default=None)
-    return Deal(accept.key, terms, owner, _state(terms, counted), counted, is_public, due)
+    return Deal(
+        id=accept.key,
+        terms=terms,
+        owner=owner,
+        state=_state_of(terms, counted),
+        steps=counted,
+        is_public=is_public,
+        due=due,
+    )
+
+
+def _precedence(step: Step) -> int:
+    """Return a sort key by which an author's step that counts comes before its repetitions."""
+    return -step.sequence if step.act == "extend" else step.sequence
 
 
 def acts_of(deal: Deal, feed: FeedId) -> list[str]:
-    """Return the steps that a person can take now."""
+    """Return the steps that a person can take now. Only ``extend`` can be taken twice."""
     taken = {step.act for step in deal.steps if step.author == feed} - {"extend"}
-    possible = (act for act in _NEXT[deal.state] if act not in taken)
+    possible = (act for act in _POSSIBLE_ACTS[deal.state] if act not in taken)
     return [act for act in possible if feed in _who_may(act, deal.terms, deal.owner)]
 
 
 def is_turn(deal: Deal, feed: FeedId) -> bool:
     """Return whether the other party is waiting for this person's answer."""
-    return not _AWAITED.get(deal.state, set()).isdisjoint(acts_of(deal, feed))
+    return not _AWAITED_ACTS.get(deal.state, set()).isdisjoint(acts_of(deal, feed))
 
 
 def _who_may(act: str, terms: DealTerms, owner: FeedId) -> tuple[FeedId, ...]:
+    """Return whose step of a kind counts. ``owner`` wrote the offer or need."""
     is_loan = terms.mode == "lend"
     return {
         "agree": (owner,),
@@ -132,17 +175,20 @@ def _who_may(act: str, terms: DealTerms, owner: FeedId) -> tuple[FeedId, ...]:
     }.get(act, ())
 
 
-def _state(terms: DealTerms, steps: tuple[Step, ...]) -> str:
+def _state_of(terms: DealTerms, steps: tuple[Step, ...]) -> str:
     acts = {step.act for step in steps}
     if "agree" not in acts:
         return "cancelled" if "cancel" in acts else "asked"
+    # The lender needs no confirmation to end a loan, not even a disputed one.
     if "returned" in acts and not acts.isdisjoint({"handover", "receipt"}):
         return "done"
+    # Once both have confirmed the handover, a cancellation has no effect.
     if {"handover", "receipt"} <= acts:
         if terms.mode != "lend":
             return "done"
         return "returning" if "return" in acts else "lent"
     claiming = {step.author for step in steps if step.act in {"handover", "receipt"}}
     if cancelling := {step.author for step in steps if step.act == "cancel"}:
+        # Whoever cancels takes their own claim back.
         return "disputed" if claiming - cancelling else "cancelled"
     return "claimed" if claiming else "agreed"

@@ -1,4 +1,9 @@
-"""The methods for deals; ``api.py`` describes them."""
+"""The API methods for deals. Their requests in ``api.py`` describe them.
+
+``recps`` is how a caller asks for encryption to certain readers. A private deal has its own readers
+and ignores it, but a call that would publish in public refuses it. ``finish`` lets an action run to
+its end even if the call is cancelled.
+"""
 
 import asyncio
 import time
@@ -26,17 +31,19 @@ async def _accept(peer: Peer, request: api.AcceptOffer) -> Published:
 async def _step(peer: Peer, request: api.TakeStep) -> api.StepTaken:
     if request.recps:
         case = await queries.open_case(peer, request.id, time.time())
+        # ``release`` and ``restock`` update the offer, which is public unless the deal has a stage
+        # and so is within a circle.
         if case.deal.is_public or (request.act in queries.PUBLIC_ACTS and not case.stage):
             raise _not_encrypted(request.METHOD)
     work = actions.take_step(peer, request.id, request.act, request.text, time.time(), request.due)
-    is_new = await finish(work)
+    has_published = await finish(work)
     deal = await queries.open_deal(peer, request.id)
-    return api.StepTaken(deal.id, deal.state, already=not is_new)
+    return api.StepTaken(deal.id, deal.state, already=not has_published)
 
 
 async def _pay(peer: Peer, request: api.PayForDeal) -> Entry:
-    key = await finish(actions.pay(peer, request.id, request.account, may_round=request.round))
-    return await accounts.open_entry(peer, key)
+    entry_id = await finish(actions.pay(peer, request.id, request.account, may_round=request.round))
+    return await accounts.open_entry(peer, entry_id)
 
 
 async def _get(peer: Peer, request: api.GetDeal) -> api.CaseWithPayments:
@@ -50,6 +57,7 @@ async def _get(peer: Peer, request: api.GetDeal) -> api.CaseWithPayments:
 async def _mine(peer: Peer, request: api.ListDeals) -> AsyncIterator[api.Case]:
     await queries.folded(peer)
     for case in await asyncio.to_thread(queries.my_cases, peer, time.time()):
+        # A past deal still waits if, for example, its cancellation is unread.
         if request.all or case.section != "past" or case.is_waiting:
             yield case
 

@@ -1,7 +1,16 @@
 """The effect of deals on an offered thing: how much is promised, who owns it and who has it.
 
-These are pure functions. The history is computed by the rules of Value Flows from confirmed steps,
-in the order of the offer author's feed.
+These are pure functions, of an offer or need and the deals about it that the caller can read.
+``deal.owner`` is the offer's author. An offer with a quantity is a *stock*, of which several deals
+can each take a part.
+
+Most deals are private. So when an agreement uses an offer up, its author publishes a *mark*,
+``deal.promise``, which appears in ``offer.promises`` until they release it. ``actions.py`` uses
+``left_of`` and ``stale_marks`` to keep the marks right. A modified program that promises a thing
+twice must publish two marks or omit one, and ``warning_of`` notices both.
+
+The history is computed by the market's ``rules.py``, which implements Value Flows, a vocabulary for
+economic events. It has only handovers that both parties have confirmed.
 """
 
 from collections.abc import Sequence
@@ -16,7 +25,9 @@ from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.rules import Books, Event, reduce
 
 ONE = Amount(Decimal(1), "one")
+"""The quantity of an offer or deal that names none."""
 MODE_ACTIONS = {"give": "transfer", "lend": "transferCustody", "help": "deliverService"}
+"""The action of Value Flows for each mode of a deal."""
 
 
 class Move(Struct, frozen=True, rename="camel"):
@@ -27,7 +38,9 @@ class Move(Struct, frozen=True, rename="camel"):
     taker: str
     quantity: Amount | None
     at_ms: float
+    """The time that the author of the message claims."""
     deal: str | None
+    """The id of its deal; null for ``offered``."""
 
 
 class Holding(Struct, frozen=True):
@@ -64,20 +77,28 @@ def fits(deal: Deal, offer: Offer) -> bool:
 
 
 def share_of(deal: Deal, offer: Offer) -> Decimal:
-    """Return how much of an offer a deal takes. Help without a quantity is never used up."""
+    """Return how much of an offer a deal takes, where an offer without a quantity has 1.
+
+    Help that is offered without a quantity is never used up, so its deals take 0.
+    """
     if offer.quantity:
         return (deal.terms.quantity or ONE).value
-    return Decimal((offer.side, offer.way) != ("have", "help"))
+    is_offer_of_help = (offer.side, offer.way) == ("have", "help")
+    return Decimal(0 if is_offer_of_help else 1)
 
 
 def left_of(offer: Offer, deals: Sequence[Deal]) -> Decimal:
-    """Return how much of an offer these deals leave."""
-    taken = sum(share_of(deal, offer) for deal in deals if _holds(deal, offer))
+    """Return how much of an offer these deals leave; below zero if they take too much."""
+    taken = sum(share_of(deal, offer) for deal in deals if _ties_up(deal, offer))
     return (offer.quantity or ONE).value - taken
 
 
 def left_to_publish(offer: Offer, deals: Sequence[Deal]) -> Amount | None:
-    """Return the remainder to publish; None if all is left, or a mark shows that nothing is."""
+    """Return the remainder of a stock that its author should publish, or None for none.
+
+    None is for an offer without a quantity, and for a stock of which all is left. It is also for
+    one that is used up with no remainder published before, since the mark shows that.
+    """
     left = max(left_of(offer, deals), Decimal(0))
     if offer.quantity is None or left == offer.quantity.value or not (left or offer.left):
         return None
@@ -85,36 +106,47 @@ def left_to_publish(offer: Offer, deals: Sequence[Deal]) -> Amount | None:
 
 
 def stale_marks(offer: Offer, deals: Sequence[Deal]) -> list[str]:
-    """Return the public marks of these deals that are outdated."""
+    """Return the marks of these deals that the offer still has, but should not.
+
+    A mark is outdated once its deal does not tie the offer up, and all are once something is left.
+    """
     is_free = left_of(offer, deals) > 0
-    marks = (deal.promise for deal in deals if is_free or not _holds(deal, offer))
+    marks = (deal.promise for deal in deals if is_free or not _ties_up(deal, offer))
     return [mark for mark in marks if mark in offer.promises]
 
 
 def warning_of(deal: Deal, offer: Offer, *, is_forked: bool = False) -> str:
-    """Return a deal's warning: ``unfit``, ``forked``, ``taken``, ``twice``, ``unmarked`` or none.
+    """Return why the parties to a deal should be careful, or an empty string.
 
-    ``is_forked``: the feed of the offer's author is known to be forked.
+    unfit       the deal does not match the offer
+    forked      ``is_forked``: the author's feed has two versions, each perhaps with a promise
+    taken       the deal is only asked for, and the offer is marked for another
+    twice       the deal uses the offer up, which is marked for another too
+    unmarked    the deal uses the offer up, which has no mark
     """
     if not fits(deal, offer):
         return "unfit"
     if is_forked and deal.state != "cancelled":
         return "forked"
-    has_others = any(mark != deal.promise for mark in offer.promises)
+    has_other_marks = any(mark != deal.promise for mark in offer.promises)
     if deal.state == "asked":
-        return "taken" if has_others else ""
+        return "taken" if has_other_marks else ""
     is_marked = deal.promise in offer.promises
-    if not _holds(deal, offer) or not (is_marked or left_of(offer, [deal]) <= 0):
+    # A part of a stock needs no mark, and another deal may rightly have one for the last part.
+    if not _ties_up(deal, offer) or not (is_marked or left_of(offer, [deal]) <= 0):
         return ""
     if deal.is_over:
-        return "twice" if has_others and is_marked else ""
-    if has_others:
+        return "twice" if has_other_marks and is_marked else ""
+    if has_other_marks:
         return "twice"
     return "" if is_marked else "unmarked"
 
 
 def events_of(deal: Deal) -> list[Event]:
-    """Return the confirmed handover and return of a deal, without resources."""
+    """Return the events of a deal's handover and return; none unless both confirm the handover.
+
+    The events name no resource yet, which ``books_of`` adds.
+    """
     terms = deal.terms
     handover = deal.step("handover")
     if not (handover and deal.step("receipt")) or deal.state not in {"lent", "returning", "done"}:
@@ -122,27 +154,34 @@ def events_of(deal: Deal) -> list[Event]:
     action = MODE_ACTIONS[terms.mode]
     quantity = terms.quantity or ONE
     events = [Event(handover.key, action, terms.giver, terms.taker, quantity)]
-    if back := deal.step("returned"):
+    if returned := deal.step("returned"):
         after = (handover.key,)
-        events.append(Event(back.key, action, terms.taker, terms.giver, quantity, after=after))
+        events.append(Event(returned.key, action, terms.taker, terms.giver, quantity, after=after))
     return events
 
 
 def books_of(offer: Offer, deals: Sequence[Deal]) -> Books:
-    """Return the Value Flows books of an offer. Help and needs have events, but no stock."""
+    """Return the Value Flows books of an offer: its resources, and its counted and refused events.
+
+    Help and needs have events, but no resource.
+    """
     deals = [deal for deal in deals if fits(deal, offer)]
     if offer.side == "need" or offer.way == "help":
         return reduce(event for deal in deals for event in events_of(deal))
     whole = offer.quantity or ONE
     sequences = {str(step.key): step.sequence for deal in deals for step in deal.steps}
     moves = [(event, deal) for deal in deals for event in events_of(deal)]
+    # ``raise`` creates the resource, which has the id of the offer.
     events = [Event(offer.id, "raise", offer.author, offer.author, whole, offer.id)]
+    # The offer's author signs every ``handover`` and ``returned``, so their feed orders them.
     for event, deal in sorted(moves, key=lambda move: sequences[move[0].id]):
         share = Amount(share_of(deal, offer), whole.unit)
-        part = offer.id if share == whole else deal.id
-        source, target = (offer.id, part) if event.provider == offer.author else (part, offer.id)
-        placed = replace(event, quantity=share, resource=source, to_resource=target)
-        events.append(replace(placed, after=(events[-1].id,)))
+        # A part can change hands only as a resource of its own, which gets the id of its deal.
+        part_id = offer.id if share == whole else deal.id
+        is_outgoing = event.provider == offer.author
+        source, target = (offer.id, part_id) if is_outgoing else (part_id, offer.id)
+        with_resources = replace(event, quantity=share, resource=source, to_resource=target)
+        events.append(replace(with_resources, after=(events[-1].id,)))
     return reduce(events)
 
 
@@ -159,16 +198,25 @@ def thing_of(offer: Offer, deals: Sequence[Deal]) -> Thing:
             step, deal = steps[event.id]
             what = "returned" if step.act == "returned" else deal.terms.mode
             moves.append(Move(what, *between, step.at_ms, deal.id))
-    if not books.resources:  # the events have no common order
+    if not books.resources:  # the events of help and needs have no order but their claimed times
         moves.sort(key=lambda move: move.at_ms)
     parts = books.resources.values()
-    held = (part for part in parts if part.onhand > 0)
-    holdings = [Holding(p.accountable, p.custodian, Amount(p.onhand, p.unit)) for p in held]
-    return Thing(moves, holdings, bool(books.refused) or any(part.onhand < 0 for part in parts))
+    holdings = [
+        Holding(part.accountable, part.custodian, Amount(part.onhand, part.unit))
+        for part in parts
+        if part.onhand > 0
+    ]
+    is_overdrawn = bool(books.refused) or any(part.onhand < 0 for part in parts)
+    return Thing(moves, holdings, is_overdrawn)
 
 
-def _holds(deal: Deal, offer: Offer) -> bool:
-    if deal.state == "disputed":  # the other party's claim alone must not tie up the offer
+def _ties_up(deal: Deal, offer: Offer) -> bool:
+    """Return whether a deal takes its share of an offer: it is agreed, and not undone.
+
+    A cancellation undoes it, and so does the return of a thing that is offered for lending.
+    """
+    if deal.state == "disputed":
+        # If the offer's author has cancelled, the other party's claim alone must not tie it up.
         return not any((step.act, step.author) == ("cancel", deal.owner) for step in deal.steps)
     is_back = deal.state == "done" and offer.comes_back
     return deal.state not in {"asked", "cancelled"} and not is_back

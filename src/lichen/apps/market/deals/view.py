@@ -1,4 +1,17 @@
-"""The views of public and private deals. They have the same schema, and never mix."""
+"""The views of deals: tables that are built from the log, and that ``queries.py`` reads.
+
+A deal begins with an *accept*, which has its terms and whose id is the deal's. Later messages are
+*steps*, and an *act* is the kind of a step. Messages arrive in any order, and must give the same
+rows. So steps of any author are stored, even before their accept, and ``rules.settle`` decides
+whose count when a deal is read.
+
+    market_deals         the terms of each valid accept, as JSON
+    market_deal_people   whom an accept names beside its ``asker``, to find the requests to a person
+    market_deal_steps    each author's first step of a kind, or their last ``extend``
+
+Public and private deals have a view each, with the same schema. They never mix, so a public deal
+cannot depend on a private step that its other readers do not see.
+"""
 
 from collections.abc import Sequence
 
@@ -18,10 +31,11 @@ INSERT INTO market_deal_steps VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPD
     key = excluded.key, sequence = excluded.sequence, at_ms = excluded.at_ms, text = excluded.text
 WHERE iif(act = 'extend', excluded.sequence > sequence, excluded.sequence < sequence)
 """
+"""Keeps the step that comes first in its author's feed, but the last ``extend`` of a loan."""
 
 
 def sql_for(sql: str, is_public: bool) -> str:
-    """Return a statement for the public tables or the private ones."""
+    """Return a statement about the public tables as it is, or rewritten for the private ones."""
     return sql if is_public else sql.replace("market_deal", "private_market_deal")
 
 
@@ -53,9 +67,11 @@ class DealsView:
         for row in rows:
             act = TYPES.get(row.type or "")
             content = row.content
+            # A private deal is encrypted to its people, even in a circle. Group messages are
+            # ignored.
             if act is None or not isinstance(content, dict) or row.group is not None:
                 continue
-            deal = row.key if act == "accept" else content.get("deal")
+            deal_id = row.key if act == "accept" else content.get("deal")
             if act == "accept":
                 if (terms := parse_terms(content, row.author)) is None:
                     continue
@@ -63,9 +79,12 @@ class DealsView:
                 for feed in {*terms.people} - {row.author}:
                     self._add(db, _ADD_PERSON, feed, row.received_no, row.key, row.author)
             due = parse_due(content.get("due")) if act == "extend" else None
-            if is_msg_id(deal) and (due or act != "extend"):
+            # An ``extend`` without a valid day is ignored, and so replaces no earlier one.
+            if is_msg_id(deal_id) and (due or act != "extend"):
                 fields = (row.key, row.sequence, row.timestamp, line_in(content, "text"))
-                self._add(db, _ADD_STEP, row.author, deal, act, *fields, str(due) if due else None)
+                self._add(
+                    db, _ADD_STEP, row.author, deal_id, act, *fields, str(due) if due else None
+                )
 
     def _add(self, db: apsw.Connection, sql: str, *values: str | float | bytes | None) -> None:
         db.execute(sql_for(sql, self._is_public), values)

@@ -1,4 +1,9 @@
-"""The texts about deals that pages and commands share."""
+"""The texts about deals that pages and commands share.
+
+A ``Case`` is a deal as the owner of this peer sees it. Every deal has a ``state``, which says what
+both parties have signed. One within a circle also has a simpler ``stage``, since nobody waits for a
+receipt there. ``N_`` marks a text that ``Words`` translates when it is shown.
+"""
 
 from datetime import date
 
@@ -17,7 +22,10 @@ STATES = {
     "cancelled": N_("Cancelled"),
 }
 STAGES = {"gone": GONE, "done": STATES["done"]}
-"""The stages within a circle that the state of a deal does not tell."""
+"""The stages that are shown in place of a deal's state.
+
+``gone``: the offer is unlisted or closed.
+"""
 SECTIONS = {
     "asked": N_("Requests"),
     "promises": N_("Promises"),
@@ -26,6 +34,7 @@ SECTIONS = {
     "witnessed": N_("As a witness"),
     "past": N_("Earlier deals"),
 }
+"""The heading of each list on “My deals”, by ``Case.section``."""
 STEP_LABELS = {
     "accept": N_("I ask for this deal"),
     "agree": N_("I agree"),
@@ -41,7 +50,11 @@ STEP_LABELS = {
     "release": N_("Remove the mark “promised”"),
     "restock": N_("Show publicly how much is left"),
 }
-"""The label of each step, on its button and in the list of steps."""
+"""The label of each step, on its button and in the list of steps.
+
+The last three are only buttons: ``finish`` takes all remaining steps, and the other two update an
+outdated offer.
+"""
 WARNINGS = {
     "unfit": N_("This deal does not fit the offer or need that it names."),
     "forked": N_(
@@ -55,12 +68,14 @@ WARNINGS = {
 OTHER_REPLACED = N_(
     "The other person has a new identity, which cannot take a step here. You can end this alone."
 )
+"""Shown if the other party's key has been replaced while the deal is running."""
 URGENCIES = {"soon": N_("Due soon"), "overdue": N_("Overdue")}
 PAYMENTS = {
     "claimed": N_("Payment not confirmed yet"),
     "confirmed": N_("Paid"),
     "disputed": N_("Payment disputed"),
 }
+"""The state of an account's entry that pays for a deal."""
 MOVES = {
     "offered": N_("Offered"),
     "give": N_("Handed over"),
@@ -68,19 +83,27 @@ MOVES = {
     "help": N_("Helped"),
     "returned": N_("Given back"),
 }
+"""The events in the history of a thing, by ``Move.what``."""
 
 
 def describe_state(case: Case) -> Phrase:
     """Return how far a deal has come. Within a circle, nobody confirms the start of a loan."""
-    if case.is_over and not (case.stage or case.deal.is_over):  # the owner has ended it alone
+    # The owner has ended it alone, because the other party's key was replaced. They end a dispute
+    # by cancelling, and anything else by finishing.
+    if case.is_over and not (case.stage or case.deal.is_over):
         return STATES["cancelled" if case.deal.state == "disputed" else "done"]
+    # The borrower has given it back. Without the lender's handover, the state is ``claimed``.
     if case.stage == "reported" and case.deal.step("return"):
         return STATES["returning"]
     return STAGES.get(case.stage) or STATES[case.deal.state]
 
 
 def describe_step(act: str, day: date | None, is_giver: bool, words: Words) -> str:
-    """Return the label of a step, with the date of an extension."""
+    """Return the label of a step. ``day`` is the new due date of an ``extend``, and else None.
+
+    ``is_giver`` says that the step is the lender's, who grants the day; a borrower only asks for
+    it.
+    """
     if day is None:
         return words.translate(STEP_LABELS[act])
     if is_giver:

@@ -1,4 +1,12 @@
-"""The form that offers something to a circle."""
+"""The form that offers something to a private circle, or edits such an offer.
+
+An offer has a ``side`` (``have`` or ``need``) and a ``way`` (``give``, ``lend``, ``sell`` or
+``help``). This form asks only for one ``choice``: “I lend”, “I give” or “I need”. When it edits an
+offer, it sends that offer's id as ``replaces``, and its side and way, in hidden fields.
+
+``pages.py`` has the routes, and ``offers/actions.py`` checks and publishes the offer. A ``Scope``
+is a private circle of which the owner is a member; ``open_scope`` raises ApiError for any other.
+"""
 
 from collections.abc import Mapping
 from functools import partial
@@ -20,7 +28,7 @@ CHOICES = {"lend": ("have", "lend"), "give": ("have", "give"), "need": ("need", 
 
 
 async def compose(visit: Visit) -> Answer:
-    """Lead from the menu of a circle to its form."""
+    """Lead from the entry “Lend or give” in a circle's menu to the form."""
     scope = await open_scope(visit.peer, visit.form.get("circle", ""))
     return Moved(f"{circle_offers_path(scope.circle.id)}/add")
 
@@ -37,9 +45,11 @@ async def save(visit: Visit) -> Answer:
     form = visit.form
     scope = await open_scope(peer, message_at(visit, "circle"))
     typed = {name: form.get(name, "") for name in FORM_FIELDS}
-    # An edited offer keeps a way that the form has no choice for, such as help.
+    # An edited offer keeps a way that the form has no choice for, such as help, unless the choice
+    # was changed. A sale becomes a gift, which ``actions.add`` makes a sale if it has a price.
     if form.get("choice") != _choice_of(typed) or typed["way"] in {"", "sell"}:
         typed["side"], typed["way"] = CHOICES.get(form.get("choice", ""), CHOICES["lend"])
+    # ``image`` is the link of an earlier upload, which for a circle must be encrypted.
     if form.get("no-image") or not is_picture_link(typed["image"], is_private=True):
         typed["image"] = ""
     try:
@@ -55,7 +65,7 @@ async def save(visit: Visit) -> Answer:
 def show(
     visit: Visit, scope: Scope, typed: Mapping[str, str], error: ApiError | None = None
 ) -> Answer:
-    """Show the form with some fields filled in."""
+    """Show the form with the fields ``typed``, and with the ``error`` for which it was refused."""
     fields = {name: typed.get(name, "") for name in FORM_FIELDS}
     data = {
         "circle": scope.label,
@@ -63,11 +73,13 @@ def show(
         "days_max": actions.DAYS_MAX,
         "fault": error,
     }
+    # The template looks up the form's saved draft. ``template_only`` keeps that from scripts.
     draft = {"draft_of": partial(draft_of, visit)}
     return Shown("market/lending/form.html", data, 400 if error else 200, template_only=draft)
 
 
 def _choice_of(typed: Mapping[str, str]) -> str:
+    """Return the choice that stands for a side and way. A sale or help counts as giving."""
     if typed["side"] == "need":
         return "need"
     return "lend" if typed["way"] == "lend" else "give"

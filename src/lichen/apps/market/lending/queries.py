@@ -1,4 +1,12 @@
-"""What the pages of lending show. Call these functions in a thread."""
+"""The offers and deals of private circles, as the pages of lending and the chat show them.
+
+*The owner* is the person whose key this peer holds. A ``Scope`` is a private circle of theirs,
+which lists an offer while its author is a member and it is not deleted, edited or hidden. A
+``Case`` is a deal as they see it, and has a ``stage`` only within a circle. A *loan* here is any
+such deal, a gift too. A *card* is the post that shows an offer in the circle's chat.
+
+Call these functions in a thread. ``now`` is in seconds.
+"""
 
 import time
 from collections.abc import Iterable
@@ -18,13 +26,17 @@ HEADING_CHARACTERS_MAX = 50
 
 
 class Item(Hidden, frozen=True):
-    """The offer of a circle, from the owner's point of view."""
+    """The offer of a circle, from the owner's point of view. ``Hidden`` keeps it out of logs."""
 
     offer: Offer
     status: str
-    """``open``, ``own``, ``asked`` by the owner, ``promised``, ``hidden`` or ``gone``."""
+    """Whether the owner can ask for it, which they can if it is ``open``.
+
+    Otherwise it is their ``own``, already ``asked`` for by them, ``promised`` in a deal, ``hidden``
+    by the steward, or ``gone``: closed, expired or unlisted.
+    """
     has_expired: bool = False
-    """It is ``gone`` only because its time is up, which nobody has decided."""
+    """It is listed but its time is up, so it is called expired rather than unavailable."""
 
     @property
     def is_withheld(self) -> bool:
@@ -43,16 +55,21 @@ class Item(Hidden, frozen=True):
 
 
 def items_of(
-    peer: Peer, found: Iterable[Offer], now: float, within: Scope | None = None
+    peer: Peer, circle_offers: Iterable[Offer], now: float, within: Scope | None = None
 ) -> list[Item]:
-    """Return offers of circles with their status, which can differ ``within`` one circle."""
+    """Return offers of circles with their status, in the same order.
+
+    By default any circle of the owner may list an offer. With ``within``, only that one counts,
+    which matters where a circle and a member's continuation of it have different members.
+    """
     scopes = [within] if within else read_scopes(peer)
-    requests = (each for each in deals.my_deals(peer) if each.state == "asked")
-    asked = {each.terms.offer for each in requests if each.steps[0].author == peer.id}
+    requests = (deal for deal in deals.my_deals(peer) if deal.state == "asked")
+    # A deal's first step is its request.
+    asked_offer_ids = {deal.terms.offer for deal in requests if deal.steps[0].author == peer.id}
     items = []
-    for offer in found:
+    for offer in circle_offers:
         status = offer.status(now * 1000)
-        is_listed = any(each.lists(offer) for each in scopes)
+        is_listed = any(scope.lists(offer) for scope in scopes)
         has_expired = is_listed and status == "expired"
         if (scope := scope_of(scopes, offer)) and scope.hidden_version(offer):
             status = "hidden"
@@ -60,22 +77,23 @@ def items_of(
             status = "gone"
         elif status == "open" and offer.author == peer.id:
             status = "own"
-        elif status == "open" and offer.id in asked:
+        elif status == "open" and offer.id in asked_offer_ids:
             status = "asked"
         items.append(Item(offer, status, has_expired))
     return items
 
 
 def read_card(peer: Peer, key: MsgId) -> Item | None:
-    """Return the offer of a circle for its card in the chat; None for a public one."""
+    """Return the newest version of an offer for its card; None if it is public or not stored."""
     offer = offers.read_newest(peer, [key]).get(key) if offers.is_encrypted(peer, key) else None
     return items_of(peer, [offer], time.time())[0] if offer else None
 
 
 def my_loans(peer: Peer, now: float) -> list[Case]:
-    """Return the owner's deals in circles, with the open requests last and the earliest first.
+    """Return the owner's deals in circles. Open requests come last, the earliest of them first.
 
-    Requests that were withdrawn unanswered are left out, and so are those that were made again.
+    A deal that has ended before the owner took any step is left out. So is a request that lapsed
+    when its offer was edited, once the owner has a deal about the newest version.
     """
     cases = [
         case
@@ -83,22 +101,26 @@ def my_loans(peer: Peer, now: float) -> list[Case]:
         if case.stage
         and (case.section != "past" or any(step.author == peer.id for step in case.deal.steps))
     ]
-    asked = {case.deal.terms.offer for case in cases}
+    offer_ids = {case.deal.terms.offer for case in cases}
     requests = (case for case in cases if case.section == "asked")
     others = (
         case
         for case in cases
         if case.section != "asked"
-        and not (case.stage == "gone" and case.offer and case.offer.latest in asked)
+        and not (case.stage == "gone" and case.offer and case.offer.latest in offer_ids)
     )
     return [*others, *sorted(requests, key=lambda case: case.deal.steps[0].at_ms)]
 
 
-def circles_of(peer: Peer, found: Iterable[Offer]) -> dict[MsgId, Circle]:
-    """Return the circle of each offer, even if the owner is no longer in it."""
+def circles_of(peer: Peer, circle_offers: Iterable[Offer]) -> dict[MsgId, Circle]:
+    """Return the circle for the id of each offer, even if the owner is no longer in it.
+
+    An offer is left out if its circle is unknown here, or if it names a circle to whose group it
+    was not encrypted.
+    """
     scopes = read_scopes(peer)
     circles = {}
-    for offer in found:
+    for offer in circle_offers:
         scope = scope_of(scopes, offer)
         circle = scope.circle if scope else peer.circles.get(offer.circle or "")
         if circle and circle.group == offer.group:
@@ -114,6 +136,6 @@ def loans_in(peer: Peer, scope: Scope, now: float) -> list[Case]:
 def own_items(peer: Peer, now: float) -> list[Item]:
     """Return the owner's offers in circles that are neither closed nor promised."""
     scopes = read_scopes(peer)
-    own = (each for each in offers.own_offers(peer) if scope_of(scopes, each))
-    free = (each for each in own if each.state == "open" and not each.promises)
-    return items_of(peer, islice(free, offers.AUTHOR_OFFERS_MAX), now)
+    own_offers = (offer for offer in offers.own_offers(peer) if scope_of(scopes, offer))
+    available = (offer for offer in own_offers if offer.state == "open" and not offer.promises)
+    return items_of(peer, islice(available, offers.AUTHOR_OFFERS_MAX), now)

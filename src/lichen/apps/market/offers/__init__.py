@@ -1,1 +1,1 @@
-"""Offers and needs: the public part of the market."""
+"""Offers and needs, in public or within a private circle."""

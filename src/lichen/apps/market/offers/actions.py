@@ -1,4 +1,16 @@
-"""The owner's actions on offers. Everything is checked before anything is signed."""
+"""What the owner of this peer does with their offers and needs: add, edit, renew and withdraw.
+
+The pages and the API methods call these actions. Everything is checked before anything is signed. A
+dry run returns the contents that would be published.
+
+An offer's terms never change, because deals refer to them. Editing therefore publishes a new offer
+and closes the old one, and renewing or withdrawing publishes only a new state. ``promises`` are the
+marks which say that a deal has used the offer up.
+
+An offer is public, or encrypted to a private circle, which a ``Scope`` stands for. There a post
+follows that shows the offer as a *card* in the chat. An edited version gets no post of its own. It
+names the ``first`` version, whose card then shows it.
+"""
 
 import datetime as dt
 import re
@@ -25,6 +37,7 @@ DAYS = 30
 DAYS_MAX = 365
 """A forgotten offer leaves the lists within a year."""
 LOCK = "market.write"
+"""The actions on deals hold the same lock, so an offer is not edited while it is being promised."""
 
 
 async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
@@ -34,14 +47,16 @@ async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
         old = await open_own(peer, replaces) if replaces else None
         if old and old.promises:
             raise ApiError("invalid", N_("This is promised, so it cannot be changed."))
-        named = old.circle if old and request.circle is None else request.circle
-        scope = None if named is None else await open_scope(peer, named)
+        # An edited offer stays in its circle unless the request names another.
+        circle_id_or_name = old.circle if old and request.circle is None else request.circle
+        scope = None if circle_id_or_name is None else await open_scope(peer, circle_id_or_name)
         circle = scope.circle if scope else None
         is_private = circle is not None
-        terms = _terms(peer, request, now_ms, is_private=is_private)
-        expires_ms = _expiry(terms, request.days.strip(), now_ms, is_private=is_private)
+        terms = _parse_terms(peer, request, now_ms, is_private=is_private)
+        expires_ms = _expiry_ms(terms, request.days.strip(), now_ms, is_private=is_private)
         offer = content.encode_offer(terms, expires_ms)
         if old and scope and scope.has(old):
+            # An offer that the steward has hidden cannot be listed again by editing it.
             if scope.hidden_version(old):
                 raise ApiError("refused", HIDDEN)
             offer["first"] = old.first or old.id
@@ -50,18 +65,19 @@ async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
         contents = [offer, _encode_closed(old)] if old else [offer]
         if request.dry_run:
             return OfferChange(None, contents)
-        key = (await peer.publish(contents))[0].key
+        offer_id = (await peer.publish(contents))[0].key
+    # An uploaded picture is announced to other peers only once its offer is published.
     if terms.picture:
         peer.blobs.share(terms.picture[0])
     if circle and "first" not in offer:
         # The post needs the offer's id, so it cannot be part of the same transaction. If it fails,
         # an error would make the author offer the thing twice.
         text = words_for(request.language).translate(announcement(terms))
-        post = addressed({"type": "post", "text": text, "card": key}, circle.readers)
+        post = addressed({"type": "post", "text": text, "card": offer_id}, circle.readers)
         with suppress(ApiError):
             await peer.publish([post])
             contents.append(post)
-    return OfferChange(key, contents)
+    return OfferChange(offer_id, contents)
 
 
 async def renew(peer: Peer, request: RenewOffer) -> OfferChange:
@@ -69,9 +85,11 @@ async def renew(peer: Peer, request: RenewOffer) -> OfferChange:
     async with peer.lock(LOCK):
         old = await open_own(peer, request.id)
         if old.circle:
-            await open_scope(peer, old.circle)
-        expires_ms = _expiry(old, request.days, time.time() * 1000, is_private=bool(old.group))
-        expires_ms = max(expires_ms, 0 if request.days else old.expires_ms)
+            await open_scope(peer, old.circle)  # raises unless the owner is still a member
+        now_ms = time.time() * 1000
+        expires_ms = _expiry_ms(old, request.days, now_ms, is_private=bool(old.group))
+        if not request.days:  # the default must not shorten an offer
+            expires_ms = max(expires_ms, old.expires_ms)
         contents = [old.addressed(content.encode_state(old.id, "open", expires_ms, old.left))]
         if not request.dry_run:
             await peer.publish(contents)
@@ -88,9 +106,9 @@ async def withdraw(peer: Peer, request: WithdrawOffer) -> OfferChange:
     return OfferChange(old.id, contents)
 
 
-async def open_own(peer: Peer, key: object) -> Offer:
+async def open_own(peer: Peer, offer_id: object) -> Offer:
     """Return the newest version of an offer of the owner. Raises ApiError."""
-    offer = await open_newest(peer, key)
+    offer = await open_newest(peer, offer_id)
     if offer.author != peer.id:
         raise ApiError("invalid", N_("Only its author can change an offer or need."))
     if offer.is_deleted:
@@ -109,21 +127,19 @@ def one_of(text: str, choices: Sequence[str], default: str) -> str:
     return text.lower() or default
 
 
-def _terms(peer: Peer, request: AddOffer, now_ms: float, *, is_private: bool) -> OfferTerms:
-    title, area = (
-        _within(
-            clean_line(text.strip(), content.LINE_CHARACTERS_MAX + 1), content.LINE_CHARACTERS_MAX
-        )
-        for text in (request.title, request.area)
-    )
+def _parse_terms(peer: Peer, request: AddOffer, now_ms: float, *, is_private: bool) -> OfferTerms:
+    """Return the terms that a request's typed texts stand for. Raises ApiError."""
+    title = _check_line(request.title)
+    area = _check_line(request.area)
     if not content.is_title(title):
         raise ApiError("usage", N_("Say in one line what you have or need."))
     way = one_of(request.way.strip(), content.WAYS, "give")
     language = request.language
     quantity_text = str(request.quantity).strip()
     price_text = str(request.price).strip()
-    quantity = _amount(quantity_text, language, amounts.parse_amount)
-    price = _amount(price_text, language, partial(amounts.parse_price, quantity=quantity))
+    quantity = _parse_amount(quantity_text, language, amounts.parse_amount)
+    price = _parse_amount(price_text, language, partial(amounts.parse_price, quantity=quantity))
+    # A bare number is parsed with the unit "one".
     if price and price.unit == "one":
         raise ApiError("usage", N_("A price needs a unit, such as 20 EUR or 2 h."))
     image = request.image.strip()
@@ -133,37 +149,55 @@ def _terms(peer: Peer, request: AddOffer, now_ms: float, *, is_private: bool) ->
         title=title,
         way="sell" if price and way == "give" else way,
         kind=one_of(request.kind.strip(), content.KINDS, ""),
-        text=_within(request.text.strip().replace("\r\n", "\n"), content.TEXT_CHARACTERS_MAX),
+        text=_check_length(request.text.strip().replace("\r\n", "\n"), content.TEXT_CHARACTERS_MAX),
         area=area,
-        image=_picture(peer, image, is_private=is_private) if image else None,
+        image=_check_picture(peer, image, is_private=is_private) if image else None,
         quantity=quantity,
         price=price,
-        from_ms=_start(first_day, now_ms) if first_day else None,
+        from_ms=_parse_first_day_ms(first_day, now_ms) if first_day else None,
         counted=clean_line(amounts.thing_in(quantity_text, language), content.LINE_CHARACTERS_MAX),
     )
 
 
-def _within(text: str, most: int) -> str:
+def _check_line(text: str) -> str:
+    """Return a title or area as one line. Raises ApiError if it is too long."""
+    most = content.LINE_CHARACTERS_MAX
+    # ``clean_line`` shortens silently. With one character to spare, a long text stays too long.
+    return _check_length(clean_line(text.strip(), most + 1), most)
+
+
+def _check_length(text: str, most: int) -> str:
     if len(text) > most:
-        shown = clean_line(text, 30)
+        excerpt = clean_line(text, 30)
         raise ApiError(
-            "invalid", N_("“{text}” has more than {most} characters.", text=shown, most=most)
+            "invalid", N_("“{text}” has more than {most} characters.", text=excerpt, most=most)
         )
     return text
 
 
-def _amount(
+def _parse_amount(
     text: str, language: str, parse: Callable[[str, str], amounts.Reading]
 ) -> amounts.Amount | None:
-    found = parse(text, language) if text else None
-    if found is None or isinstance(found, amounts.Amount):
-        return found
-    hint = found.reason if isinstance(found, Unreadable) else amounts.question_of(found, language)
+    """Parse a typed amount; None if it is empty.
+
+    Raises ApiError if it is unreadable or ambiguous.
+    """
+    reading = parse(text, language) if text else None
+    if reading is None or isinstance(reading, amounts.Amount):
+        return reading
+    hint = (
+        reading.reason
+        if isinstance(reading, Unreadable)
+        else amounts.question_of(reading, language)
+    )
     raise ApiError("usage", N_("Check the amount “{text}”.", text=clean_line(text, 30)), hint)
 
 
-def _picture(peer: Peer, link: str, *, is_private: bool) -> str:
-    """Return the link of a stored picture that is fit for an offer's readers. Raises ApiError."""
+def _check_picture(peer: Peer, link: str, *, is_private: bool) -> str:
+    """Return the link of a stored picture that is fit for an offer's readers. Raises ApiError.
+
+    It must be encrypted for a circle (``is_private``), and unencrypted for a public offer.
+    """
     picture = content.parse_picture(link)
     is_fit = content.is_picture_link(link, is_private=is_private)
     if picture and is_private and not is_fit:
@@ -176,7 +210,8 @@ def _picture(peer: Peer, link: str, *, is_private: bool) -> str:
     return link
 
 
-def _start(text: str, now_ms: float) -> int:
+def _parse_first_day_ms(text: str, now_ms: float) -> int:
+    """Return the local midnight at which a typed first day begins. Raises ApiError."""
     today = day_of(now_ms)
     try:
         day = parse_day(text, today)
@@ -190,8 +225,12 @@ def _start(text: str, now_ms: float) -> int:
     return int(seconds_at(dt.datetime.combine(day, dt.time.min)) * 1000)
 
 
-def _expiry(terms: OfferTerms, days: str, now_ms: float, *, is_private: bool) -> int:
+def _expiry_ms(terms: OfferTerms, days: str, now_ms: float, *, is_private: bool) -> int:
+    """Return when an offer expires: ``days`` from now, or from its first day if that is later.
+
+    ``days`` is typed, and empty for the default, which is a year for a thing to lend in a circle.
+    """
     if days and not (re.fullmatch(r"\d{1,3}", days) and 1 <= int(days) <= DAYS_MAX):
         raise ApiError("usage", N_("Give a number of days from 1 to {most}.", most=DAYS_MAX))
-    usual = DAYS_MAX if is_private and terms.comes_back else DAYS
-    return max(int(now_ms), terms.from_ms or 0) + int(days or usual) * content.DAY_MS
+    default_days = DAYS_MAX if is_private and terms.comes_back else DAYS
+    return max(int(now_ms), terms.from_ms or 0) + int(days or default_days) * content.DAY_MS

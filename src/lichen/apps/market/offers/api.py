@@ -1,4 +1,10 @@
-"""Requests and results of the methods for offers and needs."""
+"""Requests and results of the API methods for offers and needs, which ``service.py`` implements.
+
+An offer says what somebody has or needs, in public or to a private circle. *The owner* is the
+person whose key this peer holds. The docstrings of the classes and fields go into the API
+reference. ``READS = "always"`` declares that a method only reads, and a request with ``dry_run``
+returns its contents without publishing them.
+"""
 
 from msgspec import Struct, field
 
@@ -12,14 +18,15 @@ FORM_FIELDS = (
     "side", "title", "way", "kind", "text", "area", "image", "quantity", "price", "from", "days",
     "replaces",
 )  # fmt: skip
-"""The members of ``AddOffer`` that its forms send."""
+"""The members of ``AddOffer`` that its forms send, by their names in JSON."""
 
 
 class ListedOffer(Offer, frozen=True, kw_only=True):
     """An offer or need with its status at the time of the call."""
 
+    # It has another name in Python because ``Offer.status`` is a method.
     status_now: str = field(name="status")
-    """``open``, ``promised``, ``expired`` or ``closed``."""
+    """``open``, ``promised`` (a deal has used it up), ``expired`` or ``closed``."""
 
 
 class OfferWithMatches(ListedOffer, frozen=True, kw_only=True):
@@ -49,7 +56,9 @@ class ListOffers(StreamRequest[ListedOffer]):
     list: str = ""
     """``all`` (the default), ``have``, ``need``, or ``own``, which includes past ones."""
     kind: str = ""
+    """Only those of this category; see ``market.add``."""
     area: str = ""
+    """Words that the area must contain."""
     words: str = ""
     """Words that the title or description must contain; case and accents are ignored."""
     limit: int = PAGE_MAX
@@ -93,6 +102,7 @@ class AddOffer(Request[OfferChange]):
     text: str = ""
     """A plain description of up to 2,000 characters."""
     area: str = ""
+    """A district or village, of up to 120 characters."""
     image: str = ""
     """The blob id of a picture. In a circle, the link of an encrypted one."""
     quantity: str | int = ""
@@ -130,7 +140,7 @@ class RenewOffer(Request[OfferChange]):
 
 
 class WithdrawOffer(Request[OfferChange]):
-    """Close an offer of the owner. Its promises remain."""
+    """Close an offer of the owner. The deals that are already agreed stay binding."""
 
     METHOD = "market.withdraw"
     id: str

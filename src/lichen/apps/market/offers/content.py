@@ -1,8 +1,17 @@
-"""The messages of an offer or need; see docs/reference/messages.md.
+"""Writes and parses the messages of an offer or need; see docs/reference/messages.md.
 
-The terms never change, so a deal that names an offer means the same to everybody. Strangers write
-these messages, so an optional member of the wrong type counts as absent. An invalid price voids the
-offer, which would otherwise look like a gift.
+A need is an offer whose ``side`` is ``need``. There are three types of message, all by the offer's
+author, from which ``view.py`` and ``queries.py`` build an ``Offer``:
+
+    OFFER      the terms, which never change, so a deal that names them means the same to everybody
+    STATE      renews or closes the offer, or says how much of it is left
+    PROMISED   a *mark* that a deal has used the offer up, or the release of that mark
+
+They are public, or all encrypted to the group of a private circle. An edit is a new offer. In a
+circle it is a *version* of the first, and all versions share one card in the circle's chat.
+
+Strangers write these messages, so an optional member of the wrong type counts as absent. An invalid
+price voids the offer, which would otherwise look like a gift.
 """
 
 from collections.abc import Mapping
@@ -44,9 +53,12 @@ class OfferTerms(msgspec.Struct, frozen=True, rename="camel"):
     """What somebody has or needs. ``price`` is for all of it, and ``from_ms`` is its start."""
 
     side: str
+    """``have`` or ``need``."""
     title: str
     way: str = "give"
+    """``give``, ``lend``, ``sell`` or ``help``."""
     kind: str = ""
+    """Its category, such as ``tools``, or empty."""
     text: str = ""
     area: str = ""
     image: str | None = None
@@ -60,7 +72,7 @@ class OfferTerms(msgspec.Struct, frozen=True, rename="camel"):
 
     @property
     def picture(self) -> tuple[BlobId, str] | None:
-        """Return the blob of its picture, and the key if it is encrypted."""
+        """Return the picture's blob id and key (empty in public); None without a picture."""
         return parse_picture(self.image)
 
     @property
@@ -77,6 +89,7 @@ class Offer(OfferTerms, frozen=True, kw_only=True):
     created_ms: int
     expires_ms: int
     state: str = "open"
+    """``open`` or ``closed``. An open one may still be promised, or have expired."""
     promises: tuple[str, ...] = ()
     """The marks of its unreleased promises. More than one means a double promise."""
     left: Amount | None = None
@@ -98,12 +111,16 @@ class Offer(OfferTerms, frozen=True, kw_only=True):
         return self.latest or self.id
 
     def addressed(self, content: Content) -> Content:
-        """Return a content about this offer for the offer's readers."""
+        """Return a content about this offer, addressed to its group if it has one."""
         return addressed(content, self.group or PUBLIC)
 
     @property
     def rest(self) -> tuple[Amount | None, Amount | None]:
-        """Return the available quantity and its proportional price, as defaults for a form."""
+        """Return the available quantity and its proportional price, as defaults for a form.
+
+        The price is rounded to a hundredth, but not to zero. Unless a remainder above zero has been
+        published, these are the offer's own quantity and price.
+        """
         if not (self.left and self.left.value and self.quantity):
             return self.quantity, self.price
         if self.price is None:
@@ -121,17 +138,21 @@ class Offer(OfferTerms, frozen=True, kw_only=True):
 
 
 def title_of(content: Mapping[str, JsonValue]) -> str:
-    """Return the title of an offer or accept."""
+    """Return the title in the content of an offer, or of a request for a deal; empty if none."""
     return _line(content.get("title"))
 
 
 def is_title(text: str) -> bool:
-    """Return whether a text can be the title of an offer: every peer can print some of it."""
+    """Return whether a text can be the title of an offer: every peer can print some of it.
+
+    Newer versions of Python can print more characters, and peers must agree on whether an offer
+    exists. ``pinned_line`` gives the same line in all of them.
+    """
     return bool(pinned_line(text, LINE_CHARACTERS_MAX))
 
 
 def parse_picture(link: str | None) -> tuple[BlobId, str] | None:
-    """Return the blob of a link and its key, which may be empty; None if the link is invalid."""
+    """Return the blob id and key of a link; None if it is invalid. A plain id has an empty key."""
     if is_blob_id(link):
         return link, ""
     parts = parse_link(link) if link and parse_unbox_link(link) else None
@@ -139,14 +160,17 @@ def parse_picture(link: str | None) -> tuple[BlobId, str] | None:
 
 
 def is_picture_link(link: str | None, *, is_private: bool) -> bool:
-    """Return whether a link is valid, and is encrypted exactly if its offer is."""
+    """Return whether a link is valid, and is encrypted exactly if its offer ``is_private``."""
     picture = parse_picture(link)
     return picture is not None and bool(picture[1]) == is_private
 
 
 def parse_offer(content: Mapping[str, JsonValue], *, is_private: bool = False) -> OfferTerms | None:
-    """Return the terms of an offer, or None if it is invalid."""
-    side, way, kind, text = (content.get(name) for name in ("side", "way", "kind", "text"))
+    """Return the terms of an offer, or None if it is invalid. ``is_private``: it is a circle's."""
+    side = content.get("side")
+    way = content.get("way")
+    kind = content.get("kind")
+    text = content.get("text")
     title = content.get("title")
     has_title = isinstance(title, str) and is_title(title)
     link = content.get("image")
@@ -206,7 +230,10 @@ def encode_state(offer: MsgId, state: str, expires_ms: int, left: Amount | None 
 
 
 def encode_promise(offer: MsgId, promise: str, is_released: bool = False) -> Content:
-    """Return the mark of a promise, or its release. It must not reveal the other party."""
+    """Return the content that marks an offer as promised, or that releases the mark.
+
+    ``promise`` is ``Deal.promise``, a salted hash, since the mark must not reveal the other party.
+    """
     content: Content = {"type": PROMISED, "offer": offer, "promise": promise}
     return {**content, "released": True} if is_released else content
 

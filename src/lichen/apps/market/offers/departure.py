@@ -1,4 +1,9 @@
-"""Takes the owner's offers out of a circle from which they move away."""
+"""Takes the owner's offers out of a private circle from which they move away.
+
+This is the market's hook ``on_moving_away``, which runs just before the owner leaves. It runs again
+after an ApiError or a restart, so it signs only what is left to do. An offer's *card* is the post
+that shows it in the circle's chat, and names its first version.
+"""
 
 import asyncio
 
@@ -12,10 +17,12 @@ from lichen.sdk import Circle, Peer, delete_private
 
 
 async def remove_offers(peer: Peer, circle: Circle) -> None:
-    """Close the offers and needs, and delete their cards. Raises ApiError.
+    """Close the owner's offers and needs in a circle, and delete their cards. Raises ApiError.
 
-    A closed offer still shows its texts, which may say where a key is. One without a card does not.
+    A closed offer still shows its texts, which may say where a door key is. Deleting its card hides
+    them.
     """
+    # While the view lacks own messages, an offer could be overlooked or be closed twice.
     await require_own_feed_indexed(peer, CircleOffersView.name)
     offers = await asyncio.to_thread(_offers_in, peer, circle)
     if not offers:
@@ -23,14 +30,17 @@ async def remove_offers(peer: Peer, circle: Circle) -> None:
     for offer in offers:
         if offer.state == "open":
             await actions.withdraw(peer, WithdrawOffer(offer.id))
-    cards = {offer.first or offer.id for offer in offers}
+    first_version_ids = {offer.first or offer.id for offer in offers}
     for post in await asyncio.to_thread(standing_posts, peer, circle.readers):
-        if str(post.content.get("card")) in cards:
+        if str(post.content.get("card")) in first_version_ids:
             await delete_private(peer, post.stored.key)
 
 
 def _offers_in(peer: Peer, circle: Circle) -> list[Offer]:
-    """Return the owner's offers in a circle's group, except those of their other circles."""
-    others = [each for each in read_scopes(peer) if circle.id not in each.ids]
-    in_group = (each for each in queries.own_offers(peer) if each.group == circle.readers)
-    return [each for each in in_group if scope_of(others, each) is None]
+    """Return the owner's offers in a circle's group, except those of their other circles.
+
+    Several circles can share a group, and the owner may stay in the others.
+    """
+    other_scopes = [scope for scope in read_scopes(peer) if circle.id not in scope.ids]
+    in_group = (offer for offer in queries.own_offers(peer) if offer.group == circle.readers)
+    return [offer for offer in in_group if scope_of(other_scopes, offer) is None]

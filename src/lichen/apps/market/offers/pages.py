@@ -1,4 +1,14 @@
-"""The pages of offers: Nearby, Add and one offer, with their watches."""
+"""The pages of offers and needs: the list Nearby, the form, and one offer, with their watches.
+
+They are made for public offers. The offer of a private circle, which has a ``circle`` and a
+``group``, is listed here too, but ``lending/`` shows its page and form. While the owner has the
+public network turned off, Nearby and the empty form lead there as well.
+
+A *watch* is a query that an open page runs again as messages arrive. The page reloads its content
+when the watch's ``version`` differs from its own. A *twin* is a page's data as JSON, for scripts,
+so the keys of that data cannot change; ``template_only`` is kept out of it. ``everyday`` opens a
+route to paired devices, and ``keeping_draft`` saves a form's input until it is accepted.
+"""
 
 import asyncio
 import time
@@ -36,51 +46,57 @@ PAGE_ROWS = 24
 
 
 async def show_nearby(visit: Visit) -> Answer:
-    """Show reminders, matches, and a page of a list."""
+    """Show a page of a list, below reminders of the owner's expiring offers.
+
+    The first page of the unfiltered list also has the matches for the owner's offers and needs.
+    """
+    # A link with a query, such as that to the owner's own offers, works without the network too.
     if not (visit.has_public_network or visit.query):
         return Moved(await lending.default_path(visit))
     peer = visit.peer
-    wanted = _filter(visit)
+    wanted = _filter_of(visit)
     now_ms = visit.now * 1000
     await queries.folded(peer)
-    found = await asyncio.to_thread(_listed, visit)
-    due = await asyncio.to_thread(queries.due_offers, peer, now_ms)
+    offers = await asyncio.to_thread(_page_of_offers, visit)
+    expiring = await asyncio.to_thread(queries.due_offers, peer, now_ms)
     after = parse_key(visit.query.get("after", ""))
     is_front = wanted == queries.Filter() and after is None
     matches = await asyncio.to_thread(queries.find_matches, peer, now_ms) if is_front else []
-    shown = [*found, *due, *(each.found for each in matches)]
-    narrowed = {name: text for name in ("words", "area", "kind") if (text := getattr(wanted, name))}
+    all_offers = [*offers, *expiring, *(match.found for match in matches)]
+    search = {name: text for name in ("words", "area", "kind") if (text := getattr(wanted, name))}
     data = {
         "wanted": wanted,
-        "narrowed": urlencode(narrowed),
-        "query": urlencode({"list": wanted.list, **narrowed}),
+        "narrowed": urlencode(search),
+        "query": urlencode({"list": wanted.list, **search}),
         "after": after,
-        "offers": found[:PAGE_ROWS],
-        "has_more": len(found) > PAGE_ROWS,
-        "due": due,
+        "offers": offers[:PAGE_ROWS],
+        "has_more": len(offers) > PAGE_ROWS,
+        "due": expiring,
         "matches": matches,
-        "circle_names": await asyncio.to_thread(_circle_names, visit, shown),
+        "circle_names": await asyncio.to_thread(_circle_names, visit, all_offers),
         "kind_labels": KIND_LABELS,
-        "told": await asyncio.to_thread(_describe, visit, shown),
-        "version": _version(visit, found),
-        "faces": await peer.faces(each.author for each in shown),
+        "told": await asyncio.to_thread(_describe, visit, all_offers),
+        "version": _version(visit, offers),
+        "faces": await peer.faces(offer.author for offer in all_offers),
     }
-    return Shown("market/offers/nearby.html", data, template_only=await _in_circles(visit, shown))
+    circle_faces = await _circle_faces(visit, all_offers)
+    return Shown("market/offers/nearby.html", data, template_only=circle_faces)
 
 
 async def show_one(visit: Visit) -> Answer:
     """Show an offer and its matches."""
     peer = visit.peer
     now_ms = visit.now * 1000
-    offer = await queries.open_offer(peer, _key(visit))
+    offer = await queries.open_offer(peer, _offer_id(visit))
     if offer.group and not visit.is_twin:
         return await lending.show_offer(visit, offer.id)
-    matches = [
-        each.found for each in await asyncio.to_thread(queries.find_matches, peer, now_ms, offer)
-    ]
+    pairs = await asyncio.to_thread(queries.find_matches, peer, now_ms, offer)
+    matches = [pair.found for pair in pairs]
+    # Why the offer is hidden from lists, such as a mute or block; None if it is not.
     cause = queries.cause_of(network_of(peer, peer.id), offer)
-    shown = [offer, *matches]
-    named = cause.named if cause else ()
+    all_offers = [offer, *matches]
+    authors = [listed.author for listed in all_offers]
+    named_in_cause = cause.named if cause else ()
     data = {
         "offer": offer,
         "status": offer.status(now_ms),
@@ -88,11 +104,12 @@ async def show_one(visit: Visit) -> Answer:
         "is_blocked": peer.relation(offer.author) == BLOCKS,
         "cause": cause,
         "matches": matches,
-        "told": await asyncio.to_thread(_describe, visit, shown),
+        "told": await asyncio.to_thread(_describe, visit, all_offers),
         "version": _version(visit, [offer]),
-        "faces": await peer.faces([*(each.author for each in shown), *named]),
+        "faces": await peer.faces([*authors, *named_in_cause]),
     }
-    return Shown("market/offers/one.html", data, template_only=await _in_circles(visit, shown))
+    circle_faces = await _circle_faces(visit, all_offers)
+    return Shown("market/offers/one.html", data, template_only=circle_faces)
 
 
 async def show_form(visit: Visit) -> Answer:
@@ -100,18 +117,19 @@ async def show_form(visit: Visit) -> Answer:
     peer = visit.peer
     now_ms = visit.now * 1000
     if "offer" in visit.path:
-        old = await actions.open_own(peer, _key(visit))
+        old = await actions.open_own(peer, _offer_id(visit))
         typed = _prefill(old, visit.words.language, now_ms)
         if old.circle:
             return circle_form.show(visit, await open_scope(peer, old.circle), typed)
-        return _form(visit, typed)
+        return _render_form(visit, typed)
     side = visit.query.get("side", "")
     if not visit.has_public_network:
         return Moved(await lending.default_path(visit, f"/add?{urlencode({'side': side})}"))
     await queries.folded(peer)
-    last = await asyncio.to_thread(queries.list_offers, peer, queries.Filter("own"), now_ms, 1)
-    area = last[0].area if last and not last[0].group else ""
-    return _form(visit, {"side": side, "area": area, "days": str(actions.DAYS)})
+    newest = await asyncio.to_thread(queries.list_offers, peer, queries.Filter("own"), now_ms, 1)
+    # This form is public, so it must not be filled with an area that only a circle was told.
+    area = newest[0].area if newest and not newest[0].group else ""
+    return _render_form(visit, {"side": side, "area": area, "days": str(actions.DAYS)})
 
 
 async def save(visit: Visit) -> Answer:
@@ -123,26 +141,31 @@ async def save(visit: Visit) -> Answer:
     try:
         if (upload := visit.uploads.get("picture")) is not None:
             picture = await prepare_picture(upload.data)
+            # ``actions.add`` shares the picture once the offer is published.
             typed["image"] = await peer.blobs.add(picture, is_shared=False)
         fields = {name: typed.get(name, "") for name in FORM_FIELDS}
         request = msgspec.convert({**fields, "language": visit.words.language}, AddOffer)
         return _redirect(visit, await actions.add(peer, request, visit.now * 1000))
     except ApiError as error:
-        return _form(visit, typed, error)
+        return _render_form(visit, typed, error)
 
 
 async def renew(visit: Visit) -> Answer:
     """Renew an offer of the owner."""
-    return _redirect(visit, await actions.renew(visit.peer, RenewOffer(_key(visit))))
+    return _redirect(visit, await actions.renew(visit.peer, RenewOffer(_offer_id(visit))))
 
 
 async def offer_again(visit: Visit) -> Answer:
-    """Repeat an offer of a key that the owner has replaced. A second tap changes nothing."""
+    """Publish a copy of a circle's offer by one of the owner's replaced keys.
+
+    The offers of a replaced key are unlisted, and the new key cannot renew them.
+    """
     peer = visit.peer
     now_ms = visit.now * 1000
     language = visit.words.language
+    # A second tap waits here, and then finds that ``earlier_offers`` omits what was made again.
     async with peer.lock("market.again"):
-        old = await queries.open_offer(peer, _key(visit))
+        old = await queries.open_offer(peer, _offer_id(visit))
         if old.circle and old in await asyncio.to_thread(queries.earlier_offers, peer, now_ms):
             typed = {**_prefill(old, language, now_ms), "replaces": "", "days": ""}
             fields = {**typed, "circle": old.circle, "language": language}
@@ -155,17 +178,20 @@ async def offer_again(visit: Visit) -> Answer:
 
 async def withdraw(visit: Visit) -> Answer:
     """Close an offer of the owner."""
-    return _redirect(visit, await actions.withdraw(visit.peer, WithdrawOffer(_key(visit))))
+    return _redirect(visit, await actions.withdraw(visit.peer, WithdrawOffer(_offer_id(visit))))
 
 
 async def watch_due(visit: Visit) -> JsonValue:
-    """Count the owner's offers that need renewing, by the current time: pages stay open long."""
+    """Count the owner's offers that need renewing, for the number in the menu.
+
+    It goes by the current time and not by ``visit.now``, because pages stay open long.
+    """
     return len(await asyncio.to_thread(queries.due_offers, visit.peer, time.time() * 1000))
 
 
 async def watch_list(visit: Visit) -> JsonValue:
     """Return the version of a page of a list."""
-    return {"version": _version(visit, await asyncio.to_thread(_listed, visit))}
+    return {"version": _version(visit, await asyncio.to_thread(_page_of_offers, visit))}
 
 
 async def watch_one(visit: Visit) -> JsonValue:
@@ -174,23 +200,28 @@ async def watch_one(visit: Visit) -> JsonValue:
 
 
 async def watch_lines(visit: Visit) -> JsonValue:
-    """Return way, price and status of the offers ``of``, for their cards on other pages."""
-    found = await asyncio.to_thread(_describe, visit, await _watched_offers(visit))
+    """Return way, price and status of the offers ``of``, for their cards on other pages.
+
+    ``mayChange`` keeps a card subscribed to this watch after its first result.
+    """
+    descriptions = await asyncio.to_thread(_describe, visit, await _watched_offers(visit))
     return {
-        segment_of(key): {
+        segment_of(offer_id): {
             "text": " · ".join(filter(None, (facts["way"], facts["price"], facts["status"]))),
             "mayChange": True,
         }
-        for key, facts in found.items()
+        for offer_id, facts in descriptions.items()
     }
 
 
 async def _watched_offers(visit: Visit) -> list[Offer]:
-    keys = set(filter(None, map(parse_key, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
-    return list((await asyncio.to_thread(queries.read_offers, visit.peer, keys)).values())
+    """Return the stored offers among the comma-separated ids in the query's ``of``."""
+    offer_ids = set(filter(None, map(parse_key, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
+    return list((await asyncio.to_thread(queries.read_offers, visit.peer, offer_ids)).values())
 
 
-def _filter(visit: Visit) -> queries.Filter:
+def _filter_of(visit: Visit) -> queries.Filter:
+    """Return the filter that the query asks for, ignoring an unknown list or category."""
     names = queries.Filter.__struct_fields__
     typed = queries.Filter(
         *(visit.query.get(name, "").strip()[:LINE_CHARACTERS_MAX] for name in names)
@@ -202,32 +233,38 @@ def _filter(visit: Visit) -> queries.Filter:
     )
 
 
-def _listed(visit: Visit) -> list[Offer]:
+def _page_of_offers(visit: Visit) -> list[Offer]:
+    """Return a page of offers, and one more if there is a next page. Blocking."""
     after = parse_key(visit.query.get("after", ""))
-    return queries.list_offers(visit.peer, _filter(visit), visit.now * 1000, PAGE_ROWS + 1, after)
+    return queries.list_offers(
+        visit.peer, _filter_of(visit), visit.now * 1000, PAGE_ROWS + 1, after
+    )
 
 
 def _version(visit: Visit, offers: Sequence[Offer]) -> str:
-    pictures = [visit.peer.blobs.size(each.picture[0]) for each in offers if each.picture]
-    return digest_of([offers, [each.status(visit.now * 1000) for each in offers], pictures])
+    """Return a hash that changes with the offers, when one expires, and when a picture arrives."""
+    picture_sizes = [visit.peer.blobs.size(offer.picture[0]) for offer in offers if offer.picture]
+    statuses = [offer.status(visit.now * 1000) for offer in offers]
+    return digest_of([offers, statuses, picture_sizes])
 
 
-async def _in_circles(visit: Visit, offers: Iterable[Offer]) -> dict[str, object]:
-    """Return the faces for the offers of private circles."""
-    authors = {each.id: each.author for each in offers if each.group}
+async def _circle_faces(visit: Visit, offers: Iterable[Offer]) -> dict[str, object]:
+    """Return, for each offer of a circle, the name and picture that its author has there."""
+    authors = {offer.id: offer.author for offer in offers if offer.group}
     return {"private_faces": await private_faces(visit.peer, authors)}
 
 
 def _circle_names(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, str]:
-    circles = map(visit.peer.circles.get, {each.circle for each in offers if each.circle})
-    return {each.id: each.name for each in circles if each}
+    circles = map(visit.peer.circles.get, {offer.circle for offer in offers if offer.circle})
+    return {circle.id: circle.name for circle in circles if circle}
 
 
 def _describe(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, dict[str, str]]:
-    return {each.id: describe_offer(each, visit.words, visit.now * 1000) for each in offers}
+    return {offer.id: describe_offer(offer, visit.words, visit.now * 1000) for offer in offers}
 
 
-def _form(visit: Visit, typed: Mapping[str, str], error: ApiError | None = None) -> Answer:
+def _render_form(visit: Visit, typed: Mapping[str, str], error: ApiError | None = None) -> Answer:
+    """Show the public form with the fields ``typed``, and why it was refused."""
     data = {
         "typed": {name: typed.get(name, "") for name in FORM_FIELDS},
         "kind_labels": KIND_LABELS,
@@ -235,11 +272,13 @@ def _form(visit: Visit, typed: Mapping[str, str], error: ApiError | None = None)
         "days_max": actions.DAYS_MAX,
         "fault": error,
     }
-    private = {
+    template_only = {
         "scopes": partial(read_scopes, visit.peer),  # blocks, and templates run in a thread
         "draft_of": partial(draft_of, visit),
     }
-    return Shown("market/offers/form.html", data, 400 if error else 200, template_only=private)
+    return Shown(
+        "market/offers/form.html", data, 400 if error else 200, template_only=template_only
+    )
 
 
 def _prefill(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
@@ -259,13 +298,14 @@ def _prefill(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
     }
 
 
-def _key(visit: Visit) -> str:
+def _offer_id(visit: Visit) -> str:
     return parse_key(visit.path["offer"]) or ""
 
 
-def _redirect(visit: Visit, written: OfferChange) -> Answer:
-    assert written.id, "a page makes no dry run"
-    return Moved("/market" if visit.form.get("back") else offer_path(written.id))
+def _redirect(visit: Visit, change: OfferChange) -> Answer:
+    """Lead to the offer, or back to Nearby if the button was on a reminder there."""
+    assert change.id, "a page makes no dry run"
+    return Moved("/market" if visit.form.get("back") else offer_path(change.id))
 
 
 PAGES = everyday(

@@ -1,9 +1,17 @@
-"""Queries that list, filter and match offers and needs. Safe to call from any thread.
+"""Lists, filters and matches offers and needs. The synchronous functions are safe in any thread.
 
-Hiding, hops and the clock affect only what is listed. ``read_offers`` ignores all three.
+*The owner* is the person whose key this peer holds. Whom they hide or replicate, and the clock,
+affect only what is listed. ``read_offers`` ignores all three, so a deal finds its offer anyway. A
+``received_no`` is a position in this peer's log, and "newest" goes by it. A *mark* says that a deal
+has used an offer up, which makes it *promised*.
 
-An offer and a need match if they share a kind or a word of their titles, their areas share a word
-or one has none, and there is a time at which both are valid. They must have the same readers.
+An offer is public, or encrypted to the ``group`` of a private circle, which a ``Scope`` stands for.
+In a circle, an edit is a new *version* that names the ``first``. All versions share one *card* in
+the chat, and deleting that deletes them all. ``view.py`` describes the tables.
+
+An offer and a need match if they share a kind (category) or a word of their titles, their areas
+share a word or one has none, and there is a time at which both are valid. They must have the same
+readers and different authors.
 
 The offers of circles are left out where private.db cannot be read: for a public token, in a locked
 data folder, and during a rebuild.
@@ -50,16 +58,17 @@ AUTHOR_OFFERS_MAX = 200
 CHUNK_ROWS = 100
 """Offers read per query: a page, plus some that may be filtered out."""
 LISTS = ("all", "have", "need", "own")
+"""The values of ``Filter.list``. ``own`` has the owner's offers, even closed and expired ones."""
 COMPARED_MAX = 1_000
 """How many of the newest current offers are searched for matches while a page waits."""
 MATCHES_MAX = 5
-_FILLERS = (
+_STOP_WORDS_TEXT = (
     "the and for with from some someone have need old new free good small large one two street road"
     " der die das den dem ein eine einen und fur mit von habe suche brauche strasse"
     " les des une pour avec cherche rue los las una con para por del busco calle uma com rua"
 )
 """Stop words, which identify neither a thing nor an area."""
-_SKIPPED = frozenset(_FILLERS.split())
+_STOP_WORDS = frozenset(_STOP_WORDS_TEXT.split())
 
 _OFFERS = """
 SELECT offer, state, expires_ms, rest, unit, (
@@ -71,6 +80,7 @@ SELECT offer, state, expires_ms, rest, unit, (
 FROM market_offers o LEFT JOIN market_deleted USING (first, author, readers)
 WHERE key IN (SELECT value FROM json_each(?)) AND offer IS NOT NULL
 """
+"""The rows for ``_offer_from_row``. A row without ``offer`` is a state whose offer is missing."""
 _CURRENT = """
 SELECT key, received_no, author FROM (
     SELECT key, author, received_no,
@@ -79,7 +89,8 @@ SELECT key, received_no, author FROM (
     WHERE state = 'open' AND expires_ms > ? AND received_no IS NOT NULL)
 WHERE place <= ? AND received_no < ? ORDER BY received_no DESC
 """
-_OWN = """
+"""The open, unexpired offers before a ``received_no``, up to a number per author and group."""
+_BY_AUTHOR = """
 SELECT key, received_no FROM market_offers WHERE author = ? AND received_no < ?
 """
 _DUE = """
@@ -89,6 +100,7 @@ WHERE author = ? AND state = 'open' AND expires_ms <= ? AND received_no IS NOT N
         WHERE p.key = o.key AND p.author = o.author AND p.readers = o.readers AND NOT is_released)
 ORDER BY expires_ms LIMIT ?
 """
+"""An author's open offers that expire by a time, except promised ones, which do not expire."""
 _CLOSED = """
 SELECT iif(state = 'closed', state_ms, ifnull(deleted_ms, state_ms))
 FROM market_offers LEFT JOIN market_deleted USING (first, author, readers)
@@ -100,6 +112,7 @@ WHERE deleted_ms IS NOT NULL OR readers || first IN (SELECT value FROM json_each
     SELECT 1 FROM market_offers v WHERE v.first = o.first AND v.author = o.author
         AND v.readers = o.readers AND v.received_no > o.received_no)
 """
+"""The offers that are deleted, are hidden by a steward, or have a later version."""
 _PROMISED = """
 SELECT min(received_ms) FROM market_promises
 WHERE key = ? AND author = ? AND readers = ? AND NOT is_released
@@ -128,108 +141,124 @@ def is_encrypted(peer: Peer, key: object) -> bool:
     return stored is not None and isinstance(content_of(stored), str)
 
 
-async def open_offer(peer: Peer, key: object) -> Offer:
-    """Return the offer with an id. Raises ApiError."""
+async def open_offer(peer: Peer, offer_id: object) -> Offer:
+    """Return the offer with an id, once the views have caught up. Raises ApiError."""
     await folded(peer)
-    found = await asyncio.to_thread(read_offers, peer, [key] if is_msg_id(key) else [])
-    if not found:
-        if is_encrypted(peer, key):
+    offers = await asyncio.to_thread(read_offers, peer, [offer_id] if is_msg_id(offer_id) else [])
+    if not offers:
+        # ``folded`` ignores an unreadable private.db. Report that, instead of a missing offer.
+        if is_encrypted(peer, offer_id):
             await peer.private.folded(CircleOffersView.name)  # raises if it cannot be read
         raise ApiError(
             "not-found",
             N_("There is no such offer or need here."),
             N_("It appears when the messages of its author have arrived and are indexed."),
         )
-    return found.popitem()[1]
+    return offers.popitem()[1]
 
 
-async def open_newest(peer: Peer, key: object) -> Offer:
+async def open_newest(peer: Peer, offer_id: object) -> Offer:
     """Return the newest version of the offer with an id. Raises ApiError."""
-    offer = await open_offer(peer, key)
+    offer = await open_offer(peer, offer_id)
     return await open_offer(peer, offer.latest) if offer.latest else offer
 
 
 def read_newest(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Offer]:
-    """Return the newest version of each offer among these messages."""
-    found = read_offers(peer, keys)
-    later = {each.latest for each in found.values() if each.latest}
-    versions = read_offers(peer, later) if later else {}
-    return {key: versions.get(each.newest, each) for key, each in found.items()}
+    """Return the newest version of each offer among these messages, under the id asked for."""
+    offers = read_offers(peer, keys)
+    latest_ids = {offer.latest for offer in offers.values() if offer.latest}
+    versions = read_offers(peer, latest_ids) if latest_ids else {}
+    return {key: versions.get(offer.newest, offer) for key, offer in offers.items()}
 
 
 def read_offers(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Offer]:
     """Return the offers and needs among these messages."""
     rows = read_both(peer, _OFFERS, as_list(keys))
-    return {offer.id: offer for offer in map(_offer, rows)}
+    return {offer.id: offer for offer in map(_offer_from_row, rows)}
 
 
 def own_offers(peer: Peer, before: int = sys.maxsize) -> Iterator[Offer]:
-    """Yield all offers of the owner before a ``received_no``, the newest first."""
+    """Yield the owner's undeleted offers before a ``received_no``, the newest first."""
     return offers_by(peer, [peer.id], before)
 
 
 def offers_by(peer: Peer, authors: Iterable[FeedId], before: int = sys.maxsize) -> Iterator[Offer]:
     """Yield the undeleted offers of some keys before a ``received_no``, the newest first."""
-    rows = [row for author in authors for row in read_both(peer, _OWN, author, before)]
-    found = _in_order(peer, sorted(rows, key=itemgetter(1), reverse=True))
-    return (each for each in found if not each.is_deleted)
+    rows = [row for author in authors for row in read_both(peer, _BY_AUTHOR, author, before)]
+    offers = _read_in_order(peer, sorted(rows, key=itemgetter(1), reverse=True))
+    return (offer for offer in offers if not offer.is_deleted)
 
 
 def earlier_offers(peer: Peer, now_ms: float) -> list[Offer]:
-    """Return the current offers of the owner's replaced keys, except those made again."""
-    found: list[Offer] = []
+    """Return the open or promised offers that the owner's replaced keys made in circles.
+
+    These are unlisted, and the owner can make them again. One with the title of an offer by the
+    present key counts as made again and is left out, like one that the steward hides.
+    """
+    earlier: list[Offer] = []
     scopes = read_scopes(peer)
     for scope in scopes:
-        if not (keys := scope.community.own_earlier):
+        if not (old_keys := scope.community.own_earlier):
             continue
-        rows = [row for key in (peer.id, *keys) for row in read_both(peer, _OWN, key, sys.maxsize)]
+        rows = [
+            row
+            for key in (peer.id, *old_keys)
+            for row in read_both(peer, _BY_AUTHOR, key, sys.maxsize)
+        ]
         rows.sort(key=itemgetter(1), reverse=True)
         # Two continuations of one circle both have its offers, which are made again in the first.
-        offers = [offer for offer in _in_order(peer, rows) if scope_of(scopes, offer) is scope]
-        made = {offer.title for offer in offers if offer.author == peer.id}
+        offers = [offer for offer in _read_in_order(peer, rows) if scope_of(scopes, offer) is scope]
+        seen_titles = {offer.title for offer in offers if offer.author == peer.id}
         for offer in offers:
             is_current = offer.status(now_ms) in {"open", "promised"}
-            if is_current and offer.title not in made and not scope.hidden_version(offer):
-                made.add(offer.title)
-                found.append(offer)
-    return found[:AUTHOR_OFFERS_MAX]
+            if is_current and offer.title not in seen_titles and not scope.hidden_version(offer):
+                seen_titles.add(offer.title)
+                earlier.append(offer)
+    return earlier[:AUTHOR_OFFERS_MAX]
 
 
 def current_offers(
     peer: Peer, now_ms: float, before: int = sys.maxsize, scope: Scope | None = None
 ) -> Iterator[Offer]:
-    """Yield the open, unexpired, unhidden offers of replicated feeds or a circle, newest first."""
+    """Yield the open, unexpired, unhidden offers of replicated feeds, newest first.
+
+    Promised ones are included. With a ``scope``, only what that circle lists is yielded.
+    """
     network = network_of(peer, peer.id)
     rows = read_both(peer, _CURRENT, now_ms, AUTHOR_OFFERS_MAX, before)
     rows.sort(key=itemgetter(1), reverse=True)
-    near = _in_order(peer, (row for row in rows if _is_near(peer, row[2])))
-    listed = filter(scope.lists, near) if scope else _listed(peer, near)
+    offers = _read_in_order(peer, (row for row in rows if _may_be_listed(peer, row[2])))
+    listed = filter(scope.lists, offers) if scope else _without_unlisted(peer, offers)
     return (offer for offer in listed if cause_of(network, offer) is None)
 
 
 def circle_offers(peer: Peer, scope: Scope, now_ms: float) -> list[Offer]:
-    """Return what can be asked for in a circle, newest first, and then what is lent out."""
+    """Return what can be asked for in a circle, newest first, and then what is lent out.
+
+    Anything else that is promised is left out, since it does not come back.
+    """
     network = network_of(peer, peer.id)
     rows = peer.private.views.read(_CURRENT, (now_ms, AUTHOR_OFFERS_MAX, sys.maxsize))
-    listed = filter(scope.lists, _in_order(peer, rows))
-    shown = (each for each in listed if cause_of(network, each) is None)
-    current = (each for each in shown if each.comes_back or not each.promises)
-    return sorted(current, key=lambda each: bool(each.promises))
+    listed = filter(scope.lists, _read_in_order(peer, rows))
+    visible = (offer for offer in listed if cause_of(network, offer) is None)
+    current = (offer for offer in visible if offer.comes_back or not offer.promises)
+    return sorted(current, key=lambda offer: bool(offer.promises))
 
 
 def due_offers(peer: Peer, now_ms: float) -> list[Offer]:
-    """Return the owner's open offers that expire soon or have expired, the earliest first."""
+    """Return the owner's unpromised offers that expire soon or have expired, the earliest first."""
     rows = read_both(peer, _DUE, peer.id, now_ms + REMINDER_MS, CHUNK_ROWS)
-    return list(_listed(peer, _in_order(peer, sorted(rows, key=itemgetter(1)))))[:CHUNK_ROWS]
+    offers = _read_in_order(peer, sorted(rows, key=itemgetter(1)))
+    return list(_without_unlisted(peer, offers))[:CHUNK_ROWS]
 
 
-def _listed(peer: Peer, offers: Iterable[Offer]) -> Iterator[Offer]:
+def _without_unlisted(peer: Peer, offers: Iterable[Offer]) -> Iterator[Offer]:
     """Yield the public offers, and those that a circle of the owner lists."""
     scopes = None
     for offer in offers:
         if offer.group and scopes is None:
             scopes = read_scopes(peer)
-        if not offer.group or any(each.lists(offer) for each in scopes or ()):
+        if not offer.group or any(scope.lists(offer) for scope in scopes or ()):
             yield offer
 
 
@@ -245,52 +274,62 @@ def closed_ms(peer: Peer, offer: Offer) -> float:
 
 
 def withheld_numbers(peer: Peer) -> list[int]:
-    """Return the ``received_no`` of the offers that are outdated, or whose card is not shown."""
-    hidden = [each.readers + key for each in peer.circles.joined() for key in each.hidden]
+    """Return the ``received_no`` of the circles' offers that search must leave out.
+
+    They have a later version, or their card is deleted or hidden by the steward.
+    """
+    # The query looks for an offer's group and first version, joined into one string.
+    hidden = [circle.readers + key for circle in peer.circles.joined() for key in circle.hidden]
     rows: list[Any] = peer.private.views.read(_WITHHELD, (as_list(hidden),))
     return [number for (number,) in rows]
 
 
 def cause_of(network: SocialNetwork, offer: Offer) -> Cause | None:
-    """Return why an offer is hidden; None if it is not."""
+    """Return why the owner hides an offer, such as a block or a mute; None if they do not."""
     text = f"{offer.title}\n{offer.text}\n{offer.area}"
     return network.cause_of(offer.author, {"text": text}, offer.id)
 
 
-def _offer(row: tuple[bytes, str, int, int, str | None, str, MsgId | None, int]) -> Offer:
-    published, state, expires_ms, rest, unit, promises, latest, is_deleted = row
+def _offer_from_row(row: tuple[bytes, str, int, int, str | None, str, MsgId | None, int]) -> Offer:
+    """Return the offer as it was published, updated with what later messages say about it."""
+    published, state, expires_ms, left_thousandths, unit, promises, latest_id, is_deleted = row
     offer = msgspec.json.decode(published, type=Offer)
     if is_deleted:
         offer = msgspec.structs.replace(offer, title="", text="", area="", counted="", image=None)
     whole = offer.quantity
-    is_part = whole and unit == whole.unit and 0 <= rest < whole.thousandths
+    # A published remainder counts only in the quantity's unit, and only below the whole quantity.
+    is_part = whole and unit == whole.unit and 0 <= left_thousandths < whole.thousandths
     return msgspec.structs.replace(
         offer,
-        state="closed" if latest or is_deleted else state,
-        latest=latest,
+        state="closed" if latest_id or is_deleted else state,
+        latest=latest_id,
         is_deleted=bool(is_deleted),
         expires_ms=expires_ms,
         promises=tuple(sorted(msgspec.json.decode(promises))),
-        left=amount_of(rest, unit) if unit and is_part else None,
+        left=amount_of(left_thousandths, unit) if unit and is_part else None,
     )
 
 
-def _is_near(peer: Peer, feed: FeedId) -> bool:
-    # Blocks are applied later, by code that hides private ones from a public token.
+def _may_be_listed(peer: Peer, feed: FeedId) -> bool:
+    """Return whether this peer replicates a feed, or the owner blocks it."""
+    # Leaving blocked feeds out here would reveal private blocks to a public token. ``cause_of``
+    # applies the blocks later, and only those that the caller may know of.
     return peer.replicates(feed) or peer.real_relation(feed) == BLOCKS
 
 
-def _in_order(peer: Peer, rows: Iterable[Sequence[object]]) -> Iterator[Offer]:
+def _read_in_order(peer: Peer, rows: Iterable[Sequence[object]]) -> Iterator[Offer]:
+    """Yield the offers whose ids begin these rows, reading a chunk only when it is needed."""
     keys = (MsgId(str(row[0])) for row in rows)
     while chunk := list(islice(keys, CHUNK_ROWS)):
-        found = read_offers(peer, chunk)
-        yield from (found[key] for key in chunk if key in found)
+        offers = read_offers(peer, chunk)
+        yield from (offers[key] for key in chunk if key in offers)
 
 
 class Filter(msgspec.Struct, frozen=True):
     """The criteria of a list. An empty member matches everything."""
 
     list: str = "all"
+    """One of ``LISTS``."""
     kind: str = ""
     area: str = ""
     words: str = ""
@@ -309,6 +348,7 @@ class Match(msgspec.Struct, frozen=True):
     """An offer or need, and somebody else's that matches it."""
 
     sought: Offer
+    """The offer or need for which a match was looked for."""
     found: Offer
 
 
@@ -320,9 +360,12 @@ def list_offers(
     after: MsgId | None = None,
     scope: Scope | None = None,
 ) -> list[Offer]:
-    """Return a page of a list, the newest first; with a scope, only that circle's."""
-    last = peer.log.get(after) if after else None
-    before = last.received_no if last else sys.maxsize
+    """Return up to ``limit`` offers, the newest first, beginning after the offer ``after``.
+
+    With a ``scope``, only that circle's offers are returned.
+    """
+    previous = peer.log.get(after) if after else None
+    before = previous.received_no if previous else sys.maxsize
     is_own = wanted.list == "own"
     offers = own_offers(peer, before) if is_own else current_offers(peer, now_ms, before, scope)
     if scope:
@@ -333,55 +376,63 @@ def list_offers(
 def find_matches(peer: Peer, now_ms: float, offer: Offer | None = None) -> list[Match]:
     """Return the best matches for an offer, or for all of the owner's offers and needs."""
     sought = [offer] if offer else list(islice(own_offers(peer), AUTHOR_OFFERS_MAX))
-    if not any(each.status(now_ms) == "open" for each in sought):
+    if not any(candidate.status(now_ms) == "open" for candidate in sought):
         return []
     return match(sought, islice(current_offers(peer, now_ms), COMPARED_MAX), now_ms)[:MATCHES_MAX]
 
 
 def match(sought: Sequence[Offer], others: Iterable[Offer], now_ms: float) -> list[Match]:
-    """Match ``others`` against ``sought``; matches by word come before matches by kind."""
+    """Match each of ``others`` with at most one of ``sought``.
+
+    Matches by a word of the title come before matches by kind, and else keep their order.
+    """
     by_clue: defaultdict[str, list[tuple[Offer, set[str]]]] = defaultdict(list)
-    for one in sought:
-        for clue in _clues(one):
-            by_clue[clue].append((one, _words(one.area)))
-    found = []
+    for offer in sought:
+        for clue in _clues(offer):
+            by_clue[clue].append((offer, _significant_words(offer.area)))
+    ranked = []
     for other in others:
-        area = _words(other.area)
+        other_area = _significant_words(other.area)
         fitting = (
-            (clue.startswith("#"), Match(one, other))
+            (clue.startswith("#"), Match(offer, other))
             for clue in _clues(other)
-            for one, its_area in by_clue.get(clue, ())
-            if (not area or not its_area or area & its_area) and _can_meet(one, other, now_ms)
+            for offer, area in by_clue.get(clue, ())
+            if (not other_area or not area or other_area & area) and _can_meet(offer, other, now_ms)
         )
-        found += list(islice(fitting, 1))
-    return [each for _is_by_kind, each in sorted(found, key=lambda pair: pair[0])]
+        ranked += list(islice(fitting, 1))
+    return [pair for _is_by_kind, pair in sorted(ranked, key=itemgetter(0))]
 
 
-def _can_meet(one: Offer, other: Offer, now_ms: float) -> bool:
+def _can_meet(offer: Offer, other: Offer, now_ms: float) -> bool:
     return (
-        one.side != other.side
-        and one.author != other.author
-        and one.group == other.group
-        and one.status(now_ms) == other.status(now_ms) == "open"
-        and max(one.from_ms or 0, other.from_ms or 0) < min(one.expires_ms, other.expires_ms)
+        offer.side != other.side
+        and offer.author != other.author
+        and offer.group == other.group
+        and offer.status(now_ms) == other.status(now_ms) == "open"
+        and max(offer.from_ms or 0, other.from_ms or 0) < min(offer.expires_ms, other.expires_ms)
     )
 
 
 def _clues(offer: Offer) -> list[str]:
-    words = sorted(word for word in _words(offer.title) if not word.isdigit())
+    """Return what an offer can match by: the words of its title, and last its kind as ``#kind``."""
+    words = sorted(word for word in _significant_words(offer.title) if not word.isdigit())
     return [*words, f"#{offer.kind}"] if offer.kind else words
 
 
-def _words(text: str) -> set[str]:
+def _significant_words(text: str) -> set[str]:
     """Return the significant words without a plural ``s``, or all words if none is significant."""
     words = set(re.findall(r"\w+", search_key(text)))
-    return {word.removesuffix("s") for word in words - _SKIPPED if len(word) > 2} or words
+    return {word.removesuffix("s") for word in words - _STOP_WORDS if len(word) > 2} or words
 
 
-@lru_cache(maxsize=8)
+@lru_cache(maxsize=8)  # ``Filter.admits`` asks for the same two filters for every offer
 def _filter_for(typed: str) -> Callable[[str], bool]:
-    """Return a filter that ignores typed punctuation, unless nothing else was typed."""
+    """Return a test for the typed words that ignores punctuation, unless nothing else was typed."""
     # An apostrophe after one or two letters may be that of l'eau, which the filter understands.
-    signs = re.sub(r"(?<=\w{3})['\u2019]", " ", typed)
-    words = (s if s in "'\u2019" or unicodedata.category(s)[0] not in "PS" else " " for s in signs)
-    return word_filter("".join(words).strip() or typed)
+    text = re.sub(r"(?<=\w{3})['\u2019]", " ", typed)
+    # The Unicode categories P and S are punctuation and symbols.
+    characters = (
+        sign if sign in "'\u2019" or unicodedata.category(sign)[0] not in "PS" else " "
+        for sign in text
+    )
+    return word_filter("".join(characters).strip() or typed)

@@ -1,10 +1,23 @@
-"""The view of offers and needs, with their states and promises.
+"""The views of offers and needs: tables that are built from the log, and that ``queries.py`` reads.
 
-Rows are keyed by offer, author and readers, so messages by others or for others never affect an
-offer, whatever their order. A state is replaced only by a later one, and a release is final.
-In a group, all versions of an offer share one card in the chat, and deleting that deletes them all.
+After an offer, its author can publish *states*, which renew or close it or say how much is left,
+and *promises*, which mark it as used up by a deal until they are released. Rows are keyed by offer,
+author and readers, so messages by others or for others never affect an offer, whatever their order.
+A state is replaced only by a later one in the author's feed, and a release is final.
 
-views.db has the public messages, and private.db those of groups, in tables of the same names.
+In a group, an edit is a new *version* of an offer. All versions share one *card*, a post in the
+chat that names the first, and deleting that post deletes them all.
+
+views.db has the public messages, and private.db those of groups, in tables of the same names. These
+columns need explaining:
+
+    readers       the id of the group, or empty for a public message
+    sequence      the position of the offer's latest state in its author's feed
+    state_ms      when that state was received
+    rest, unit    what is left, in thousandths of the unit; NULL unless that state says so
+    received_no   the offer's position in this peer's log; NULL in a row that has only a state
+    offer         the published ``Offer`` as JSON; NULL in such a row too
+    first         in a group, the id of the first version, which may be the offer's own
 """
 
 from collections.abc import Sequence
@@ -54,7 +67,7 @@ ON CONFLICT DO UPDATE SET is_released = max(is_released, excluded.is_released),
 
 
 class OffersView:
-    """Indexes offers and needs. The column ``offer`` is the published ``Offer``, as JSON."""
+    """Indexes the public offers and needs, and is the base of the view for groups."""
 
     name = "market_offers"
     title = N_("Offers and needs")
@@ -85,12 +98,12 @@ class OffersView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add offers, their states and their promises."""
         for row in rows:
-            if isinstance(row.content, str):
+            if isinstance(row.content, str):  # still encrypted
                 continue
             if row.type == OFFER:
                 _fold_offer(db, row, row.content)
-            elif is_msg_id(key := row.content.get("offer")):
-                _fold_change(db, key, row, row.content)
+            elif is_msg_id(offer_id := row.content.get("offer")):
+                _fold_change(db, offer_id, row, row.content)
 
 
 class CircleOffersView(OffersView):
@@ -101,9 +114,10 @@ class CircleOffersView(OffersView):
     types = OffersView.types.union(DELETIONS)
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add the messages of groups, and no direct ones."""
+        """Add the messages of groups, but none that are encrypted to single people."""
         super().fold(db, [row for row in rows if row.group])
         for row in rows:
+            # ``original`` is the same author's message that a valid deletion or edit revises.
             post = row.original.content if row.original and row.type in DELETIONS else None
             if row.group and isinstance(post, dict) and is_msg_id(card := post.get("card")):
                 db.execute(_SET_DELETED, (card, row.author, row.group, row.received_ms))
@@ -112,7 +126,8 @@ class CircleOffersView(OffersView):
 def _fold_offer(db: apsw.Connection, row: FoldRow, content: Content) -> None:
     terms = parse_offer(content, is_private=row.group is not None)
     expires_ms = parse_time(content.get("expires"))
-    circle = named if row.group and is_msg_id(named := content.get("circle")) else None
+    circle = circle_id if row.group and is_msg_id(circle_id := content.get("circle")) else None
+    # The offer of a group must name its circle, since several circles can share a group.
     if terms is None or expires_ms is None or (row.group and circle is None):
         return
     offer = Offer(
@@ -123,24 +138,30 @@ def _fold_offer(db: apsw.Connection, row: FoldRow, content: Content) -> None:
         expires_ms=expires_ms,
         circle=circle,
         group=row.group,
-        first=key if row.group and is_msg_id(key := content.get("first")) else None,
+        first=first_id if row.group and is_msg_id(first_id := content.get("first")) else None,
     )
-    place = (row.key, row.author, row.group or PUBLIC)
-    db.execute(_SET_STATE, (*place, row.sequence, "open", expires_ms, None, None, row.received_ms))
+    row_key = (row.key, row.author, row.group or PUBLIC)
+    # An offer is its own first state. This creates its row, unless a later state already has.
+    db.execute(
+        _SET_STATE, (*row_key, row.sequence, "open", expires_ms, None, None, row.received_ms)
+    )
     first = (offer.first or offer.id) if row.group else None
-    db.execute(_SET_OFFER, (row.received_no, msgspec.json.encode(offer), first, *place))
+    db.execute(_SET_OFFER, (row.received_no, msgspec.json.encode(offer), first, *row_key))
 
 
-def _fold_change(db: apsw.Connection, key: str, row: FoldRow, content: Content) -> None:
-    place = (key, row.author, row.group or PUBLIC)
+def _fold_change(db: apsw.Connection, offer_id: str, row: FoldRow, content: Content) -> None:
+    """Store a state, a promise or a release. Invalid ones are ignored."""
+    row_key = (offer_id, row.author, row.group or PUBLIC)
     state = content.get("state")
     promise = content.get("promise")
     if row.type == STATE and state in STATES and (expires_ms := parse_time(content.get("expires"))):
+        # ``is_signed`` admits a remainder of zero. A negative one is ignored when it is read.
         left = read_amount(content.get("left"), is_signed=True)
-        rest = (left.thousandths, left.unit) if left else (None, None)
+        rest_and_unit = (left.thousandths, left.unit) if left else (None, None)
         db.execute(
-            _SET_STATE, (*place, row.sequence, str(state), expires_ms, *rest, row.received_ms)
+            _SET_STATE,
+            (*row_key, row.sequence, str(state), expires_ms, *rest_and_unit, row.received_ms),
         )
     elif row.type == PROMISED and isinstance(promise, str) and len(promise) <= LINE_CHARACTERS_MAX:
         is_released = content.get("released") is True
-        db.execute(_SET_PROMISE, (*place, promise, is_released, row.received_ms))
+        db.execute(_SET_PROMISE, (*row_key, promise, is_released, row.received_ms))
