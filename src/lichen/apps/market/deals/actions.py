@@ -215,7 +215,7 @@ async def pay(
         await accounts.folded(peer)
         payments = await asyncio.to_thread(payments_of, peer, deal)
         if claim := claim_of(deal, payments, peer.id):
-            await answer(peer, claim.id, True)  # confirm it
+            await answer(peer, claim.id, confirms=True)
             return claim.id
         if any(payment.state != "disputed" for payment in viable_payments(payments)):
             raise ApiError("refused", PAID)
@@ -247,7 +247,7 @@ def _choose_account(deal: Deal, possible: list[tuple[Account, Amount]]) -> tuple
         reason = N_("This needs an agreed price, and an account of you both in its unit.")
         raise ApiError("refused", reason)
     if len(chosen) > 1:
-        choices = ", ".join(account.id for account, _parse_price in chosen)
+        choices = ", ".join(account.id for account, _price in chosen)
         raise ApiError("usage", N_("Choose one of: {choices}", choices=choices))
     return chosen[0]
 

@@ -99,7 +99,10 @@ class Case(Struct, frozen=True, rename="camel"):
 
     @property
     def is_plain(self) -> bool:
-        """Return whether the request adds no terms to its offer, so one tap can agree to it."""
+        """Return whether the request is simple enough for one tap to agree to it.
+
+        It has its offer's title and price, and no quantity, due date or witnesses.
+        """
         terms = self.deal.terms
         offer = self.offer
         repeats_offer = offer is not None and (terms.title, terms.price) == (

@@ -1,8 +1,8 @@
 """The latest news of a deal for the page Activity: a request, its answer, or its end.
 
-The market's ``news.py`` asks for one item for each ``Case``, which is a deal as the owner of this
-peer sees it. ``deal.owner``, however, is the author of the offer or need. A deal within a circle
-has a ``stage``, such as ``reported`` when the taker has finished; other deals go by their
+The market's ``news.py`` lists at most one item for each ``Case``, which is a deal as the owner of
+this peer sees it. ``deal.owner``, however, is the author of the offer or need. A deal within a
+circle has a ``stage``, such as ``reported`` when the taker has finished; other deals go by their
 ``state``.
 
 Nothing is stored: the news is the other party's step that led to the present stage or state, so it

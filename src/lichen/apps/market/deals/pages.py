@@ -119,7 +119,7 @@ async def show_mine(visit: Visit) -> Answer:
     """Show requests, promises, loans and a page of earlier deals."""
     cases = await _listed_cases(visit)
     start = query_number(visit, "from") or 0
-    # If no deal is outside a circle, “Lent and borrowed” takes the place of this page.
+    # With the public network off and no deal outside a circle, “Lent and borrowed” is shown.
     if not visit.has_public_network and all(case.stage for case in cases):
         return Moved(LOANS_PATH)
     sections = {name: [case for case in cases if case.section == name] for name in queries.LISTS}
@@ -216,7 +216,7 @@ async def _deal_data(visit: Visit) -> dict[str, Any]:
 async def _request_form(
     visit: Visit, offer: Offer, form: Mapping[str, str], error: ApiError | None = None
 ) -> Answer:
-    """Show the request form. Followed people can be chosen as witnesses, the named ones first."""
+    """Show the request form, which offers followed people as witnesses, sorted by name."""
     network = await asyncio.to_thread(network_of, visit.peer, visit.peer.id)
     candidates = sorted(network.follows - network.hidden - {offer.author})[:CANDIDATES_MAX]
     faces = await visit.peer.faces(candidates)

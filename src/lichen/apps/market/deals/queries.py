@@ -46,7 +46,11 @@ PUBLIC = "market_deals"
 PRIVATE = "private_market_deals"
 """The names of the two views of deals."""
 OTHERS_MAX = 500
-"""The most deals that a query returns of those that other people can add at will."""
+"""The limit of each query for deals that other people can add in any number.
+
+These are the requests that name the owner, and the agreed deals about somebody else's offer. The
+public and the private view are limited separately.
+"""
 REMINDER_DAYS = 1
 """Days before the due date on which a deal needs attention, leaving time to arrange a meeting."""
 LISTS = ("asked", "promises", "borrowed", "lent", "witnessed", "past")

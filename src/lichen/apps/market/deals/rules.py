@@ -9,7 +9,8 @@ wrote the offer or need. Each message is a *step*, and its kind an *act*. The st
     disputed    one party claims that, and only the other has cancelled
     lent        both have confirmed the handover of a loan
     returning   the borrower has signed ``return`` as well
-    done        both have confirmed a gift or help, or a claimed or lent thing is ``returned``
+    done        both have confirmed a gift or help, or the lender has signed ``returned`` and there
+                is a handover or receipt
     cancelled   a party has cancelled, and nobody upholds a handover
 
 Peers share no clock and receive messages in any order. So that they agree, the state depends only

@@ -53,7 +53,10 @@ def closing_acts(deal: Deal, feed: FeedId) -> list[str]:
 
 
 def is_unfinished(deal: Deal) -> bool:
-    """Return whether a deal is agreed, and neither party has finished or cancelled it."""
+    """Return whether a deal has the stage ``agreed``, in which neither party has finished.
+
+    That includes a loan that the lender has handed over and only the borrower has cancelled.
+    """
     return stage_of(deal, None, is_listed=False) == "agreed"
 
 

@@ -2,8 +2,8 @@
 
 A deal begins with an *accept*, which has its terms and whose id is the deal's. Later messages are
 *steps*, and an *act* is the kind of a step. Messages arrive in any order, and must give the same
-rows. So steps of any author are stored, even before their accept, and ``rules.settle`` decides
-whose count when a deal is read.
+terms and steps. So steps of any author are stored, even before their accept, and ``rules.settle``
+decides whose steps count when a deal is read.
 
     market_deals         the terms of each valid accept, as JSON
     market_deal_people   whom an accept names beside its ``asker``, to find the requests to a person

@@ -24,7 +24,7 @@ from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at
 
 CHOICES = {"lend": ("have", "lend"), "give": ("have", "give"), "need": ("need", "lend")}
-"""The side and way of each choice of the form."""
+"""The side and way of each choice. A need gets ``lend``, though it may be for anything."""
 
 
 async def compose(visit: Visit) -> Answer:

@@ -106,7 +106,7 @@ def _lapse_cause(peer: Peer, case: Case, offer: Offer, scope: Scope) -> tuple[Ph
 def _hidden_ms(circle: Circle, key: MsgId) -> float:
     """Return when the last entry of the minutes that hides a message arrived.
 
-    If no entry of this circle hides it, that of its first entry is returned.
+    If no entry of this circle hides the message, return when the circle's first entry arrived.
     """
     entries = (entry for entry in reversed(circle.minutes) if hidden_by(entry).get(key))
     return next(entries, circle.minutes[0]).statement.received_ms

@@ -273,7 +273,8 @@ def _render_form(visit: Visit, typed: Mapping[str, str], error: ApiError | None 
         "fault": error,
     }
     template_only = {
-        "scopes": partial(read_scopes, visit.peer),  # blocks, and templates run in a thread
+        # ``read_scopes`` is blocking, so the template calls it: templates run in a thread.
+        "scopes": partial(read_scopes, visit.peer),
         "draft_of": partial(draft_of, visit),
     }
     return Shown(
