@@ -1,7 +1,11 @@
 """The content of ``about`` and ``contact`` messages.
 
+With an ``about`` message, anybody can give a name, description or picture to a *subject*: a feed, a
+message or a blob. With a ``contact`` message, its author follows or blocks a feed. ``view.py``
+indexes what is parsed here, and apps publish what is encoded here.
+
 Parsing is tolerant: a field of the wrong type counts as absent, and content of another type parses
-as None. A link is a reference, or an object whose ``link`` is one.
+as None. A link is a reference (an id), or an object whose ``link`` is one.
 """
 
 from collections.abc import Mapping
@@ -23,7 +27,11 @@ class About(msgspec.Struct, frozen=True):
 
 
 def parse_about(content: JsonValue) -> About | None:
-    """Parse an about message: the ``ABOUT_FIELDS`` that it sets or retracts."""
+    """Parse an about message: the ``ABOUT_FIELDS`` that it sets or retracts.
+
+    Only ``{"remove": true}`` retracts. A blank text, or a picture that is no blob, is ignored, so
+    the author's earlier value stays.
+    """
     if not isinstance(content, dict) or content.get("type") != "about":
         return None
     subject = link_of(content.get("about"))

@@ -1,9 +1,16 @@
 """Finding the people whom the viewer may mean by a name.
 
+``mentions.py`` asks this for each ``@Name`` in a text, and ``suggestions.py`` to look somebody up.
+The *viewer* is the person who has typed the name. A *contact* for a name is somebody whom the
+viewer follows, or to whom the viewer has given that name.
+
 Candidates are people whom the viewer follows or has named, writers in the conversation, and follows
-of follows; never the viewer or blocked people. Names count as pages show them, and one that the
-viewer gave wins over all others. The lookup uses an index, so its cost does not depend on the
-number of other names.
+of follows; never the viewer or blocked people, unless the caller of ``candidates`` passes them in.
+Names count as pages show them, and one that the viewer gave wins over all others.
+
+The lookup uses an index of *skeletons*, so its cost does not depend on the number of other names. A
+skeleton is a name without case, accents, spaces and common look-alike letters. *Shapes* are such
+keys too, but cover the look-alikes of all alphabets. A *mark* is a number that stands for a feed.
 
 Anybody can take any name. So where no contact has the name exactly, contacts with a similar one are
 candidates too: those who had it before, have it as one word of theirs, or have a look-alike.
@@ -31,11 +38,14 @@ from lichen.people.records import Records
 from lichen.people.rules import Name, name_skeleton, plain_name
 
 NAMESAKES_MAX = 2_000
-"""People with similar names who are considered for one text."""
+"""The most people that the index returns for the names of one text.
+
+Contacts are found by another query, so a crowd of namesakes cannot hide one.
+"""
 CANDIDATES_MAX = 50
-"""Candidates returned for one name, the closest."""
+"""The most candidates that are returned for one name; the closest are kept."""
 INTRODUCERS_MAX = 3
-"""Followers who are listed for a candidate."""
+"""The most people in ``Acquaintance.by``."""
 
 # How the viewer knows somebody, closest first.
 NAMED = "named"
@@ -43,14 +53,14 @@ FOLLOWED = "followed"
 IN_THREAD = "thread"
 NEARBY = "nearby"
 
-_WAYS = (NAMED, FOLLOWED, IN_THREAD, NEARBY)
-
 
 class Acquaintance(msgspec.Struct, frozen=True):
-    """Somebody the viewer knows. For ``nearby`` people, ``by`` lists some followers.
+    """Somebody whom a name may mean, and how the viewer knows them.
 
-    ``way`` is one of ``named``, ``followed``, ``thread`` and ``nearby``. ``is_contact`` means that
-    the viewer follows them or gave them the name. Without ``is_exact``, their name is only similar.
+    ``way`` is the first of these that applies: ``named`` by the viewer, ``followed``, a writer in
+    the ``thread``, or else ``nearby``. For ``nearby`` people, ``by`` lists some of the viewer's
+    follows who follow them. ``is_contact`` means that the viewer follows them or gave them the
+    name. Without ``is_exact``, their name is only similar.
     """
 
     feed: FeedId
@@ -81,12 +91,14 @@ def acquaintances(
     ``is_private``, the names that ``writers`` have only in circles count too.
     """
     network = network_of(store, viewer)
-    found = _known(store, network, {*map(name_skeleton, names)} - {""}, writers)
+    feeds = _known_by_skeleton(store, network, {*map(name_skeleton, names)} - {""}, writers)
     if is_private:
-        asked = {*all_asked_names(store, viewer), *given_names(store, viewer)}
-        found += [feed for feed in {*writers} - {viewer, *network.blocks} if feed in asked]
+        # The index lacks names from circles, so add the writers who have one.
+        named_in_circles = {*all_asked_names(store, viewer), *given_names(store, viewer)}
+        other_writers = {*writers} - {viewer, *network.blocks}
+        feeds += [feed for feed in other_writers if feed in named_in_circles]
     return candidates(
-        store, network, names, found, writers, follows_moves=True, with_asked=is_private
+        store, network, names, feeds, writers, follows_moves=True, with_asked=is_private
     )
 
 
@@ -94,48 +106,60 @@ def candidates(
     store: Records,
     network: SocialNetwork,
     names: Collection[str],
-    found: Iterable[FeedId],
+    feeds_found: Iterable[FeedId],
     writers: Collection[FeedId],
     *,
     follows_moves: bool = False,
     with_asked: bool = False,
     with_replaced: bool = False,
 ) -> dict[str, tuple[Acquaintance, ...]]:
-    """Return the candidates for each name, among those ``found`` and the viewer's contacts.
+    """Return the candidates for each name, among ``feeds_found`` and the viewer's contacts.
 
-    ``with_asked`` counts the names that people have in circles, which must not be public.
-    ``with_replaced`` falls back to those who had a name until the viewer gave them another. That is
-    for looking somebody up: a text must not mention a person whom the writer calls otherwise.
+    They are ordered closest first, and names without any are omitted.
+
+    ``follows_moves`` puts somebody's new id in place of the old, if the viewer has accepted the
+    move and follows the new one. ``with_asked`` counts the names that people have in circles, which
+    must not be public. ``with_replaced`` falls back to those who had a name until the viewer gave
+    them another. That is for looking somebody up: a text must not mention a person whom the writer
+    calls otherwise.
     """
     viewer = network.viewer
     contacts = _similar_contacts(store, network, names)
-    called: dict[str, dict[FeedId, list[Name]]] = {}
-    ranked = ranked_names(store, network, {*found}.union(*contacts.values()))
+    ranked = ranked_names(store, network, {*feeds_found}.union(*contacts.values()))
     if with_asked:
         ranked |= asked_names(store, viewer, ranked)
-    for subject, its in ranked.items():
-        for each in its:
-            called.setdefault(name_skeleton(each.text), {})[FeedId(subject)] = its
-    fellows: dict[str, set[FeedId]] = {}
-    for feed, given in given_names(store, viewer).items() if with_asked else ():
-        for text in given if feed in ranked else ():
-            fellows.setdefault(plain_name(text), set()).add(feed)
+    # For each skeleton, the people who have such a name, with all their names.
+    by_skeleton: dict[str, dict[FeedId, list[Name]]] = {}
+    for subject, subject_names in ranked.items():
+        for known_name in subject_names:
+            skeleton = name_skeleton(known_name.text)
+            by_skeleton.setdefault(skeleton, {})[FeedId(subject)] = subject_names
+    by_circle_name: dict[str, set[FeedId]] = {}
+    if with_asked:
+        for feed, circle_names in given_names(store, viewer).items():
+            if feed in ranked:
+                for text in circle_names:
+                    by_circle_name.setdefault(plain_name(text), set()).add(feed)
     exact = {
-        name: _meant(name, called.get(name_skeleton(name), {}), fellows, viewer) for name in names
+        name: _exact_matches(name, by_skeleton.get(name_skeleton(name), {}), by_circle_name, viewer)
+        for name in names
     }
     if with_replaced:
-        for name in (name for name in names if not exact[name]):
-            alike = called.get(name_skeleton(name), {})
-            exact[name] = {feed for feed, its in alike.items() if answers_to(its, name)}
+        for name in names:
+            if not exact[name]:
+                alike = by_skeleton.get(name_skeleton(name), {})
+                exact[name] = {feed for feed in alike if answers_to(alike[feed], name)}
     if follows_moves:
-        exact, contacts = (
-            {name: {*map(network.preferred, feeds)} for name, feeds in each.items()}
-            for each in (exact, contacts)
-        )
-    introducers = introducers_of(store, network, {f for feeds in exact.values() for f in feeds})
+        exact = {name: {*map(network.preferred, feeds)} for name, feeds in exact.items()}
+        contacts = {name: {*map(network.preferred, feeds)} for name, feeds in contacts.items()}
+    # Which of the viewer's follows follow each person.
+    introducers = introducers_of(
+        store, network, {feed for feeds in exact.values() for feed in feeds}
+    )
     private = private_names(store, viewer)
 
     def closest(name: str) -> list[FeedId]:
+        # Similar names compete only if neither the viewer nor a contact has the name exactly.
         is_settled = viewer in exact[name] or exact[name] & contacts[name]
         return sorted(
             exact[name] if is_settled else exact[name] | contacts[name],
@@ -151,29 +175,48 @@ def candidates(
         )[:CANDIDATES_MAX]
 
     meant = {name: feeds for name in names if (feeds := closest(name))}
-    seen = faces(store, viewer, {f for feeds in meant.values() for f in feeds}, network=network)
+    everybody = {feed for feeds in meant.values() for feed in feeds}
+    face_of = faces(store, viewer, everybody, network=network)
 
     def describe(name: str, feed: FeedId) -> Acquaintance:
         is_exact = feed in exact[name]
-        is_named = seen[feed].is_petname if is_exact else feed not in network.follows
-        way = _WAYS[(is_named, feed in network.follows, feed in writers, True).index(True)]
+        # An inexact candidate is a contact, so one who is not followed was named by the viewer.
+        is_named = face_of[feed].is_petname if is_exact else feed not in network.follows
+        if is_named:
+            way = NAMED
+        elif feed in network.follows:
+            way = FOLLOWED
+        elif feed in writers:
+            way = IN_THREAD
+        else:
+            way = NEARBY
         by = sorted(introducers.get(feed, ()))[:INTRODUCERS_MAX] if way == NEARBY else ()
-        return Acquaintance(feed, seen[feed], way, tuple(by), feed in contacts[name], is_exact)
+        return Acquaintance(
+            feed=feed,
+            face=face_of[feed],
+            way=way,
+            by=tuple(by),
+            is_contact=feed in contacts[name],
+            is_exact=is_exact,
+        )
 
     return {name: tuple(describe(name, feed) for feed in feeds) for name, feeds in meant.items()}
 
 
-def _meant(
+def _exact_matches(
     typed: str,
     names: Mapping[FeedId, list[Name]],
-    fellows: Mapping[str, set[FeedId]],
+    by_circle_name: Mapping[str, set[FeedId]],
     viewer: FeedId,
 ) -> set[FeedId]:
     """Return those whom the viewer gave this name, else all who have it, also in a circle."""
-    matches = {feed: answers_to(its, typed, with_replaced=False) for feed, its in names.items()}
+    matches = {
+        feed: answers_to(feed_names, typed, with_replaced=False)
+        for feed, feed_names in names.items()
+    }
     fitting = {feed: name for feed, name in matches.items() if name}
     named = {feed for feed, name in fitting.items() if viewer in name.by}
-    return named or {*fitting, *fellows.get(plain_name(typed), ())}
+    return named or {*fitting, *by_circle_name.get(plain_name(typed), ())}
 
 
 def _similar_contacts(
@@ -181,30 +224,44 @@ def _similar_contacts(
 ) -> dict[str, set[FeedId]]:
     """Return the contacts who have or had each name, a look-alike, or a name with it as a word.
 
-    Only names from the viewer, the viewer's follows and the person count.
+    For a followed person, names from the viewer and from the viewer's follows count, and so their
+    own. For anybody else, only those from the viewer count.
     """
     keys = {key for name in names for key in shapes_of(name)}
+    # ``name_keys`` keeps former names too. A ``+`` keeps SQLite from using an index for that
+    # column.
     rows = store.views.read(
         "SELECT DISTINCT n.key, feed FROM json_each(?1) k CROSS JOIN name_keys n ON n.key = k.value"
         " WHERE +author = ?2 OR +feed IN (SELECT value FROM json_each(?3))"
         " AND +author IN (SELECT value FROM json_each(?3))",
         (as_list(keys), feed_mark(network.viewer), network.follows_marked),
     )
-    follows: dict[object, FeedId] = {feed_mark(feed): feed for feed in network.follows if rows}
+    follows_by_mark: dict[object, FeedId] = {
+        feed_mark(feed): feed for feed in network.follows if rows
+    }
     bearers: dict[object, set[FeedId]] = {key: set() for key in keys}
     for key, mark in rows:
-        bearers[key].update([follows[mark]] if mark in follows else feeds_marked(store, [mark]))
+        if mark in follows_by_mark:
+            bearers[key].add(follows_by_mark[mark])
+        else:
+            bearers[key].update(feeds_marked(store, [mark]))
     for subject, name in private_names(store, network.viewer).items():
         for key in keys.intersection(keys_of(name)):
             bearers[key].update(filter(is_feed_id, [subject]))
-    nobody = {network.viewer, *network.blocks}
-    return {n: {feed for key in shapes_of(n) for feed in bearers[key]} - nobody for n in names}
+    excluded = {network.viewer, *network.blocks}
+    return {
+        name: {feed for key in shapes_of(name) for feed in bearers[key]} - excluded
+        for name in names
+    }
 
 
-def _known(
+def _known_by_skeleton(
     store: Records, network: SocialNetwork, skeletons: Collection[str], writers: Collection[FeedId]
 ) -> list[FeedId]:
-    """Return known people whom anybody gave a name with one of these skeletons."""
+    """Return known people whom anybody gave a name with one of these skeletons.
+
+    Known are those whom the viewer has named or follows, the ``writers``, and follows of follows.
+    """
     if not skeletons:
         return []
     private = private_names(store, network.viewer)
@@ -225,5 +282,7 @@ def _known(
     )
     alike = {subject for subject, name in private.items() if name_skeleton(name) in skeletons}
     others = {subject for subject in alike.union(*rows) if is_feed_id(subject)}
+    # Hidden people, such as muted ones, stay if the viewer follows them, has a private name for
+    # them, or is in a conversation with them.
     shunned = network.hidden.difference(network.follows, writers, private)
     return sorted(others - shunned - network.blocks - {network.viewer})

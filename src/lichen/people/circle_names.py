@@ -1,7 +1,8 @@
 """Which of somebody's names in private circles may be written for the readers of a text.
 
-Lichen writes such a name only where every reader can read that circle. Completion and mentions
-both ask here.
+A member gives each private circle a name, which may differ from their public one, and which
+outsiders must not learn. So Lichen writes such a name only where every reader can read that circle.
+The completion of ``@`` in forms and ``mentions.py`` both ask here.
 """
 
 from collections.abc import Collection, Iterable
@@ -18,36 +19,42 @@ def shared_names(
 ) -> dict[FeedId, list[str]]:
     """Return each person's names in the circles that all readers of a private text can read.
 
-    If the only other reader has no public name, the one that they gave anywhere counts too.
+    If the only other reader has no public name, the one that they gave in any circle counts too,
+    since it reveals nothing to them.
     """
     others = {*readers} - {viewer}
-    found = {feed: [*names] for feed, names in given_names(store, viewer, others).items()}
-    for feed in others - found.keys() if len(others) == 1 else ():
-        asked = clean_line(all_asked_names(store, viewer).get(feed, ""), NAME_CHARACTERS_MAX)
-        if asked and not names_of(store, viewer, [feed], is_public=True):
-            found[feed] = [asked]
-    return found
+    shared = {feed: [*names] for feed, names in given_names(store, viewer, others).items()}
+    if len(others) == 1:
+        (reader,) = others
+        if reader not in shared:
+            name = clean_line(all_asked_names(store, viewer).get(reader, ""), NAME_CHARACTERS_MAX)
+            if name and not names_of(store, viewer, [reader], is_public=True):
+                shared[reader] = [name]
+    return shared
 
 
 def secret_names(
     store: Records, viewer: FeedId, readers: Collection[FeedId]
 ) -> dict[FeedId, set[str]]:
-    """Return the names in circles that a reader must not learn, and their first words.
+    """Return each person's names in circles that a reader must not learn, as ``beginnings``.
 
-    They are normalized. What also begins a person's public or shared name is no secret.
+    What also begins a person's public or shared name is no secret.
     """
     shared = shared_names(store, viewer, readers)
-    found = {
+    secrets = {
         feed: secret
         for feed, names in given_names(store, viewer).items()
         if (secret := beginnings(names) - beginnings(shared.get(feed, ())))
     }
-    for feed, name in names_of(store, viewer, [*found], is_public=True).items():
-        found[FeedId(feed)] -= beginnings([name])
-    return found
+    for feed, name in names_of(store, viewer, [*secrets], is_public=True).items():
+        secrets[FeedId(feed)] -= beginnings([name])
+    return secrets
 
 
 def beginnings(names: Iterable[str]) -> set[str]:
-    """Return names and their first words, normalized as for lookup."""
+    """Return names and their first words, normalised as for lookup.
+
+    "@Anna Berg" gives "anna" and "anna berg".
+    """
     split = (plain_name(name.removeprefix("@")).split() for name in names)
     return {" ".join(words[:count]) for words in split for count in range(1, len(words) + 1)}

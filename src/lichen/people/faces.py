@@ -1,8 +1,21 @@
 """The name and picture shown for a person, and where the name comes from.
 
-``rank_users`` chooses the name. The picture is the one that the viewer gave, else the person's own,
-else the most common one; strangers have no say about the viewer and the viewer's follows. A whole
-page takes a few queries. Names cannot break the line or change the text direction.
+Anybody can give anybody a name or a picture, so a person's *face* depends on the *viewer*. A page
+calls ``faces`` once for all its people, which takes a few queries.
+
+``rank_users`` chooses the name. Its ``source`` is, in order of precedence: ``private`` and ``mine``
+(the viewer's private and public name for the person), ``circle`` (several of the viewer's follows
+agree), ``owner`` (the person's own) and ``others``. Somebody without a public name of these first
+kinds is shown by the name that they gave in one of the viewer's circles. Names cannot break the
+line or change the text direction.
+
+The picture is the one that the viewer gave, else the person's own, else the most common one.
+Strangers have no say about the viewer and the viewer's follows.
+
+Anybody can also take the name of somebody whom the viewer knows, so a face says whom it looks like.
+Names are compared by their *shapes*: keys that look-alike names share. One person can have several
+keys, after a *move* to a new identity that the viewer has accepted, or after a circle's steward has
+*replaced* a key. These keys are no look-alikes of each other.
 """
 
 from collections import Counter
@@ -37,11 +50,12 @@ from lichen.people.rules import (
 )
 
 NAMERS_MAX = 3
-"""Feeds that a face lists as having given its name."""
+"""The most feeds in ``Face.namers``."""
 LOOKALIKES_MAX = 10
-"""Feeds with a confusable name that are considered."""
+"""The most feeds with a confusable name that ``lookalikes`` takes from the index."""
 
 ToldBy = Literal["place", "id"]
+"""What tells namesakes in a circle apart: the house number, or a short id."""
 
 
 class Face(msgspec.Struct, frozen=True):
@@ -91,10 +105,11 @@ class Face(msgspec.Struct, frozen=True):
 
 
 NOBODY = Face(None, None, is_own_name=False)
+"""The face of somebody without a name or picture."""
 
 
 class Lookalike(msgspec.Struct, frozen=True):
-    """Another feed whose name can be mistaken."""
+    """Another feed whose name can be mistaken for that of a given feed."""
 
     feed: FeedId
     name: str
@@ -109,7 +124,10 @@ def faces(
     is_public: bool = False,
     replaced: Mapping[FeedId, FeedId] | None = None,
 ) -> dict[FeedId, Face]:
-    """Return the face of each feed. ``is_public`` omits private names, for others to see.
+    """Return the face of each feed, and of the newest key of each replaced one.
+
+    ``is_public`` is for what others will see. It omits private names, names from circles, hosts and
+    look-alikes. The fields about a circle are left to the caller.
 
     ``replaced`` has the newest key for each earlier key of a person. An earlier key gets the face
     of the newest, unless that has no name or the earlier one is the viewer's.
@@ -117,10 +135,10 @@ def faces(
     network = network or network_of(store, viewer)
     replaced = replaced or {}
     earlier = {feed: replaced[feed] for feed in feeds if feed in replaced and feed != viewer}
-    found = _faces(store, network, {*feeds, *earlier.values()}, replaced, is_public=is_public)
+    face_of = _faces(store, network, {*feeds, *earlier.values()}, replaced, is_public=is_public)
     for old, new in earlier.items():
-        found[old] = replace(found[new if found[new].name else old], replaced_by=new)
-    return {feed: found[feed] for feed in (*feeds, *earlier.values())}
+        face_of[old] = replace(face_of[new if face_of[new].name else old], replaced_by=new)
+    return {feed: face_of[feed] for feed in (*feeds, *earlier.values())}
 
 
 def _faces(
@@ -131,29 +149,40 @@ def _faces(
     *,
     is_public: bool,
 ) -> dict[FeedId, Face]:
+    """Return each feed's own face. ``replaced`` only keeps one person's keys from being marked."""
     viewer = network.viewer
     names = ranked_names(store, network, feeds, is_public=is_public)
-    asked = {} if is_public else asked_names(store, viewer, names)
-    names |= asked
+    circle_names = {} if is_public else asked_names(store, viewer, names)
+    names |= circle_names
     images = _images(store, network, feeds)
-    twins, shared = ({}, set()) if is_public else _known_twins(store, network, names, replaced)
-    found = {
-        feed: _face(feed, names[feed], images[feed], viewer, twins.get(feed)) for feed in feeds
-    }
-    for feed in map(FeedId, asked):
-        own_name = found[feed].own_name if found[feed].is_petname else None
-        found[feed] = replace(found[feed], own_name=own_name, public_name=None)
+    looks_like: dict[str, FeedId] = {}
+    namesakes: set[FeedId] = set()
     if not is_public:
-        found |= _hosted(store, viewer, found)
-    return found | {feed: replace(found[feed], has_namesake=True) for feed in shared & found.keys()}
+        looks_like, namesakes = _known_lookalikes(store, network, names, replaced)
+    face_of = {
+        feed: _face(feed, names[feed], images[feed], viewer, looks_like=looks_like.get(feed))
+        for feed in feeds
+    }
+    # A name from a circle is not public, so it is kept out of ``public_name``. It stays in
+    # ``own_name`` only behind the viewer's private name.
+    for feed in map(FeedId, circle_names):
+        own_name = face_of[feed].own_name if face_of[feed].is_petname else None
+        face_of[feed] = replace(face_of[feed], own_name=own_name, public_name=None)
+    if not is_public:
+        face_of |= _with_hosts(store, viewer, face_of)
+    return face_of | {
+        feed: replace(face_of[feed], has_namesake=True) for feed in namesakes & face_of.keys()
+    }
 
 
-def _hosted(store: Records, viewer: FeedId, found: Mapping[FeedId, Face]) -> dict[FeedId, Face]:
-    """Return the faces of the hosted people among some, with their hosts."""
-    hosts = {feed: host for feed, host in hosts_of(store, viewer).items() if feed in found}
+def _with_hosts(
+    store: Records, viewer: FeedId, face_of: Mapping[FeedId, Face]
+) -> dict[FeedId, Face]:
+    """Return the faces of those in ``face_of`` whose peer a host runs, with that host added."""
+    hosts = {feed: host for feed, host in hosts_of(store, viewer).items() if feed in face_of}
     names = names_of(store, viewer, [*{*hosts.values()}]) if hosts else {}
     return {
-        feed: replace(found[feed], host=host, host_name=names.get(host))
+        feed: replace(face_of[feed], host=host, host_name=names.get(host))
         for feed, host in hosts.items()
     }
 
@@ -162,8 +191,11 @@ def _images(
     store: Records, network: SocialNetwork, feeds: Collection[FeedId]
 ) -> dict[str, list[Claim]]:
     """Return the pictures claimed for each feed: by itself or the viewer, or else by others."""
-    sent = introduced(store, "image")
-    claims: dict[str, dict[object, object]] = {feed: {feed: sent.get(feed)} for feed in feeds}
+    # A connected stranger may have sent a picture. One from their feed replaces it below.
+    introduced_images = introduced(store, "image")
+    claims: dict[str, dict[object, object]] = {
+        feed: {feed: introduced_images.get(feed)} for feed in feeds
+    }
     for subject, author, value in store.views.read(
         "SELECT subject, author, abouts.value FROM json_each(?) s"
         " CROSS JOIN abouts ON subject = s.value WHERE field = 'image' AND author IN (?, s.value)",
@@ -176,10 +208,11 @@ def _images(
             " WHERE subject IN (SELECT value FROM json_each(?)) AND field = 'image' LIMIT ?",
             (as_list(unsettled), CLAIMS_MAX),
         ):
+            # ``mine`` is the viewer and the viewer's follows.
             if subject not in network.mine or author in network.follows:
                 claims[str(subject)][author] = value
     return {
-        feed: [claim_of(*each, is_line=False) for each in images.items()]
+        feed: [claim_of(author, value, is_line=False) for author, value in images.items()]
         for feed, images in claims.items()
     }
 
@@ -189,15 +222,16 @@ def _face(
     names: Sequence[Name],
     images: Sequence[Claim],
     viewer: FeedId,
-    twin: FeedId | None,
+    looks_like: FeedId | None,
 ) -> Face:
+    """Build a face from a feed's ranked names, of which the first is shown, and its pictures."""
     chosen = choose_value(images, viewer, feed)
     image = chosen if is_blob_id(chosen) else None
     image_source = _image_source(images, viewer, feed) if image else None
     if not names:
         return Face(None, image, is_own_name=False, image_source=image_source)
     name = names[0]
-    own_name = next((each.text for each in names if feed in each.by), None)
+    own_name = next((other.text for other in names if feed in other.by), None)
     is_petname = viewer != feed and viewer in name.by
     namers = () if is_petname or name.text == own_name else name.by
     return Face(
@@ -209,20 +243,20 @@ def _face(
         namers=namers[:NAMERS_MAX],
         namer_count=len(namers),
         source=name.source,
-        public_name=next((each.text for each in names if each.source != "private"), None),
-        looks_like=twin,
+        public_name=next((other.text for other in names if other.source != "private"), None),
+        looks_like=looks_like,
         image_source=image_source,
     )
 
 
 def _image_source(images: Sequence[Claim], viewer: FeedId, feed: FeedId) -> Source:
-    authors = {each.author for each in images if each.value}
+    authors = {claim.author for claim in images if claim.value}
     if viewer in authors and viewer != feed:
         return "mine"
     return "owner" if feed in authors else "others"
 
 
-def _known_twins(
+def _known_lookalikes(
     store: Records,
     network: SocialNetwork,
     names: Mapping[str, Sequence[Name]],
@@ -230,19 +264,23 @@ def _known_twins(
 ) -> tuple[dict[str, FeedId], set[FeedId]]:
     """Return who can be mistaken for the viewer, or for somebody the viewer follows or has named.
 
-    People whom the viewer has named are already distinct. Followed people may share a name, and so
-    may strangers; the second result has everybody who does. The keys of one person are no twins.
+    The first result maps each such feed in ``names`` to the person whom it resembles. The second
+    has the feeds that are shown with the same shape as another person in ``names``, or as such a
+    known person, whether they are followed or strangers. Neither has the viewer, or people whom the
+    viewer has named, who are already distinct.
     """
     viewer = network.viewer
-    shown = {
-        feed: its[0].text
-        for feed, its in names.items()
-        if its and viewer not in its[0].by and feed != viewer
+    shown_names = {
+        feed: ranked[0].text
+        for feed, ranked in names.items()
+        if ranked and viewer not in ranked[0].by and feed != viewer
     }
-    shapes = {shape for text in shown.values() for shape in shapes_of(text)}
+    shapes = {shape for text in shown_names.values() for shape in shapes_of(text)}
     if not shapes:
         return {}, set()
     private = private_names(store, viewer)
+    # The known people who have one of these shapes in a name from themselves, from the viewer, or
+    # from several others.
     rows = store.views.read(
         "SELECT subject FROM (SELECT subject, author, skeleton AS key FROM json_each(?1) k"
         "  CROSS JOIN abouts INDEXED BY abouts_by_skeleton ON field = 'name' AND skeleton = k.value"
@@ -255,67 +293,76 @@ def _known_twins(
         (as_list(shapes), as_list([*network.mine, *private]), viewer, AGREEING_MIN),
     )
     alike = {subject for subject, text in private.items() if shapes & shapes_of(text)}
-    known = {each for each in alike.union(*rows) if is_feed_id(each)} - network.blocks
+    known = {subject for subject in alike.union(*rows) if is_feed_id(subject)} - network.blocks
     names = {**names, **ranked_names(store, network, known - names.keys())}
+    # For each shape, the known people with such a name and its spelling, the nearest first.
     bearers: dict[str, list[tuple[FeedId, str]]] = {}
     for other in nearest(known, network):
         for name in names[other]:
             if name.source != "others":
                 for shape in shapes_of(name.text):
                     bearers.setdefault(shape, []).append((other, plain_name(name.text)))
-    found: dict[str, FeedId] = {}
-    for feed, text in shown.items():
-        for other, spelled in (
-            each for s in sorted(shapes_of(text)) for each in bearers.get(s, ())
-        ):
+    looks_like: dict[str, FeedId] = {}
+    for feed, text in shown_names.items():
+        similar = (bearer for shape in sorted(shapes_of(text)) for bearer in bearers.get(shape, ()))
+        for other, spelling in similar:
             is_other = not _is_one_person(network, replaced, other, FeedId(feed))
-            if is_other and (feed not in network.follows or spelled != plain_name(text)):
-                found[feed] = other
+            # Followed people may simply share a name. Only another spelling is suspect then.
+            if is_other and (feed not in network.follows or spelling != plain_name(text)):
+                looks_like[feed] = other
                 break
-    borne = {
+    # A set, so that the keys of one person count once.
+    people_and_shapes = {
         (replaced.get(FeedId(feed), feed), shape)
-        for feed, its in names.items()
-        if its
-        for shape in shapes_of(its[0].text)
+        for feed, ranked in names.items()
+        if ranked
+        for shape in shapes_of(ranked[0].text)
     }
-    uses = Counter(shape for _, shape in borne)
-    shared = {FeedId(f) for f, text in shown.items() if any(uses[s] > 1 for s in shapes_of(text))}
-    strangers = {feed: text for feed, text in shown.items() if feed not in network.follows}
-    return _former_bearers(store, network, strangers, replaced) | found, shared
+    shape_counts = Counter(shape for _, shape in people_and_shapes)
+    namesakes = {
+        FeedId(feed)
+        for feed, text in shown_names.items()
+        if any(shape_counts[shape] > 1 for shape in shapes_of(text))
+    }
+    strangers = {feed: text for feed, text in shown_names.items() if feed not in network.follows}
+    return _former_bearers(store, network, strangers, replaced) | looks_like, namesakes
 
 
 def _is_one_person(
-    network: SocialNetwork, replaced: Mapping[FeedId, FeedId], one: FeedId, other: FeedId
+    network: SocialNetwork, replaced: Mapping[FeedId, FeedId], feed: FeedId, other: FeedId
 ) -> bool:
     """Return whether an accepted move or a steward's replacement joins two keys."""
-    is_replaced = replaced.get(one, one) == replaced.get(other, other)
-    return is_replaced or network.latest(one) == network.latest(other)
+    is_replaced = replaced.get(feed, feed) == replaced.get(other, other)
+    return is_replaced or network.latest(feed) == network.latest(other)
 
 
 def _former_bearers(
     store: Records,
     network: SocialNetwork,
-    shown: Mapping[str, str],
+    shown_names: Mapping[str, str],
     replaced: Mapping[FeedId, FeedId],
 ) -> dict[str, FeedId]:
-    """Map each person to a followed feed that once gave itself a look-alike of their name."""
-    if not shown:
+    """Map each person to a followed feed that once gave itself a look-alike of their name.
+
+    Otherwise a stranger could take over a name unnoticed once its bearer has changed theirs.
+    """
+    if not shown_names:
         return {}
     rows = store.views.read(
         "SELECT n.key, min(feed) FROM json_each(?) k CROSS JOIN name_keys n ON n.key = k.value"
         " WHERE is_whole AND author = feed AND +feed IN (SELECT value FROM json_each(?))"
         " GROUP BY n.key",
         (
-            as_list({key for text in shown.values() for key in shapes_of(text)}),
+            as_list({key for text in shown_names.values() for key in shapes_of(text)}),
             network.follows_marked,
         ),
     )
     former = {key: feed for key, mark in rows for feed in feeds_marked(store, [mark])}
     return {
-        f: former[key]
-        for f, text in shown.items()
+        feed: former[key]
+        for feed, text in shown_names.items()
         for key in sorted(shapes_of(text))
-        if key in former and not _is_one_person(network, replaced, former[key], FeedId(f))
+        if key in former and not _is_one_person(network, replaced, former[key], FeedId(feed))
     }
 
 
@@ -335,9 +382,10 @@ def lookalikes(
     owner or the viewer are considered first. Ids that an accepted move joins are one person.
     """
     network = network or network_of(store, viewer)
-    own = ranked_names(store, network, [feed])
-    twin = _known_twins(store, network, own, {})[0].get(feed)
-    shapes = shapes_of(own[feed][0].text if own[feed] else None)
+    feed_names = ranked_names(store, network, [feed])
+    # The query below is limited, so a crowd could hide the known person whom this feed resembles.
+    looks_like = _known_lookalikes(store, network, feed_names, {})[0].get(feed)
+    shapes = shapes_of(feed_names[feed][0].text if feed_names[feed] else None)
     rows = store.views.read(
         "SELECT subject FROM (SELECT subject, author FROM abouts INDEXED BY abouts_by_skeleton"
         "  WHERE field = 'name' AND skeleton IN (SELECT value FROM json_each(?1))"
@@ -347,13 +395,13 @@ def lookalikes(
         " ORDER BY min(author != subject AND author != ?3), subject LIMIT ?4",
         (as_list(shapes), feed, viewer, LOOKALIKES_MAX),
     )
-    named = (each for (each,) in [*rows, (twin,)] if is_feed_id(each))
+    named = (subject for (subject,) in [*rows, (looks_like,)] if is_feed_id(subject))
     person = network.latest(feed)
-    others = {each for each in named if network.latest(each) != person}
+    others = {other for other in named if network.latest(other) != person}
     names = ranked_names(store, network, others)
     return [
         Lookalike(other, name.text)
         for other in nearest(others, network)
         for name in names[other][:1]
-        if other == twin or shapes & shapes_of(name.text)
+        if other == looks_like or shapes & shapes_of(name.text)
     ]

@@ -1,4 +1,7 @@
-"""Who is known to the viewer. What anybody else sends unasked is listed under Requests."""
+"""Who is known to the viewer. What anybody else sends unasked is listed under Requests.
+
+Several apps need this rule, and must agree on it.
+"""
 
 from collections.abc import Iterable
 

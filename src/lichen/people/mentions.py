@@ -1,9 +1,17 @@
-"""Resolution of ``@Name`` mentions in a draft.
+"""Resolution of ``@Name`` mentions in a draft, before it is previewed or published.
 
 If one person matches, ``@Anna`` becomes the link that other clients write: ``[@Anna](ID)``. If
-several match, the writer must choose, unless one is a contact and the others are two hops away. A
-name without a match is left as it is. A private name in a link is always replaced, and in a private
-text so is a name from a circle that one of its readers cannot read.
+several match, the name is *open*, and the writer (``viewer``) must choose. The exception is a
+*contact* (somebody whom the writer follows or gave that name) whose only rivals are ``NEARBY``:
+neither followed, named nor in the conversation. A name without a match is left as it is.
+``acquaintances.py`` finds the candidates.
+
+A name can have several words, so it is not known where it ends: "@Anna Berg said" may mean "Anna
+Berg said", "Anna Berg" or "Anna". A ``NameSpan`` has these possible ends, the longest first.
+
+A link must not reveal a name. The writer's *private name* for a person is always replaced in it. In
+a private text, so is a name that somebody gave in a private circle which one of the readers cannot
+read. For public texts, ``revealing.py`` asks about those.
 """
 
 import re
@@ -50,7 +58,7 @@ class Named(msgspec.Struct, frozen=True):
 
     @property
     def has_choice(self) -> bool:
-        """Return whether the writer has something to choose."""
+        """Return whether the writer must choose, or could pick another than the assumed person."""
         return self.is_open or len(self.fits) > 1
 
     def to_json(self) -> dict[str, JsonValue]:
@@ -61,13 +69,13 @@ class Named(msgspec.Struct, frozen=True):
             "isOpen": self.is_open,
             "candidates": [
                 {
-                    "id": each.feed,
-                    "name": each.face.name,
-                    "image": each.face.image,
-                    "known": each.way,
-                    "by": list(each.by),
+                    "id": candidate.feed,
+                    "name": candidate.face.name,
+                    "image": candidate.face.image,
+                    "known": candidate.way,
+                    "by": list(candidate.by),
                 }
-                for each in self.fits
+                for candidate in self.fits
             ],
         }
 
@@ -82,12 +90,12 @@ class Resolved(msgspec.Struct, frozen=True):
     @property
     def open_names(self) -> tuple[Named, ...]:
         """Return the names for which somebody has to be chosen."""
-        return tuple(each for each in self.named if each.is_open)
+        return tuple(named for named in self.named if named.is_open)
 
 
-def describe_names(said: Resolved) -> tuple[list[JsonValue], list[str]]:
+def describe_names(resolved: Resolved) -> tuple[list[JsonValue], list[str]]:
     """Return the names in a text for the result of a dry run: the known and the unknown ones."""
-    return [each.to_json() for each in said.named], list(said.unknown)
+    return [named.to_json() for named in resolved.named], list(resolved.unknown)
 
 
 def resolve(
@@ -104,30 +112,31 @@ def resolve(
     ``choices`` override the lookup. ``writers`` are the people in the thread or conversation.
     In a text that ``is_private``, they are its readers, and names in circles count too.
     """
-    places = places_in(text)
+    spans = places_in(text)
     readers = {viewer, *writers} if is_private else set()
-    if not places:
+    if not spans:
         return Resolved(without_private_names(store, viewer, text, readers))
     chosen = {name_key(name): feed for name, feed in (choices or {}).items()}
-    written = {text[place.start + 1 : end] for place in places for end in place.ends}
+    written = {text[span.start + 1 : end] for span in spans for end in span.ends}
     present = {*writers, *_bearers_of_secrets(store, viewer, written, readers)}
     known = acquaintances(store, viewer, written, present, is_private=is_private)
     named: dict[str, Named] = {}
+    # A dictionary serves as a set that keeps the order.
     unknown: dict[str, None] = {}
     links = []
-    done = 0
-    for place in places:
-        if place.start < done:
+    consumed_to = 0
+    for span in spans:
+        if span.start < consumed_to:
             continue  # an @ inside of the name before it
-        found = _name_at(text, place, chosen, known)
-        if found is None:
-            unknown[text[place.start + 1 : place.ends[-1]]] = None
+        match = _match_at(text, span, chosen, known)
+        if match is None:
+            unknown[text[span.start + 1 : span.ends[-1]]] = None
             continue
-        end, person = found
+        end, person = match
         named.setdefault(name_key(person.name), person)
-        done = end
+        consumed_to = end
         if person.feed is not None:
-            links.append((place.start, end, person.feed))
+            links.append((span.start, end, person.feed))
     linked = without_private_names(store, viewer, link_names(text, links), readers)
     return Resolved(linked, tuple(named.values()), tuple(unknown))
 
@@ -135,14 +144,21 @@ def resolve(
 def _bearers_of_secrets(
     store: Records, viewer: FeedId, written: Collection[str], readers: Collection[FeedId]
 ) -> set[FeedId]:
-    """Return those whose written name a reader must not learn. Only a mention can replace it."""
+    """Return the people for whom the text has a circle's name that a reader must not learn.
+
+    Only the label of a link can be replaced, so they must become candidates even if they are not in
+    the conversation.
+    """
     if not readers:
         return set()
-    keys = {*map(name_key, written)}
-    given = given_names(store, viewer)
-    called = {feed: its for feed, names in given.items() if (its := keys & {*map(name_key, names)})}
-    secret = secret_names(store, viewer, readers) if called else {}
-    return {feed for feed, its in called.items() if its & secret.get(feed, set())}
+    written_keys = {*map(name_key, written)}
+    keys_by_feed = {
+        feed: keys
+        for feed, names in given_names(store, viewer).items()
+        if (keys := written_keys & {*map(name_key, names)})
+    }
+    secret = secret_names(store, viewer, readers) if keys_by_feed else {}
+    return {feed for feed, keys in keys_by_feed.items() if keys & secret.get(feed, set())}
 
 
 def without_private_names(
@@ -158,33 +174,46 @@ def without_private_names(
     private = private_names(store, viewer)
     secret = secret_names(store, viewer, readers) if readers else {}
     pieces = []
-    done = 0
+    copied_to = 0
     for link in _LINK_TO_FEED.finditer(text):
         feed = FeedId(link[1])
         end = link.start()
         withheld = secret.get(feed, set()) | ({_bare(private[feed])} if feed in private else set())
-        # A name may contain brackets, and each of its characters may be escaped.
-        near = range(max(done, end - 2 * (NAME_CHARACTERS_MAX + 1)), end) if withheld else ()
-        for start in (at + 2 for at in near if text.startswith("[@", at)):
+        if not withheld:
+            continue
+        # A name may contain brackets, so each "[@" before the link's end may begin its label. It
+        # can be twice as long as a name, because each character may be escaped.
+        earliest = max(copied_to, end - 2 * (NAME_CHARACTERS_MAX + 1))
+        for start in (at + 2 for at in range(earliest, end) if text.startswith("[@", at)):
             if _bare(text[start:end]) in withheld:
-                name = _name_for(store, viewer, feed, readers)
-                pieces += [text[done:start], _MARKUP.sub("", name) or feed[1 : ID_CHARACTERS + 1]]
-                done = end
+                name = _safe_name(store, viewer, feed, readers)
+                label = _MARKUP.sub("", name) or feed[1 : ID_CHARACTERS + 1]
+                pieces += [text[copied_to:start], label]
+                copied_to = end
                 break
-    return "".join([*pieces, text[done:]])
+    return "".join([*pieces, text[copied_to:]])
 
 
-def _name_for(store: Records, viewer: FeedId, feed: FeedId, readers: Collection[FeedId]) -> str:
+def _safe_name(store: Records, viewer: FeedId, feed: FeedId, readers: Collection[FeedId]) -> str:
+    """Return a name for a feed that all readers may learn; "" if there is none.
+
+    A name from a shared circle is preferred for a reader, and for somebody without a public name.
+    """
     public = names_of(store, viewer, [feed], is_public=True).get(feed, "")
     shared = shared_names(store, viewer, readers).get(feed) if readers else None
     return shared[0] if shared and (feed in readers or not public) else public
 
 
 def was_typed_as(store: Records, viewer: FeedId, sent: str, typed: str) -> bool:
-    """Return whether ``typed`` became ``sent`` through links, public names and emoji."""
+    """Return whether ``typed`` became ``sent`` through links, public names and emoji.
+
+    A chat recognises by this that a form which is submitted again has been sent already.
+    """
     private = private_names(store, viewer)
     meant = {private[feed]: feed for feed in _LINK_TO_FEED.findall(sent) if feed in private}
     texts = {typed}
+    # Private names were replaced on sending, so resolve the text again with the people who were
+    # linked. Those whose label is no short id count as readers, who get their name from a circle.
     if meant:
         named = [feed for feed in meant.values() if f"[{feed[: ID_CHARACTERS + 1]}]" not in sent]
         texts.add(resolve(store, viewer, typed, meant, named, is_private=True).text)
@@ -192,7 +221,7 @@ def was_typed_as(store: Records, viewer: FeedId, sent: str, typed: str) -> bool:
 
 
 def _bare(name: str) -> str:
-    """Normalize a name as for lookup, without Markdown escapes."""
+    """Normalise a name as for lookup, without Markdown escapes."""
     return plain_name(clean_line(name.replace("\\", ""), NAME_CHARACTERS_MAX))
 
 
@@ -201,28 +230,30 @@ def linked_in(text: str) -> list[JsonValue]:
 
     Each appears once. Files are omitted, because their mentions carry more fields.
     """
-    found: dict[str, JsonValue] = {}
+    mentions: dict[str, JsonValue] = {}
     for link in links_in(text):
         if link.target.kind == "channel":
-            found.setdefault(link.href, {"link": link.href})
+            mentions.setdefault(link.href, {"link": link.href})
         elif link.target.kind in {"feed", "message"}:
             name = link.label.removeprefix("@")
             ref = link.target.to
-            found.setdefault(ref, {"link": ref, "name": name} if name else {"link": ref})
-    return list(found.values())
+            mentions.setdefault(ref, {"link": ref, "name": name} if name else {"link": ref})
+    return list(mentions.values())
 
 
-def _name_at(
-    text: str, place: NameSpan, chosen: Choices, known: Mapping[str, tuple[Acquaintance, ...]]
+def _match_at(
+    text: str, span: NameSpan, chosen: Choices, known: Mapping[str, tuple[Acquaintance, ...]]
 ) -> tuple[int, Named] | None:
-    """Return the end of the longest name that has a match, and who is meant.
+    """Return the end of the longest name that has a match, and who is meant; None if none has.
 
-    Only a contact takes a name without a question from others, and only from distant ones. Anybody
-    else can be called "Anna thanks", so they compete with the contacts of each shorter name.
+    A name matches if somebody has it exactly, or the writer has made a choice for it. A contact who
+    has it wins without a question over ``NEARBY`` people. If no contact has it, its bearers compete
+    with the contacts of each shorter name: anybody could call themselves "Anna thanks", to get the
+    mention in "@Anna thanks".
     """
-    names = {end: text[place.start + 1 : end] for end in place.ends}
+    names = {end: text[span.start + 1 : end] for end in span.ends}
     exact = {
-        end: {each.feed for each in known.get(name, ()) if each.is_exact}
+        end: {candidate.feed for candidate in known.get(name, ()) if candidate.is_exact}
         for end, name in names.items()
     }
     for end, name in names.items():
@@ -231,24 +262,28 @@ def _name_at(
                 return end, Named(name, chosen[name_key(name)])
             continue
         fits = known[name]
-        shorter = [other for other in names if other < end]
+        shorter_ends = [other for other in names if other < end]
         is_contested = False
-        if any(each.is_contact and each.is_exact for each in fits):
-            rivals = [each for each in fits if each.way != NEARBY]
+        if any(fit.is_contact and fit.is_exact for fit in fits):
+            rivals = [fit for fit in fits if fit.way != NEARBY]
         else:
-            near = [each for at in shorter for each in known.get(names[at], ()) if each.is_contact]
-            rivals = list({each.feed: each for each in (*near, *fits)}.values())
+            contacts = [
+                fit for at in shorter_ends for fit in known.get(names[at], ()) if fit.is_contact
+            ]
+            rivals = list({fit.feed: fit for fit in (*contacts, *fits)}.values())
             fits = tuple(rivals)
-            is_contested = any(name_key(names[at]) in chosen for at in shorter)
+            # The writer has made a choice for a shorter name, and may mean that here too.
+            is_contested = any(name_key(names[at]) in chosen for at in shorter_ends)
         if name_key(name) in chosen:
             feed = chosen[name_key(name)]
-            last = next((at for at in (end, *shorter) if feed in exact[at]), end)
-            return last, Named(name, feed, fits[:CANDIDATES_MAX])
+            # If the chosen person has a shorter name, only that part becomes the link.
+            link_end = next((at for at in (end, *shorter_ends) if feed in exact[at]), end)
+            return link_end, Named(name, feed, fits[:CANDIDATES_MAX])
         is_open = is_contested or len(rivals) > 1
         return end, Named(name, None if is_open else rivals[0].feed, fits[:CANDIDATES_MAX], is_open)
     return None
 
 
 def name_key(name: str) -> str:
-    """Normalize a written name: no ``@``, no case or typography, single spaces."""
+    """Normalise a written name: no ``@``, no case or typography, single spaces."""
     return plain_name(name.removeprefix("@"))

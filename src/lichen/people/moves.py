@@ -1,5 +1,10 @@
 """Claims that a feed has a successor, as one viewer sees them.
 
+Somebody who *moves* to a new identity publishes a *claim* there, which names the old id and may be
+signed with the old key. A *succession* is all claims to one old id. Profiles and notices show them,
+so that the viewer can accept or dismiss one. ``MovesView`` indexes claims and public answers; the
+viewer's own answers are private, and come with ``SocialNetwork``.
+
 Anybody can claim, and a thief can sign, so a claim changes nothing until the viewer accepts it.
 Claims are ordered by what their maker cannot arrange: first by the viewer's own acts, then by those
 of the viewer's follows. Neither id of a claim can vouch for it.
@@ -17,7 +22,7 @@ from lichen.people.records import Records
 CLAIMS_MAX = 10
 """Claims that are listed for one old id, the most credible; the others are counted."""
 CHAIN_MAX = 6
-"""Old ids that are listed for one feed: its earlier ones, itself and its later ones."""
+"""The most successions listed for one feed: of its earlier ids, itself and its later ids."""
 
 
 def successions(
@@ -27,40 +32,54 @@ def successions(
 
     A claim by ``with_new`` is listed however little speaks for it.
     """
-    # In the order of receipt: the key of each claim, and whether it is signed.
-    made: dict[Any, dict[Any, tuple[Any, Any]]] = {
+    # By old and new id, in the order of receipt: the key of each claim, and whether it is signed.
+    # An accepted claim is listed even if its message is withdrawn or missing, then without a key.
+    claims_by_old: dict[Any, dict[Any, tuple[Any, Any]]] = {
         old: {network.successors[old]: (None, False)} for old in olds if old in network.successors
     }
+    # A claim is withdrawn by deleting its message, which ``revisions`` records.
     for old, new, key, is_signed in store.views.read(
         "SELECT old, new, m.key, is_signed FROM json_each(?) o CROSS JOIN moves m ON old = o.value"
         " WHERE NOT EXISTS (SELECT 1 FROM revisions WHERE original = m.received_no)"
         " ORDER BY received_no",
         (as_list(olds),),
     ):
-        made.setdefault(old, {})[new] = key, is_signed
-    if not made:
+        claims_by_old.setdefault(old, {})[new] = key, is_signed
+    if not claims_by_old:
         return []
+    # By old and new id: the viewer's follows who have accepted the claim. A mark stands for a feed.
     accepters: dict[object, list[FeedId]] = {}
     for old, new, mark in store.views.read(
         "SELECT old, new, author FROM json_each(?) o CROSS JOIN move_answers ON old = o.value"
         " WHERE +author IN (SELECT value FROM json_each(?))",
-        (as_list(made), network.follows_marked),
+        (as_list(claims_by_old), network.follows_marked),
     ):
         accepters.setdefault((old, new), []).extend(feeds_marked(store, [mark]))
-    introducers = introducers_of(store, network, {new for its in made.values() for new in its})
+    # Which of the viewer's follows follow each claimant.
+    claimants = {new for claims in claims_by_old.values() for new in claims}
+    introducers = introducers_of(store, network, claimants)
 
     def claim_of(old: FeedId, new: FeedId) -> MoveClaim:
         state: State = "dismissed" if (old, new) in network.dismissed else "open"
         if network.successors.get(old) == new:
             state = "accepted"
-        (key, is_signed) = made[old][new]
-        by = tuple(sorted(accepters.get((old, new), ())))
-        is_vouched = by or state == "accepted" or {*introducers.get(new, ())} - {old}
+        key, is_signed = claims_by_old[old][new]
+        accepted_by = tuple(sorted(accepters.get((old, new), ())))
+        # A follow by the old id does not count, since a thief of that key could publish it.
+        is_vouched = accepted_by or state == "accepted" or {*introducers.get(new, ())} - {old}
         is_near = new not in network.hidden and (new in network.mine or bool(is_vouched))
-        return MoveClaim(new, key, bool(is_signed), state, by, is_near)
+        return MoveClaim(
+            new=new,
+            key=key,
+            is_signed=bool(is_signed),
+            state=state,
+            accepted_by=accepted_by,
+            is_near=is_near,
+        )
 
     def succession(old: FeedId) -> Succession:
         def credibility(claim: MoveClaim) -> tuple[int, ...]:
+            # A claim that is signed with the viewer's own key may mean that it was stolen.
             is_alarm = claim.is_signed and old == network.viewer
             return (
                 claim.state == "accepted",
@@ -74,12 +93,18 @@ def successions(
                 len(introducers.get(claim.new, ())),
             )
 
-        claims = [claim_of(old, new) for new in made[old]]
+        claims = [claim_of(old, new) for new in claims_by_old[old]]
         best = tuple(nlargest(CLAIMS_MAX, claims, key=credibility))
         signed_count = sum(claim.is_signed for claim in claims)
-        return Succession(old, _tie(network, old), best, len(claims), signed_count)
+        return Succession(
+            old=old,
+            tie=_tie(network, old),
+            claims=best,
+            count=len(claims),
+            signed_count=signed_count,
+        )
 
-    return [succession(old) for old in olds if old in made]
+    return [succession(old) for old in olds if old in claims_by_old]
 
 
 def successions_around(store: Records, network: SocialNetwork, feed: FeedId) -> list[Succession]:
@@ -88,28 +113,39 @@ def successions_around(store: Records, network: SocialNetwork, feed: FeedId) -> 
     A chain is followed backwards through a feed's latest claims, and forwards unless it leads to
     a stranger. Each id appears once, so a loop ends.
     """
-    found: dict[FeedId, list[Succession]] = {}
+    by_old: dict[FeedId, list[Succession]] = {}
 
     def add(chain: list[FeedId], old: FeedId, new: str = "") -> None:
-        if old not in found and sum(map(len, found.values())) < CHAIN_MAX:
-            found[old] = successions(store, network, [old], with_new=new)
-        if old in found and old not in chain:
+        """Read the succession of ``old`` unless ``CHAIN_MAX`` is reached, and extend a chain."""
+        if old not in by_old and sum(map(len, by_old.values())) < CHAIN_MAX:
+            by_old[old] = successions(store, network, [old], with_new=new)
+        if old in by_old and old not in chain:
             chain.append(old)
 
     earlier = [feed]
     later = [feed]
     add(later, feed)
+    # ``add`` appends to the list that each loop runs over, so the loops follow the chain.
     for new in earlier:
         for old in _predecessors(store, network, new):
             add(earlier, old, new)
     for old in later:
-        for claim in (claim for each in found[old] for claim in each.claims if claim.is_near):
+        for claim in (
+            claim for succession in by_old[old] for claim in succession.claims if claim.is_near
+        ):
             add(later, claim.new)
-    return [each for old in dict.fromkeys([*reversed(earlier), *later]) for each in found[old]]
+    return [
+        succession
+        for old in dict.fromkeys([*reversed(earlier), *later])
+        for succession in by_old[old]
+    ]
 
 
 def _predecessors(store: Records, network: SocialNetwork, feed: FeedId) -> list[FeedId]:
-    """Return a few feeds that one claims to succeed, first those that the viewer has a tie to."""
+    """Return a few old ids that a feed claims to succeed, or is accepted for.
+
+    The accepted ones come first, then the viewer and those whom the viewer follows or hides.
+    """
     rows = store.views.read(
         "SELECT old FROM moves m INDEXED BY moves_by_new WHERE new = ?"
         " AND NOT EXISTS (SELECT 1 FROM revisions WHERE original = m.received_no)"

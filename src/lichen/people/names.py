@@ -1,7 +1,25 @@
 """The names that a viewer sees for people, messages and blobs, and lookup by name.
 
-Private names are included if the store is a peer that can read them. Use ``is_public`` for anything
-that leaves this machine.
+Anybody can name any *subject* in an ``about`` message. The latest name from one author is a
+*claim*, and the view ``abouts`` has them all. ``rules.rank_users`` orders the names of a subject by
+their ``source``:
+
+    private   the viewer's name for it, in a message to themselves
+    mine      the viewer's public name for it
+    circle    several of the viewer's follows agree on it (unrelated to circles)
+    owner     chosen by the person themselves, or by the author of the message
+    others    any other
+
+Further names are outside that view, and only a running peer knows them. Members give names in their
+circles, when they ask to join or later: ``asked_names`` has one for each person, and
+``given_names`` all those in private circles. A connected stranger can send an *introduction*, which
+stands in for the name in their feed.
+
+Private names and those from circles are included only if the viewer is the owner of such a peer.
+Use ``is_public`` for anything that leaves this machine.
+
+A lookup finds subjects by the *skeleton* of a name, an indexed key that ignores case, accents and
+the like, and then checks that the viewer really sees that name.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -25,7 +43,7 @@ from lichen.people.rules import (
 from lichen.text.lines import clean_line
 
 NAMESAKES_MAX = 1_000
-"""Feeds with one name that are returned at once."""
+"""The most subjects with one name that are returned at once."""
 SUBJECTS_AT_ONCE = 50
 """Subjects whose names are read in one query during a lookup."""
 LABEL_CHARACTERS = 8
@@ -44,7 +62,7 @@ class Acquainted(Protocol):
         """Return the names with which people joined the owner's circles, by feed."""
 
     def given_names(self, among: Collection[FeedId] = ()) -> Mapping[FeedId, Sequence[str]]:
-        """Return each person's names in the private circles that the owner shares with some."""
+        """Return each person's names in the private circles that all of ``among`` can read."""
 
     def hosts(self) -> Mapping[FeedId, FeedId]:
         """Return the host of each hosted person in the owner's circles."""
@@ -77,7 +95,7 @@ def hosts_of(store: Records, viewer: FeedId) -> Mapping[FeedId, FeedId]:
 
 
 def introduced(store: Records, field: str) -> dict[str, str]:
-    """Return the values that connected strangers have sent for one field."""
+    """Return the ``name`` or ``image`` that each connected stranger has sent, by feed."""
     known = store.introductions() if _is_acquainted(store) else {}
     return {feed: fields[field] for feed, fields in known.items() if fields.get(field)}
 
@@ -98,17 +116,21 @@ def ranked_names(
     is_public: bool = False,
     is_complete: bool = False,
 ) -> dict[str, list[Name]]:
-    """Return the names of each subject, the displayed one first.
+    """Return the names of each subject, the displayed one first; an empty list if it has none.
 
     Names with the source ``others`` are included only if there is no other public name, or with
-    ``is_complete``. Without that, strangers cannot name the viewer or the viewer's follows.
+    ``is_complete``. Without that, strangers cannot name the viewer or the viewer's follows. Hidden
+    people can name only themselves and their own messages.
     """
     if not subjects:
         return {}
+    # By subject and author. An introduction comes first, so that a name from the feed replaces it.
     claims: dict[str, dict[Any, Any]] = {subject: {} for subject in subjects}
     for subject, name in introduced(store, "name").items():
         if subject in claims:
             claims[subject][subject] = name
+    # First only the claims that usually decide: those of the viewer, the subject and the follows. A
+    # ``+`` keeps SQLite from using an index for that column.
     for about, author, value in store.views.read(
         "SELECT subject, author, abouts.value FROM json_each(?) s"
         " CROSS JOIN abouts ON subject = s.value AND field = 'name'"
@@ -118,7 +140,7 @@ def ranked_names(
         claims[str(about)][author] = value
     private = {} if is_public else private_names(store, network.viewer)
 
-    def rank(subject: str, *, is_whole: bool) -> list[Name]:
+    def rank(subject: str, *, with_others: bool) -> list[Name]:
         if not claims[subject] and subject not in private:
             return []
         owner = _owner(store, subject)
@@ -129,7 +151,7 @@ def ranked_names(
             counts = value and (author == owner or author not in hidden)
             if counts and (text := clean_line(value, NAME_CHARACTERS_MAX)):
                 users.setdefault(text, []).append(author)
-        if not is_whole:
+        if not with_others:
             users = {
                 text: by
                 for text, by in users.items()
@@ -137,12 +159,13 @@ def ranked_names(
             }
         return rank_users(users, viewer, network.follows, owner, private.get(subject))
 
-    found = {subject: rank(subject, is_whole=False) for subject in claims}
+    ranked = {subject: rank(subject, with_others=False) for subject in claims}
     unsettled = [
         subject
-        for subject, names in found.items()
+        for subject, names in ranked.items()
         if is_complete or all(name.source in {"private", "others"} for name in names)
     ]
+    # Only now are the claims of strangers read, of which there can be very many.
     if unsettled:
         for about, author, value in store.views.read(
             "SELECT subject, author, value FROM abouts"
@@ -151,16 +174,17 @@ def ranked_names(
         ):
             if is_complete or about not in network.mine:
                 claims[str(about)][author] = value
-    return found | {subject: rank(subject, is_whole=True) for subject in unsettled}
+    return ranked | {subject: rank(subject, with_others=True) for subject in unsettled}
 
 
 def asked_names(
     store: Records, viewer: FeedId, ranked: Mapping[str, Sequence[Name]]
 ) -> dict[str, list[Name]]:
-    """Return the name with which they used a poster, for those in ``ranked`` who have no better.
+    """Return new lists of names, with the name from a circle, for those who have no better.
 
-    Only a circle knows such a name. ``ranked_names`` lacks it, so that no public mention has it.
-    A private name stays before it.
+    These are the people in ``ranked`` who have no public name, or only names of the source
+    ``others``, which it replaces. A private name stays before it. Only a circle knows such a name.
+    ``ranked_names`` lacks it, so that no public mention has it.
     """
     unnamed = {
         feed: [name for name in names if name.source == "private"]
@@ -176,7 +200,7 @@ def asked_names(
 
 
 def all_asked_names(store: Records, viewer: FeedId) -> Mapping[str, str]:
-    """Return every name with which somebody used a poster, as far as this store may read them."""
+    """Return one name from circles for each person, as far as this store may read them."""
     return store.asked_names() if viewer == store.own() and _is_acquainted(store) else {}
 
 
@@ -191,9 +215,13 @@ def given_names(
 
 
 def mention_label(store: Records, viewer: FeedId, feed: FeedId) -> str:
-    """Return the public name that a feed gave itself, else the viewer's, else a short id."""
-    own = own_name_for(store, feed, feed) or own_name_for(store, viewer, feed) or ""
-    return (clean_line(own, NAME_CHARACTERS_MAX) or feed[:LABEL_CHARACTERS]).removeprefix("@")
+    """Return the label for a public mention of a feed, without its ``@``.
+
+    That is the public name that the feed gave itself, else the viewer's public name for it, else
+    the start of its id.
+    """
+    name = own_name_for(store, feed, feed) or own_name_for(store, viewer, feed) or ""
+    return (clean_line(name, NAME_CHARACTERS_MAX) or feed[:LABEL_CHARACTERS]).removeprefix("@")
 
 
 def names_of(
@@ -204,16 +232,18 @@ def names_of(
     Subjects without a name are omitted. Each name is a single printable line. It may be the
     viewer's private name, so pass ``is_public=True`` for anything that others will read.
     """
-    found = ranked_names(store, network_of(store, viewer), subjects, is_public=is_public)
+    ranked = ranked_names(store, network_of(store, viewer), subjects, is_public=is_public)
     if not is_public:
-        found |= asked_names(store, viewer, found)
-    return {subject: names[0].text for subject, names in found.items() if names}
+        ranked |= asked_names(store, viewer, ranked)
+    return {subject: names[0].text for subject, names in ranked.items() if names}
 
 
 def answers_to(names: Sequence[Name], typed: str, *, with_replaced: bool = True) -> Name | None:
-    """Return the name of a subject that matches ``typed``, if it identifies the subject.
+    """Return the name of a subject that matches ``typed`` and identifies the subject, or None.
 
-    The private name does, as do the displayed public one and the owner's if it was outvoted.
+    ``names`` is a list from ``ranked_names``. The private name identifies the subject. So do the
+    displayed public one, and the subject's own if the viewer's follows have outvoted it.
+
     ``with_replaced`` adds those that did before the viewer gave a public name. A lookup tries them
     last, because the viewer may have renamed somebody who imitates another.
     """
@@ -238,8 +268,8 @@ def feeds_named(
     Case is ignored. So are names that only others use, if the feed has a better one. Returns up to
     ``limit`` feeds in the order of their ids, after the id ``after``.
     """
-    found = _called(store, network_of(store, viewer), name, "@", after)
-    return {FeedId(feed): text for feed, text in islice(found, limit)}
+    matches = _subjects_named(store, network_of(store, viewer), name, "@", after)
+    return {FeedId(feed): text for feed, text in islice(matches, limit)}
 
 
 def things_named(store: Records, viewer: FeedId, name: str) -> dict[str, str]:
@@ -247,37 +277,50 @@ def things_named(store: Records, viewer: FeedId, name: str) -> dict[str, str]:
 
     Case is ignored. If the viewer gave the name to any, only those are returned.
     """
-    return dict(islice(_called(store, network_of(store, viewer), name, "%&", ""), NAMESAKES_MAX))
+    return dict(
+        islice(_subjects_named(store, network_of(store, viewer), name, "%&", ""), NAMESAKES_MAX)
+    )
 
 
-def _called(
+def _subjects_named(
     store: Records, network: SocialNetwork, name: str, sigils: str, after: str
 ) -> Iterator[tuple[str, str]]:
-    """Yield the subjects that a name means, of those whose id begins with one of the sigils."""
+    """Yield the id and name of each subject that a name means, by id, after the id ``after``.
+
+    ``sigils`` are the first characters of the wanted ids: ``@`` feeds, ``%`` messages, ``&`` blobs.
+    Only the first of these that exist are yielded: subjects to which the viewer gave the name,
+    those that have it, and those that had it before the viewer renamed them.
+    """
     skeleton = name_skeleton(clean_line(name, NAME_CHARACTERS_MAX))
 
     def find(
-        more: Mapping[str, str], author: str | None, start: str, *, with_replaced: bool = False
+        unindexed: Mapping[str, str], author: str | None, start: str, *, with_replaced: bool = False
     ) -> Iterator[tuple[str, str]]:
+        """Search ``unindexed`` and the claims of ``author``, or of all, after the id ``start``."""
         alike = sorted(
-            s for s, text in more.items() if s > start and name_skeleton(text) == skeleton
+            subject
+            for subject, text in unindexed.items()
+            if subject > start and name_skeleton(text) == skeleton
         )
-        both = groupby(merge(alike, _with_skeleton(store, skeleton, author, start)))
-        subjects = (subject for subject, _ in both if subject[0] in sigils)
-        while some := list(islice(subjects, SUBJECTS_AT_ONCE)):
-            ranked = ranked_names(store, network, some)
+        # Both are sorted, so ``groupby`` joins a subject that is in both.
+        groups = groupby(merge(alike, _with_skeleton(store, skeleton, author, start)))
+        subjects = (subject for subject, _ in groups if subject[0] in sigils)
+        while batch := list(islice(subjects, SUBJECTS_AT_ONCE)):
+            ranked = ranked_names(store, network, batch)
             for subject, names in (ranked | asked_names(store, network.viewer, ranked)).items():
                 if (meant := answers_to(names, name, with_replaced=with_replaced)) is not None:
                     yield subject, meant.text
 
-    if mine := list(find(private_names(store, network.viewer), network.viewer, "")):
-        return (each for each in mine if each[0] > after)
-    unlisted = {**all_asked_names(store, network.viewer), **introduced(store, "name")}
-    found = find(unlisted, None, after)
-    if first := next(found, None):
-        return chain([first], found)
-    has_earlier_page = bool(after) and any(find(unlisted, None, ""))
-    return found if has_earlier_page else find(unlisted, None, after, with_replaced=True)
+    # From the start whatever ``after`` is, since a name from the viewer wins on every page.
+    if named_by_viewer := list(find(private_names(store, network.viewer), network.viewer, "")):
+        return (match for match in named_by_viewer if match[0] > after)
+    other_names = {**all_asked_names(store, network.viewer), **introduced(store, "name")}
+    matches = find(other_names, None, after)
+    if first := next(matches, None):
+        return chain([first], matches)
+    # If earlier pages had matches, this is only the end of the list, and nothing falls back.
+    has_earlier_page = bool(after) and any(find(other_names, None, ""))
+    return matches if has_earlier_page else find(other_names, None, after, with_replaced=True)
 
 
 def _with_skeleton(store: Records, skeleton: str, author: str | None, after: str) -> Iterator[str]:

@@ -1,8 +1,13 @@
 """Tells apart the members of a circle whose names look the same.
 
-A house number does that. Whoever has none, or one that looks like a namesake's, needs a short id.
-Somebody who has moved away has no house number, and is told by the day on which they left.
-Pages call their reader "You", so somebody with that name is every reader's namesake.
+A circle is often the neighbours of a street, so a house number does that. It is the *place* in a
+member's profile, and may be any text. Whoever has none, or one that looks like a namesake's, needs
+a short id. Somebody who has moved away has no house number, and is told by the day on which they
+left. Pages call their reader "You", so somebody with that name is every reader's namesake.
+
+Texts look the same if they share a *shape*: a key that ignores case, accents and look-alike
+letters. ``node/interface/member_faces.py`` puts the results into each member's ``Face``, and pages
+and commands make labels from that with the other functions here.
 """
 
 import re
@@ -27,27 +32,35 @@ _ADDITION = re.compile(r"[(\[,·•\u2219\u22c5\uff08@]")
 _WORD = re.compile(r"\w+")
 _NUMBER = re.compile(r"\d+")
 _HOUSE_NUMBER = re.compile(r"\d+ ?[^\W\d]?(?:\W.*)?")
+"""Digits, perhaps with one letter and a separate rest: "14", "14a", "14 b, rear"."""
 
 
 def tell_apart(names: Mapping[FeedId, str], places: Mapping[FeedId, str]) -> "dict[FeedId, ToldBy]":
-    """Return what tells each person who has a namesake from the others."""
+    """Return what tells each person who has a namesake from the others; the rest are omitted.
+
+    "id" wins if the house number fails to tell somebody from any one of their namesakes.
+    """
     bearers: dict[str, list[FeedId]] = {}
     for feed, name in names.items():
-        for shape in _shapes(name) or {""}:
+        # Names with nothing to compare, such as bare punctuation, are namesakes of each other.
+        for shape in _name_shapes(name) or {""}:
             bearers.setdefault(shape, []).append(feed)
-    found: dict[FeedId, ToldBy] = {
-        feed: "place" if _parts_of(places.get(feed, "")) else "id"
+    told_by: dict[FeedId, ToldBy] = {
+        feed: "place" if _place_shapes(places.get(feed, "")) else "id"
         for feed in _named_like_reader(names, bearers)
     }
-    for feeds in (each for each in bearers.values() if len(each) > 1):
-        parts = {feed: _parts_of(places.get(feed, "")) for feed in feeds}
-        for feed, own in parts.items():
-            others = (each for other, each in parts.items() if each and other != feed)
-            if not own or any(own <= each or each <= own for each in others):
-                found[feed] = "id"
+    for namesakes in bearers.values():
+        if len(namesakes) == 1:
+            continue
+        words_by_feed = {feed: _place_shapes(places.get(feed, "")) for feed in namesakes}
+        for feed, own in words_by_feed.items():
+            others = (words for other, words in words_by_feed.items() if words and other != feed)
+            # Two places can be mistaken if one has all words of the other, as "14" and "No. 14".
+            if not own or any(own <= words or words <= own for words in others):
+                told_by[feed] = "id"
             else:
-                found.setdefault(feed, "place")
-    return found
+                told_by.setdefault(feed, "place")
+    return told_by
 
 
 def imitations(names: Mapping[FeedId, str]) -> dict[FeedId, FeedId]:
@@ -57,31 +70,42 @@ def imitations(names: Mapping[FeedId, str]) -> dict[FeedId, FeedId]:
         feed: other
         for feed, name in names.items()
         for other, original in names.items()
-        if alphabets[feed] - alphabets[other] and _shapes(name) & _shapes(original)
+        if alphabets[feed] - alphabets[other] and _name_shapes(name) & _name_shapes(original)
     }
 
 
-def _shapes(name: str) -> frozenset[str]:
+def _name_shapes(name: str) -> frozenset[str]:
+    """Return the shapes of a name, also without an addition: "Anna (14)" looks like "Anna"."""
     return shapes_of(name) | shapes_of(_ADDITION.split(name)[0].strip())
 
 
 def _alphabets(name: str) -> set[str]:
-    return {unicodedata.name(sign, "").partition(" ")[0] for sign in name if sign.isalpha()}
+    """Return the scripts of a name's letters, such as LATIN, by their Unicode names."""
+    return {
+        unicodedata.name(character, "").partition(" ")[0]
+        for character in name
+        if character.isalpha()
+    }
 
 
 def _named_like_reader(
     names: Mapping[FeedId, str], bearers: Mapping[str, list[FeedId]]
 ) -> set[FeedId]:
-    # The shapes of the other words would make every peer load the table of look-alikes.
-    shapes = (shape for each in READER_NAMES if each.isascii() for shape in shapes_of(each))
+    """Return those whose name is one of ``READER_NAMES``. ``bearers`` has the people by shape."""
+    # Only the ASCII words are compared by shape. The shapes of the others would make every peer
+    # load the table of look-alikes.
+    shapes = (shape for word in READER_NAMES if word.isascii() for shape in shapes_of(word))
     similar = {feed for shape in shapes for feed in bearers.get(shape, ())}
     return similar | {feed for feed, name in names.items() if name.casefold() in READER_NAMES}
 
 
-def _parts_of(place: str) -> set[str]:
+def _place_shapes(place: str) -> set[str]:
     """Return the shapes of the visible words of a house number."""
+    # Without format characters and combining marks, which would split a word.
     visible = "".join(
-        sign for sign in place if unicodedata.category(sign) not in ("Cf", "Mn", "Me")
+        character
+        for character in place
+        if unicodedata.category(character) not in ("Cf", "Mn", "Me")
     )
     return {*map(name_shape, _WORD.findall(visible))} - {""}
 
@@ -89,7 +113,9 @@ def _parts_of(place: str) -> set[str]:
 def place_order(place: str) -> tuple[bool, bool, int, str]:
     """Return a key that sorts 2 before 14 and 14a, then other texts, and no place last."""
     number = _NUMBER.search(place)
-    padded = _NUMBER.sub(lambda each: f"{int(each[0]):020}", place[number.end() if number else 0 :])
+    rest = place[number.end() if number else 0 :]
+    # Further numbers are padded, so that as text "14/2" sorts before "14/10".
+    padded = _NUMBER.sub(lambda digits: f"{int(digits[0]):020}", rest)
     return not place, number is None, int(number[0]) if number else 0, padded.strip().casefold()
 
 
@@ -107,29 +133,38 @@ def leave_label(left_ms: float, words: Words) -> str:
 
 
 def telling_leaves(left_ms: Mapping[FeedId, float]) -> dict[FeedId, float]:
-    """Return those of some times of leaving that have their day to themselves."""
+    """Return the times of leaving of those who left on a day on which no other of them did.
+
+    Only such a day tells somebody from the others.
+    """
     days = {feed: moment_at(at_ms / 1000).date() for feed, at_ms in left_ms.items()}
-    uses = Counter(days.values())
-    return {feed: at_ms for feed, at_ms in left_ms.items() if uses[days[feed]] == 1}
+    day_counts = Counter(days.values())
+    return {feed: at_ms for feed, at_ms in left_ms.items() if day_counts[days[feed]] == 1}
 
 
 def distinct_name(feed: FeedId, face: "Face | None", words: Words | None = None) -> str:
-    """Return a name with what tells it from a namesake's, or else a short id. Never publish it."""
+    """Return a name with what tells it from a namesake's, or else a short id. Never publish it.
+
+    ``words`` is the reader's translator. Without it, the house number has no label, and the day of
+    leaving is not used.
+    """
     if face is None or face.name is None:
         return short_id(feed)
     if face.told_by is None:
         return face.name
     if words and face.left_ms is not None:
         return f"{face.name} ({words.isolate(leave_label(face.left_ms, words))})"
+    # A key that the steward has replaced is shown with the id of the new key.
     key = (face.replaced_by or feed) if face.told_by == "id" else ""
     return marked_name(face.name, face.place, key, words)
 
 
 def marked_name(name: str, place: str, feed: str, words: Words | None = None) -> str:
-    """Return a name, followed by the house number and the short id that are given."""
-    marks = [place_label(place, words) if words else place, feed and short_id(feed)]
-    given = [words.isolate(each) if words else each for each in marks if each]
-    return f"{name} ({', '.join(given)})" if given else name
+    """Return a name, followed by the house number and the short id, each unless it is empty."""
+    additions = [place_label(place, words) if words else place, feed and short_id(feed)]
+    # Isolated, so that text in another direction cannot reorder the line.
+    parts = [words.isolate(addition) if words else addition for addition in additions if addition]
+    return f"{name} ({', '.join(parts)})" if parts else name
 
 
 def short_id(ref: str) -> str:

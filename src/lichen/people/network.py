@@ -1,7 +1,14 @@
-"""Whom the viewer follows, blocks and hides. Every list is filtered by this.
+"""Whom the viewer follows, blocks and hides. Lists of messages and people are filtered by this.
 
-The owner's network comes from the running peer, which also knows the owner's private blocks. That
-of anybody else comes from the contacts that are folded so far.
+``network_of`` returns a ``SocialNetwork``, a snapshot that a page passes to its queries. The
+*viewer* is the feed from whose point of view it is made, usually the *owner*, whose key the peer
+holds. The owner's network comes from the running peer, which also knows the owner's private blocks,
+and is cached. That of anybody else has only the public contacts that are *folded* (indexed) so far.
+``mutes.py`` has the rules for who is hidden without being blocked.
+
+A *mark* is the short form of an id that views store, an integer for a feed. The table ``contacts``
+has the mark of a ``source``, the full id of a ``target``, and as ``value`` 1 for a follow or -1 for
+a block. Queries take a set as one JSON list, so the sets are also cached in that form.
 """
 
 import time
@@ -35,13 +42,19 @@ FOLLOWS = 1
 BLOCKS = -1
 """The result of ``Peer.relation`` for a feed that the owner blocks."""
 LIST_BLOCKS_MAX = 2_000
-"""Public blocks of one person that can hide others, the latest: a few milliseconds to read."""
+"""How many of one person's latest public blocks can hide others: a few ms to read."""
 MOVE_FACT = "social-move"
-"""The owner's answer to a claim, named ``OLD NEW``; its ``state`` is accepted or dismissed."""
+"""The kind of private fact with the owner's answer to a claim that somebody has a new id.
+
+Its name is ``OLD NEW``, and its ``state`` is accepted or dismissed.
+"""
 
 
 class Relation(msgspec.Struct, frozen=True):
-    """How two feeds see each other: ``follows``, ``blocks`` or ``none``, both ways."""
+    """How two feeds see each other: ``follows``, ``blocks`` or ``none``.
+
+    ``mine`` is the viewer's relation to the other feed, and ``theirs`` the reverse.
+    """
 
     mine: str
     theirs: str
@@ -98,13 +111,15 @@ class SocialNetwork(msgspec.Struct, frozen=True, dict=True):
             return Cause(BLOCK, feed) if feed in self.blocks else self.causes[feed]
         if thread in self.choices.threads:
             return Cause(THREAD)
-        words = self.choices.words
-        if words and content and feed != self.viewer and has_word(content, words):
+        # The viewer's own messages are not hidden for a word.
+        muted_words = self.choices.words
+        if muted_words and content and feed != self.viewer and has_word(content, muted_words):
             return Cause(WORD)
         return None
 
     def latest(self, feed: FeedId) -> FeedId:
         """Return the last of a feed's accepted successors; the feed itself if it has none."""
+        # Accepted moves can form a loop.
         seen = {feed}
         while (new := self.successors.get(feed)) and new not in seen:
             seen.add(feed := new)
@@ -171,10 +186,12 @@ class SocialNetwork(msgspec.Struct, frozen=True, dict=True):
 
     def steps(self, feed: FeedId) -> int:
         """Return a feed's distance: 0 for the viewer, 1 if followed, otherwise 2."""
-        return 0 if feed == self.viewer else 1 if feed in self.follows else 2
+        if feed == self.viewer:
+            return 0
+        return 1 if feed in self.follows else 2
 
 
-_kept: WeakKeyDictionary[Records, tuple[object, SocialNetwork]] = WeakKeyDictionary()
+_cache: WeakKeyDictionary[Records, tuple[object, SocialNetwork]] = WeakKeyDictionary()
 """Each peer's cached network of its owner, with the state that it was computed from."""
 
 
@@ -187,9 +204,15 @@ def network_of(store: Records, viewer: FeedId) -> SocialNetwork:
     now_ms = time.time() * 1000
     facts_changes = None if facts is None else facts.changes()
     basis: object = (relations, store.views.changes("contacts"), facts_changes)
-    kept_basis, kept = _kept.get(store, (None, None))
-    if kept and kept.viewer == viewer and kept_basis == basis and now_ms < kept.choices.ends_ms:
-        return kept
+    cached_basis, cached = _cache.get(store, (None, None))
+    # The viewer changes with a move to a new identity, and a mute can expire without any change.
+    if (
+        cached
+        and cached.viewer == viewer
+        and cached_basis == basis
+        and now_ms < cached.choices.ends_ms
+    ):
+        return cached
     choices = Choices()
     answers: Mapping[str, JsonValue] = {}
     if facts is not None and facts_changes is not None:
@@ -197,15 +220,22 @@ def network_of(store: Records, viewer: FeedId) -> SocialNetwork:
             choices = parse_choices(facts.all, now_ms)
             answers = facts.all(MOVE_FACT)
         except StoreReadFailed:  # private.db is being rebuilt; public pages go on meanwhile
-            basis = None
+            basis = None  # matches no later basis, so the next call tries again
     plain = read_network(store, viewer) if relations is None else _network(viewer, relations)
     blockers = public_blockers(store, (plain.follows | choices.lists) - plain.blocks)
-    causes = hidden_people(viewer, plain.follows, choices, blockers)
-    moves = dict(_moves(answers, "accepted")), frozenset(_moves(answers, "dismissed"))
-    made = SocialNetwork(viewer, plain.follows, plain.blocks, choices, causes, *moves)
+    network = SocialNetwork(
+        viewer=viewer,
+        follows=plain.follows,
+        blocks=plain.blocks,
+        choices=choices,
+        causes=hidden_people(viewer, plain.follows, choices, blockers),
+        successors=dict(_moves(answers, "accepted")),
+        dismissed=frozenset(_moves(answers, "dismissed")),
+    )
     # An equal one has already cached its lists for SQL.
-    network = kept if kept is not None and kept == made else made
-    _kept[store] = (basis, network)
+    if cached is not None and cached == network:
+        network = cached
+    _cache[store] = (basis, network)
     return network
 
 
@@ -219,9 +249,12 @@ def _moves(answers: Mapping[str, JsonValue], state: str) -> Iterator[tuple[FeedI
 
 
 def public_blockers(store: Records, sources: Collection[FeedId]) -> dict[FeedId, list[FeedId]]:
-    """Map each feed that any of ``sources`` blocks in public to those who block it."""
+    """Map each feed that any of ``sources`` blocks in public to those who block it.
+
+    Only the latest ``LIST_BLOCKS_MAX`` blocks of each source count.
+    """
     feeds: dict[SqlValue, FeedId] = {feed_mark(feed): feed for feed in sources}
-    found: dict[FeedId, list[FeedId]] = {}
+    blockers: dict[FeedId, list[FeedId]] = {}
     for source, target in store.views.read(
         "SELECT c.source, c.target FROM json_each(?) f CROSS JOIN contacts c"
         " INDEXED BY contacts_by_source ON c.source = f.value AND c.value = -1"
@@ -230,15 +263,15 @@ def public_blockers(store: Records, sources: Collection[FeedId]) -> dict[FeedId,
         "  ORDER BY received_no DESC LIMIT 1 OFFSET ?), 0)",
         (as_marks(sources), LIST_BLOCKS_MAX - 1),
     ):
-        found.setdefault(FeedId(str(target)), []).append(feeds[source])
-    return found
+        blockers.setdefault(FeedId(str(target)), []).append(feeds[source])
+    return blockers
 
 
 def introducers_of(
     store: Records, network: SocialNetwork, feeds: Collection[FeedId]
 ) -> dict[FeedId, tuple[FeedId, ...]]:
     """Return which of the viewer's follows follow each of these feeds, latest first."""
-    found: dict[FeedId, list[FeedId]] = {}
+    introducers: dict[FeedId, list[FeedId]] = {}
     for target, source in store.views.read(
         "SELECT target, source FROM json_each(?) t"
         " CROSS JOIN contacts INDEXED BY contacts_by_target ON target = t.value"
@@ -246,8 +279,8 @@ def introducers_of(
         " ORDER BY received_no DESC",
         (as_list(feeds), network.follows_marked),
     ):
-        found.setdefault(FeedId(str(target)), []).extend(feeds_marked(store, [source]))
-    return {feed: tuple(by) for feed, by in found.items()}
+        introducers.setdefault(FeedId(str(target)), []).extend(feeds_marked(store, [source]))
+    return {feed: tuple(by) for feed, by in introducers.items()}
 
 
 def read_network(store: Records, viewer: FeedId) -> SocialNetwork:
@@ -290,7 +323,9 @@ def as_hex(marks: Collection[bytes]) -> str:
 
 def relation_word(value: SqlValue) -> str:
     """Return the word of a ``Relation`` for the value of a contact."""
-    return "follows" if value == FOLLOWS else "blocks" if value == BLOCKS else "none"
+    if value == FOLLOWS:
+        return "follows"
+    return "blocks" if value == BLOCKS else "none"
 
 
 def feeds_in(rows: Sequence[Sequence[SqlValue]]) -> frozenset[FeedId]:
@@ -299,7 +334,7 @@ def feeds_in(rows: Sequence[Sequence[SqlValue]]) -> frozenset[FeedId]:
 
 
 def feeds_marked(store: Records, marks: Iterable[SqlValue]) -> Iterator[FeedId]:
-    """Yield the feeds of these marks that are in the log."""
+    """Yield the feed of each mark, skipping those that the log does not know."""
     for mark in marks:
         if isinstance(mark, int) and (feed := store.log.feed_of(mark)) is not None:
             yield feed

@@ -1,4 +1,9 @@
-"""The read interface of a store: log, views, relations and read marks."""
+"""The read interface of a store: log, views, relations and read marks.
+
+Queries about people take ``Records``, so that they work on a bare ``Store`` as well as on the
+``Peer`` that an app gets. The *log* has all stored messages, and *views* are tables built from it.
+The *owner* is the person whose key the peer holds.
+"""
 
 from collections.abc import Collection, Mapping
 from typing import Protocol
@@ -10,7 +15,7 @@ from lichen.store.views.queries import Views
 
 
 class KnownFacts(Protocol):
-    """Read access to the owner's private facts."""
+    """Read access to the owner's private facts, such as mutes: values with a kind and a name."""
 
     def all(self, kind: str) -> Mapping[str, JsonValue]:
         """Return all facts of a kind by name."""
@@ -31,7 +36,7 @@ class Records(Protocol):
         """Return the views."""
 
     def own(self) -> FeedId | None:
-        """Return the owner's feed."""
+        """Return the owner's feed; None if the store has no owner."""
 
     def relations(self) -> Mapping[FeedId, int] | None:
         """Return the owner's relations, including secret ones; None to use the views.
@@ -46,4 +51,4 @@ class Records(Protocol):
         """Return the types of messages, other than posts, that begin a card in a timeline."""
 
     def read_to(self, thread: MsgId) -> int:
-        """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
+        """Return the ``received_no`` (position in the log) to which a thread was read, or 0."""

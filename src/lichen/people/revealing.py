@@ -1,6 +1,12 @@
 """Finding the mentions that would publish a name which only private circles know.
 
-Forms ask about each, and offer a mention with the person's public name or id in its place.
+A member of a private circle may go by a name there that is not their public one. The writer
+(``viewer``) sees that name, and may type it after ``@`` in a public text, which cannot be taken
+back. A name without ``@`` is not noticed.
+
+Forms ask about each such name, and offer a mention with the person's public name or id in its
+place. The answer comes back in a field of the form: the id of a *bearer* (somebody who has the
+name), or ``AS_TYPED``. Methods only report the names, with ``circle_names_in``.
 """
 
 import re
@@ -31,7 +37,10 @@ Bearers = Mapping[FeedId, str]
 
 
 class Revealed(msgspec.Struct, frozen=True):
-    """A name from a private circle in a public text. ``is_meant`` if the writer has said so."""
+    """A name from a private circle in a public text.
+
+    ``is_meant`` says that the writer has answered ``AS_TYPED``. Otherwise the form has yet to ask.
+    """
 
     name: str
     bearers: Bearers
@@ -40,7 +49,7 @@ class Revealed(msgspec.Struct, frozen=True):
 
 def bearers_of(revealed: Iterable[Revealed]) -> set[FeedId]:
     """Return everybody who has one of these names."""
-    return {feed for each in revealed for feed in each.bearers}
+    return {feed for name in revealed for feed in name.bearers}
 
 
 def mention_link(label: str, feed: FeedId) -> str:
@@ -51,13 +60,16 @@ def mention_link(label: str, feed: FeedId) -> str:
 
 def circle_names_in(store: Records, viewer: FeedId, text: str) -> list[str] | None:
     """Return the names from circles that a public text would publish, or None if it has none."""
-    return [each.name for each in review_names(store, viewer, text, {})[1]] or None
+    return [revealed.name for revealed in review_names(store, viewer, text, {})[1]] or None
 
 
 def review_form(
     store: Records, viewer: FeedId, form: Mapping[str, str], fields: Iterable[str]
 ) -> tuple[dict[str, str], dict[str, tuple[Revealed, ...]]]:
-    """Apply a form's answers to some of its fields; also return the names that remain in each."""
+    """Apply a form's answers to those of its ``fields`` that will be public.
+
+    Returns the changed form, and for each of these fields the names from circles that remain.
+    """
     answered = dict(form)
     remaining = {}
     for field in fields:
@@ -78,15 +90,16 @@ def review_names(
 ) -> tuple[str, tuple[Revealed, ...]]:
     """Apply a form's answers to a public text; also return the names from circles that remain.
 
-    Nobody is asked again about a name in the version that is already ``published``.
+    In an edit, nobody is asked again about a name in the version that is already ``published``.
+    Without ``is_markdown``, a name is replaced by plain text instead of a link.
     """
-    bearers = _by_name(store, viewer) if "@" in text else {}
+    bearers = _bearers_by_name(store, viewer) if "@" in text else {}
     if not bearers:
         return text, ()
-    old = {
+    published_keys = {
         name_key(name)
         for piece in split_text(published)
-        for _start, _end, name, _people in _mentions(store, viewer, piece, bearers)
+        for _start, _end, name, _people in _revealing_mentions(store, viewer, piece, bearers)
     }
     answers = {
         name_key(field.removeprefix(FIELD_PREFIX)): value
@@ -95,34 +108,36 @@ def review_names(
     }
     remaining: dict[str, Revealed] = {}
     parts = []
+    # Mentions are searched only in texts of limited length, so a long one is taken in pieces.
     for piece in split_text(text):
-        done = 0
-        for start, end, name, people in sorted(_mentions(store, viewer, piece, bearers)):
+        copied_to = 0
+        for start, end, name, people in sorted(_revealing_mentions(store, viewer, piece, bearers)):
             key = name_key(name)
             answer = FeedId(answers.get(key, ""))
-            if start < done or key in old:
+            if start < copied_to or key in published_keys:
                 continue
+            # Any other id in the form counts as no answer.
             if answer in people:
                 label = people[answer]
                 mention = mention_link(label, answer) if is_markdown else f"@{label}"
-                parts += [piece[done:start], mention]
-                done = end
+                parts += [piece[copied_to:start], mention]
+                copied_to = end
             else:
                 remaining.setdefault(key, Revealed(name, people, answer == AS_TYPED))
-        parts.append(piece[done:])
+        parts.append(piece[copied_to:])
     return "".join(parts), tuple(remaining.values())
 
 
-def _by_name(store: Records, viewer: FeedId) -> dict[str, set[FeedId]]:
+def _bearers_by_name(store: Records, viewer: FeedId) -> dict[str, set[FeedId]]:
     """Return who has each name in a circle. A name's first words count too."""
-    found: dict[str, set[FeedId]] = {}
+    bearers: dict[str, set[FeedId]] = {}
     for feed, names in given_names(store, viewer).items():
         for key in beginnings(names):
-            found.setdefault(key, set()).add(feed)
-    return found
+            bearers.setdefault(key, set()).add(feed)
+    return bearers
 
 
-def _mentions(
+def _revealing_mentions(
     store: Records, viewer: FeedId, text: str, bearers: Mapping[str, set[FeedId]]
 ) -> Iterator[tuple[int, int, str, Bearers]]:
     """Yield the start, the end, the name and the bearers of each revealing mention."""
@@ -130,6 +145,8 @@ def _mentions(
     private = {*map(name_key, private_names(store, viewer).values())}
 
     def unpublished(name: str, feeds: set[FeedId]) -> Bearers:
+        """Return the bearers to offer for a name; none if the name reveals nothing."""
+        # Somebody who has moved to a new identity is offered by the new id.
         present = {network_of(store, viewer).latest(feed) for feed in feeds}
         labels = {feed: mention_label(store, viewer, feed) for feed in feeds | present}
         is_public = name_key(name) in beginnings(labels.values())
@@ -137,24 +154,27 @@ def _mentions(
             return {}
         return {feed: labels[feed] for feed in sorted(present)}
 
+    # A mention that is a link already reveals a name only if it leads to a bearer of that name.
     for start, end, label, target in linked_names(text):
         name = label.removeprefix("@").replace("\\", "")
         if people := unpublished(name, bearers.get(name_key(name), set()) & {FeedId(target)}):
             yield start, end, name, people
-    places = places_in(text)
-    known = resolve(store, viewer, text).named if places else ()
-    others = {
-        name_key(each.name)
-        for each in known
-        for fit in each.fits
-        if fit.is_contact and fit.is_exact and fit.feed not in bearers.get(name_key(each.name), ())
+    spans = places_in(text)
+    resolved_names = resolve(store, viewer, text).named if spans else ()
+    # The public names of contacts (people whom the viewer follows or has named) who are no bearers.
+    contact_names = {
+        name_key(named.name)
+        for named in resolved_names
+        for fit in named.fits
+        if fit.is_contact and fit.is_exact and fit.feed not in bearers.get(name_key(named.name), ())
     }
-    for place in places:
-        for end in place.ends:
-            name = text[place.start + 1 : end]
-            if name_key(name) in others:
-                break  # it is the public name of a contact
+    for span in spans:
+        # A name can have several words. The longest that somebody has decides.
+        for end in span.ends:
+            name = text[span.start + 1 : end]
+            if name_key(name) in contact_names:
+                break  # the mention means that contact
             if feeds := bearers.get(name_key(name)):
                 if people := unpublished(name, feeds):
-                    yield place.start, end, name, people
+                    yield span.start, end, name, people
                 break

@@ -1,4 +1,13 @@
-"""Pure rules for choosing and comparing names, pictures and displayed times."""
+"""Pure rules for choosing and comparing names, pictures and displayed times.
+
+Scuttlebutt has no registry of names. Anybody can give a name or a picture to a *subject*: a person,
+a message or a blob. So what is shown depends on the *viewer*, and on whom they follow. The *owner*
+of a subject is here the person themselves, or the author of the message. The *users* of a name are
+those who have given it. ``names.py`` and ``faces.py`` read the data for these rules.
+
+There are two ways to compare names. ``plain_name`` says whether a typed text is the name.
+``name_skeleton`` is coarser, and says whether two names could be mistaken.
+"""
 
 import unicodedata
 from collections import Counter
@@ -18,7 +27,11 @@ AGREEING_MIN = 2
 """Followed people who must agree on a name for it to outrank its owner's choice."""
 
 Source = Literal["private", "mine", "circle", "owner", "others"]
-"""Where a name comes from, in order of precedence."""
+"""Where a name comes from, in order of precedence.
+
+``private`` and ``mine`` are the viewer's private and public name. ``circle`` means that followed
+people agree on it, and has nothing to do with circles.
+"""
 _PUBLIC: tuple[Source, ...] = ("mine", "circle", "owner", "others")
 
 # Characters that most typefaces draw nearly alike, mapped to one representative.
@@ -52,7 +65,7 @@ class Claim(msgspec.Struct, frozen=True):
 
 
 class Name(msgspec.Struct, frozen=True):
-    """A name, its source, and who uses it."""
+    """A name, its source, and who uses it: first the viewer, then those whom the viewer follows."""
 
     text: str
     source: Source
@@ -89,19 +102,27 @@ def rank_users(
     """Rank like ``rank_names``, given the users of each name."""
     ranked = []
     for text, by in users.items():
-        votes = len([each for each in by if each in follows and each != owner])
-        step = (viewer in by, votes >= AGREEING_MIN, owner in by, True).index(True)
+        votes = len([user for user in by if user in follows and user != owner])
+        source: Source
+        if viewer in by:
+            source = "mine"
+        elif votes >= AGREEING_MIN:
+            source = "circle"
+        elif owner in by:
+            source = "owner"
+        else:
+            source = "others"
         nearest = by
         if len(by) > 1:
-            nearest = sorted(by, key=lambda each: (each != viewer, each not in follows, each))
-        name = Name(text, _PUBLIC[step], tuple(nearest))
-        ranked.append(((step, -votes, owner not in by, -len(by), text), name))
+            nearest = sorted(by, key=lambda user: (user != viewer, user not in follows, user))
+        name = Name(text, source, tuple(nearest))
+        ranked.append(((_PUBLIC.index(source), -votes, owner not in by, -len(by), text), name))
     public = [name for _, name in sorted(ranked)]
     return [Name(private, "private", (viewer,)), *public] if private else public
 
 
 def plain_name(name: str) -> str:
-    """Normalize a name for comparison with typed text, ignoring case and typography."""
+    """Normalise a name for comparison with typed text, ignoring case and typography."""
     folded = unicodedata.normalize("NFC", name).translate(_TYPOGRAPHY).casefold()
     return " ".join(unicodedata.normalize("NFC", folded).split())
 
@@ -109,14 +130,18 @@ def plain_name(name: str) -> str:
 def named_as[Named](
     typed: str, named: Sequence[tuple[str, Named]], *, takes_prefix: bool = False
 ) -> list[Named]:
-    """Return the things with a typed name. Typography is ignored if none has it as typed."""
+    """Return the things whose name is ``typed``, from pairs of a name and a thing.
+
+    Case is ignored, and so is typography if nothing matches otherwise. With ``takes_prefix``, the
+    beginning of a name suffices if no whole name matches. An empty text matches nothing.
+    """
     for key in (str.casefold, plain_name):
         wanted = key(typed)
-        found = [each for name, each in named if key(name) == wanted]
-        if takes_prefix and not found:
-            found = [each for name, each in named if key(name).startswith(wanted)]
-        if wanted and found:
-            return found
+        matches = [thing for name, thing in named if key(name) == wanted]
+        if takes_prefix and not matches:
+            matches = [thing for name, thing in named if key(name).startswith(wanted)]
+        if wanted and matches:
+            return matches
     return []
 
 
@@ -136,14 +161,19 @@ def choose_value(claims: Sequence[Claim], viewer: FeedId, owner: FeedId | None) 
 def name_skeleton(name: str) -> str:
     """Return a key that look-alike names share; empty if nothing is left to compare.
 
-    It ignores compatibility forms, case, accents, spaces and the commonest homoglyphs of Latin
-    letters. Names are looked up by it; ``confusables`` covers all other homoglyphs.
+    It ignores compatibility forms, case, accents, spaces, punctuation and the commonest homoglyphs
+    of Latin letters, such as "rn" for "m". Symbols, such as emoji, stay. Names are looked up by it;
+    ``confusables`` covers all other homoglyphs. The view ``abouts`` stores it, so a change here
+    needs a new version of that view.
     """
+    # Cut first, to bound the work, but generously, since many characters may be dropped.
     plain = name[: 8 * NAME_CHARACTERS_MAX].translate(_TYPOGRAPHY)
     folded = unicodedata.normalize("NFKC", plain).casefold()
     bare = unicodedata.normalize("NFKD", folded).translate(_LOOKS_LIKE)
     return "".join(
-        sign for sign in bare if sign.isalnum() or unicodedata.category(sign)[0] in "SL"
+        character
+        for character in bare
+        if character.isalnum() or unicodedata.category(character)[0] in "SL"
     ).replace("rn", "m")[:NAME_CHARACTERS_MAX]
 
 

@@ -1,4 +1,14 @@
-"""The views of names, profiles and moves: the latest that each author said about each."""
+"""The views of names, profiles and moves: the latest that each author said about each subject.
+
+A *view* is a set of tables that the store builds by passing messages to its ``fold``. Messages can
+be folded in any order and more than once, so a row is replaced only by one with a higher
+``sequence`` of the same author. A change of ``version`` has the view rebuilt. ``is_early`` has it
+built first, since every page needs it. The other modules of this package query these tables.
+
+A *subject* is the feed, message or blob that an ``about`` message describes. Columns ``feed`` and
+``author`` of type INTEGER hold a *mark*, a short form of a feed id. A *skeleton* and a *shape* are
+keys that look-alike names share; the shape covers more alphabets (see ``confusables.py``).
+"""
 
 from collections.abc import Sequence
 
@@ -47,7 +57,8 @@ WHERE excluded.sequence > sequence
 class NamesView:
     """The latest value for each subject, field and author; NULL if retracted.
 
-    ``name_keys`` has the shapes of every name that a person was ever given, and of its first words.
+    ``name_keys`` has the shapes of every name that a person was ever given, and of its first words
+    (without ``is_whole``). Its rows stay, so that somebody who takes a former name is noticed.
     """
 
     name = "abouts"
@@ -74,9 +85,19 @@ class NamesView:
         self.write_rows(db, self.prepare_rows(rows))
 
     def prepare_rows(self, rows: Sequence[FoldRow]) -> tuple[Values, Values]:
-        """Return the fields, and the keys of names."""
+        """Return the rows for ``abouts`` and for ``name_keys``.
+
+        This half of the fold needs no database, so the store can run it in another process.
+        """
         fields = [
-            (about.subject, field, row.author, row.sequence, value, *_shapes(field, value))
+            (
+                about.subject,
+                field,
+                row.author,
+                row.sequence,
+                value,
+                *_skeleton_and_shape(field, value),
+            )
             for row in rows
             if (about := parse_about(row.content)) is not None
             for field, value in about.fields
@@ -99,7 +120,8 @@ class NamesView:
 class PrivateNamesView:
     """The latest name that an author gave each subject in a message to themselves.
 
-    Others can make such messages readable here too, but only the owner's are queried.
+    ``feed`` is that author, and an empty name is retracted. Others can make such messages readable
+    here too, but only the owner's are queried.
     """
 
     name = "private_names"
@@ -125,7 +147,10 @@ class PrivateNamesView:
 class MovesView:
     """Each feed's latest claim to succeed another, and whom each author accepts as a successor.
 
-    A withdrawn claim stays here; the view ``revisions`` has its deletion.
+    Somebody who moves to a new identity claims there to be the owner of the ``old`` feed.
+    ``is_signed`` means that the old key confirms it. A withdrawn claim stays here; the view
+    ``revisions`` has its deletion. In ``move_answers``, ``new`` is NULL if the author's latest
+    answer accepts nobody.
     """
 
     name = "moves"
@@ -150,15 +175,18 @@ class MovesView:
                 values = move.old, move.new, row.sequence, row.received_no, row.key, move.is_signed
                 db.execute(_SET_MOVE, values)
             elif (answer := parse_answer(row.content)) and row.author not in answer[:2]:
+                # The author is neither the old nor the new id, which cannot vouch for their own
+                # claim.
                 old, new, is_accepted = answer
                 author = feed_mark(row.author)
                 db.execute(_SET_ANSWER, (old, author, row.sequence, new if is_accepted else None))
 
 
 def private_name_in(author: FeedId, content: JsonValue) -> dict[str, str]:
-    """Return the subject and name in a decrypted content, if any; an empty name retracts.
+    """Return ``{subject: name}`` if a decrypted content gives a private name, else ``{}``.
 
-    One cannot give oneself a private name, because one's own name goes into invites and exports.
+    The author must be its only recipient. An empty name retracts. One cannot give oneself a private
+    name, because one's own name goes into invites and exports.
     """
     about = parse_about(content)
     recps = read_recps(content.get("recps")) if isinstance(content, dict) else ()
@@ -169,8 +197,8 @@ def private_name_in(author: FeedId, content: JsonValue) -> dict[str, str]:
     return {about.subject: name} if "name" in fields else {}
 
 
-def _shapes(field: str, value: str | None) -> tuple[str | None, str | None]:
-    """Return the skeleton of a name, and its shape if that differs."""
+def _skeleton_and_shape(field: str, value: str | None) -> tuple[str | None, str | None]:
+    """Return the skeleton of a name, and its shape if that differs; None for other fields."""
     if field != "name" or value is None:
         return None, None
     skeleton = name_skeleton(value)

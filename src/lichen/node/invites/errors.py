@@ -1,4 +1,9 @@
-"""Errors of invites and rooms, each with a hint."""
+"""Errors of invites and rooms, each with a hint that tells the user what to do next.
+
+They are shared by the client for rooms in this package and by ``features/invites``. A *room* is a
+server that relays connections between peers. A *friend link* is a personal invite that says where
+its maker can be reached.
+"""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -60,6 +65,7 @@ _FLAWS = {
         N_("Paste a link that begins with ssb: or https://, or a code like net:HOST:PORT~shs:KEY."),
     ),
 }
+"""For each reason why a text is no usable invite: the error's slug, message and hint."""
 
 
 def flaw_error(flaw: Flaw) -> ApiError:
@@ -68,7 +74,11 @@ def flaw_error(flaw: Flaw) -> ApiError:
 
 
 def needs_of(link: FriendLink) -> str:
-    """Return a note that a link needs Tor or a common friend; "" if it needs neither."""
+    """Return a note that a link needs Tor or a common friend; "" if it needs neither.
+
+    A link with a room or with an ordinary network address needs neither. One without any host can
+    only be a tunnel through a common friend's computer.
+    """
     parts = parse_addresses(link.friend.address)
     hosts = [part for part in parts if isinstance(part, NetAddress)]
     if link.room or not all(host.is_onion for host in hosts):
@@ -82,7 +92,11 @@ def needs_of(link: FriendLink) -> str:
 
 
 def quoted(text: object) -> str:
-    """Return a remote peer's text as one safe line, without the hint that we add ourselves."""
+    """Return a remote peer's error text as one safe line, to be quoted in our own error.
+
+    A final ``ASK_FOR_NEW`` is removed, since our error has its own hint. So is the full stop, which
+    the quoting sentence adds.
+    """
     return clean_line(str(text), QUOTED_CHARACTERS_MAX).removesuffix(f" {ASK_FOR_NEW}").rstrip(".")
 
 
@@ -98,7 +112,7 @@ def room_errors(hint: str) -> Iterator[None]:
     try:
         yield
     except RefusalError as error:
-        words = N_("The room refused: “{words}”.", words=quoted(error))
-        raise ApiError("refused", words, hint) from error
+        message = N_("The room refused: “{words}”.", words=quoted(error))
+        raise ApiError("refused", message, hint) from error
     except OSError as error:
         raise unreachable(error, TRY_LATER) from error

@@ -1,6 +1,16 @@
 """Serves guests: connections made with the key of an invite, which may only call ``invite.use``.
 
-The protocol is that of ssb-invite. A guest never reaches the core, so it learns no feed or clock.
+An invite contains the seed of a key pair. Whoever uses it connects with that key instead of their
+own, and names their real feed in the call. The protocol is that of ssb-invite, whose clients may
+also ask for the ``manifest`` of methods.
+
+The shell, which owns the peer's sockets, asks ``Guests.expects`` about a connecting key, and hands
+the link (the connection) over if the key is an invite's. So a guest never reaches the core, which
+replicates, and learns no feed or clock.
+
+Three kinds of issuer answer the call, each as a ``Host``: that of the owner's friend links or of a
+pub's invites; that of *posters*, which are reusable links for asking to join a circle; and that of
+*open invitations*, which a circle's steward broadcasts on a local network.
 """
 
 import asyncio
@@ -30,7 +40,7 @@ class Host(Protocol):
         """Return whether a key belongs to an invite, even a used or expired one."""
 
     async def use(self, key: FeedId, feed: FeedId, options: Options, /) -> bytes:
-        """Follow a feed for an invite, and return the answer as JSON.
+        """Redeem the invite with this ``key`` for the guest's ``feed``; return a JSON answer.
 
         Raises ApiError, whose message is sent to the guest.
         """
@@ -40,40 +50,48 @@ class Guests(LinkOwner):
     """Owns the links of guests."""
 
     def __init__(self, host: Host) -> None:
+        """``host`` issues the own invites. The features set the other two issuers later."""
         self.host = host
         self.helper: Host | None = None
-        """Answers for posters."""
+        """Answers for posters. A helper is a member of a circle who takes its requests to join."""
         self.invitations: Host | None = None
         """Answers for open invitations."""
         self._links: dict[Link, Deadline] = {}
+        """The open links, each with the timer that closes it."""
         self._uses: dict[Link, asyncio.Task[None]] = {}
+        """The running call of ``invite.use`` of each link; at most one at a time."""
 
     def expects(self, key: FeedId) -> bool:
         """Return whether a key belongs to an invite, a poster or an open invitation."""
         return self._host_of(key).expects(key)
 
     def _host_of(self, key: FeedId) -> Host:
-        # An own invite comes first: a steward can name any key as that of a poster.
+        """Return the issuer that answers for a key; ``host`` if none expects the key."""
         if self.invitations is not None and self.invitations.expects(key):
             return self.invitations
+        # An own invite comes before a poster: a steward can name any key as that of a poster.
         if self.helper is not None and self.helper.expects(key) and not self.host.expects(key):
             return self.helper
         return self.host
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         """Admit a guest unless too many are connected with the same invite."""
+        # Many people use one poster or open invitation at the same time.
         is_for_many = self._host_of(peer) is not self.host
-        most = limits.GUESTS_PER_POSTER_MAX if is_for_many else limits.GUESTS_PER_INVITE_MAX
+        limit = limits.GUESTS_PER_POSTER_MAX if is_for_many else limits.GUESTS_PER_INVITE_MAX
         # A guest who has hung up counts until the call is served.
-        return sum(each.peer == peer for each in {*self._links, *self._uses}) < most
+        return sum(other.peer == peer for other in {*self._links, *self._uses}) < limit
 
     def ready(self, link: Link) -> None:
-        """Take over a link, and close it after ``GUEST_S_MAX``."""
+        """Take over a link. Close it after ``GUEST_S_MAX``, which suffices for its one call."""
         link.owner = self
         self._links[link] = Deadline.after(limits.GUEST_S_MAX, lambda: link.close("idle"))
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
-        """Serve a call."""
+        """Serve ``manifest`` or ``invite.use``, and refuse any other call as unknown.
+
+        A stream is refused whatever its name, and so is a second ``invite.use`` while one runs.
+        """
         if not isinstance(event, CallReceived):
             return
         name = event.name if event.kind is CallKind.ASYNC else ()
@@ -97,10 +115,11 @@ class Guests(LinkOwner):
             link.perform(EndCall(call, str(error.message)))
         finally:
             del self._uses[link]
+        # This task answers outside of the link's handling of received events.
         link.flush()
 
     def lost(self, link: Link, reason: str) -> None:
-        """Forget a link."""
+        """Forget a closed link. Its call of ``invite.use``, if one runs, is not cancelled."""
         self._links.pop(link).cancel()
 
     async def close(self) -> None:

@@ -1,10 +1,14 @@
 """The open invitations that this peer hears on its local networks, and its own ones.
 
-``features/invites/nearby`` fills this state, and the pages of apps read it through ``Peer``.
+An *open invitation* is a repeated broadcast with which a circle's steward lets the computers on a
+Wi-Fi ask to join. Nothing in it is signed. ``features/invites/nearby`` fills this state, and the
+pages of apps read it through ``Peer``.
 
 Anybody can send invitations, also from forged addresses. So the list is bounded, an invitation
 leaves it soon after it was last heard, and a full list still takes new ones. A flood cannot push
 out the older half, and is gone ``HEARD_S_MAX`` after it has ended.
+
+Structs derived from ``Hidden`` keep their fields out of ``repr``, and so out of logs.
 """
 
 import time
@@ -24,9 +28,9 @@ from lichen.wire.invitations import Invitation, encode_invitation
 from lichen.wire.limits import INVITATION_NAME_CHARS_MAX
 
 HEARD_MAX = 64
-"""Invitations in the list. One room has a few."""
+"""The most invitations in the list. A real gathering has only a few."""
 HEARD_PER_SENDER_MAX = 4
-"""Of these from one address, so that a single computer cannot fill the list."""
+"""The most invitations from one address, so that one computer cannot fill the list."""
 HEARD_S_MAX = 10.0
 """How long an invitation stays listed without being repeated. A Wi-Fi loses many broadcasts."""
 
@@ -47,12 +51,15 @@ class HeardInvitation(Hidden, frozen=True):
 
 
 class NearbyInvitation(Hidden, frozen=True, kw_only=True):
-    """An invitation as the owner is shown it. Its sender only claims the id and the names."""
+    """An invitation as the owner is shown it. Its steward and names are the sender's claims."""
 
     id: str
+    """Its key in the list of heard invitations."""
     steward: FeedId
     name: str
+    """The steward's name."""
     title: str
+    """The circle's name."""
     has_namesake: bool
     """Its title looks like that of another invitation, or of one of the owner's circles."""
 
@@ -76,7 +83,11 @@ class HeardInvitations:
         self._by_id: dict[str, HeardInvitation] = {}
 
     def hear(self, invitation: Invitation, sender: str, now_s: float) -> None:
-        """Add or renew an invitation. A copy from another address is another invitation."""
+        """Add or renew an invitation from the IP address ``sender``.
+
+        A copy from another address is another invitation, so it cannot redirect the original. A
+        renewed invitation keeps its position in the list.
+        """
         invitation_id = sha256(sender.encode() + encode_invitation(invitation)).hexdigest()[:32]
         self._by_id = self.current(now_s)
         if invitation_id not in self._by_id:
@@ -84,6 +95,7 @@ class HeardInvitations:
             if from_sender >= HEARD_PER_SENDER_MAX:
                 return
             if len(self._by_id) >= HEARD_MAX:
+                # The entries that were here before a flood are the older ones, so they stay.
                 younger_half = [*self._by_id][HEARD_MAX // 2 :]
                 del self._by_id[self._rng.choice(younger_half)]
         self._by_id[invitation_id] = HeardInvitation(invitation, sender, now_s)
@@ -118,27 +130,32 @@ class InvitationBoard:
         """Return the invitations to show, the earliest first.
 
         ``known`` has the steward and the name of each circle that the owner need not or cannot ask
-        to join. Their invitations are left out, but still count as namesakes.
+        to join. Their invitations are left out, but still count as namesakes. Invitations of a
+        steward whose connections the owner's block refuses are left out too.
         """
         skipped = {(steward, shown_name(title)) for steward, title in known}
-        wanted = {
+        listed = {
             invitation_id: heard.invitation
             for invitation_id, heard in self.heard().items()
             if (heard.invitation.steward, shown_name(heard.invitation.title)) not in skipped
             and not self._context.shell.core.is_shut_out(heard.invitation.steward)
         }
-        shapes = {key: set(shapes_of(shown_name(wanted[key].title))) for key in wanted}
-        uses = Counter(shape for of_title in shapes.values() for shape in of_title)
-        uses.update(shape for _steward, title in skipped for shape in shapes_of(title))
+        # A shape is a key that look-alike titles share.
+        shapes = {
+            invitation_id: set(shapes_of(shown_name(invitation.title)))
+            for invitation_id, invitation in listed.items()
+        }
+        shape_counts = Counter(shape for of_title in shapes.values() for shape in of_title)
+        shape_counts.update(shape for _steward, title in skipped for shape in shapes_of(title))
         return [
             NearbyInvitation(
                 id=invitation_id,
                 steward=invitation.steward,
                 name=shown_name(invitation.name),
                 title=shown_name(invitation.title),
-                has_namesake=any(uses[shape] > 1 for shape in shapes[invitation_id]),
+                has_namesake=any(shape_counts[shape] > 1 for shape in shapes[invitation_id]),
             )
-            for invitation_id, invitation in wanted.items()
+            for invitation_id, invitation in listed.items()
         ]
 
 

@@ -1,4 +1,20 @@
-"""The circles that the owner has used a link or a poster for, but is not in yet."""
+"""The circles that the owner has used a link or a poster for, but is not in yet.
+
+``features/invites`` takes the steps of joining, and saves each wait as a setting in ``local.db``,
+so that it outlasts a restart. This module has the saved forms and reads them, because the peer
+itself needs them and may not import a feature. There are three:
+
+    PendingCircle   the owner has accepted a member's personal link into a circle
+    Application     the owner has asked to join, with a poster or an open invitation
+    Admission       the owner's peer runs on a host, through which a circle has admitted them
+
+A *poster* is a reusable link for asking to join. The request goes to a *helper* (``door`` in saved
+data), a member who passes it on to the *steward*, who admits members and records that in the
+*minutes*. An *open invitation* is a steward's broadcast on a local network, and the steward takes
+its requests directly. A private circle has a *group*, whose key decrypts its messages.
+
+Structs derived from ``Hidden`` keep their fields out of ``repr``, and so out of logs.
+"""
 
 from contextlib import suppress
 from typing import Literal
@@ -15,7 +31,9 @@ from lichen.node.runtime.context import Context
 from lichen.words import N_
 
 SETTING = "pending-circles"
+"""The setting with the list of ``PendingCircle``."""
 FRIEND_LINKS = "friend-links"
+"""The setting with the links that the owner has issued."""
 APPLICATIONS = "poster-applications"
 ADMISSIONS = "hosted-admissions"
 Refusal = Literal["declined", "expired", "revoked", "full", "moved"]
@@ -31,6 +49,7 @@ STATES = {
     "full": N_("This poster takes no more requests."),
     "moved": N_("This circle has moved since the poster was made."),
 }
+"""The sentence for each value of ``awaits`` or ``refusal`` of a request, and for success."""
 _NEARBY_STATES = {
     "door": N_("Not delivered yet: the inviter's computer does not take requests right now."),
     "expired": N_("No answer has reached you."),
@@ -38,10 +57,14 @@ _NEARBY_STATES = {
     "full": N_("This invitation takes no more requests."),
     "moved": N_("This invitation has ended."),
 }
+"""The sentences that differ for an open invitation."""
 
 
 def state_text(state: str, *, is_nearby: bool) -> str:
-    """Return the sentence for the state of a request by poster, or by open invitation."""
+    """Return the sentence for the state of a request by poster, or by open invitation.
+
+    A state without a sentence, such as a link's ``follows`` or ``key``, reads like ``circle``.
+    """
     texts = STATES | _NEARBY_STATES if is_nearby else STATES
     return texts.get(state, STATES["circle"])
 
@@ -50,27 +73,36 @@ def unreached_texts(reason: str) -> tuple[str, str]:
     """Return the sentence and the advice for a newcomer whose every dial fails for ``reason``."""
     text = N_("Nobody in this circle could be reached: {reason}.", reason=explain_failure(reason))
     ask_member = N_("Keep Lichen running, and ask a member whether their computer is on.")
-    # The general advice for these is to get a new address, but a computer that is off is likelier.
+    # For these two reasons ``next_step`` advises a new address, but a computer that is off is
+    # likelier.
     if reason in ("no-answer", "connection-refused"):
         return text, ask_member
     return text, next_step(reason, "") or ask_member
 
 
 class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
-    """The circle of an accepted link, or of a poster.
+    """The circle of an accepted link or of a request to join, and how far joining has got.
 
-    ``awaits``: ``follows`` until the owner has published them, ``key`` until the inviter has sent
-    that of the group, and ``circle`` until its first message is here. With a poster it is ``door``
-    until a member has taken the request, ``steward`` until admission, and then ``circle``.
+    With a link, ``awaits`` is:
+
+        follows   until the owner has published the follows that the link asks for
+        key       until the inviter has sent the key of the group
+        circle    until the circle's first message is here
+
+    With a poster or an open invitation, it is:
+
+        door      until a helper has taken the request
+        steward   until the steward has admitted the owner
+        circle    until the circle's messages are here
     """
 
     inviter: FeedId
     accepted_s: float
     awaits: Literal["follows", "key", "circle", "door", "steward"] = "follows"
     code: str = ""
-    """The six digits of a request that was made with a poster; empty for a link."""
+    """The six digits by which steward and newcomer recognise a request; empty for a link."""
     refusal: Refusal | Literal["removed"] | None = None
-    """Why such a request has failed. ``removed`` is never saved; see ``with_removal``."""
+    """Why the request has failed, if it has. ``removed`` is never saved; see ``with_removal``."""
     place: str = ""
     """The house number for the owner's profile."""
     is_nearby: bool = False
@@ -82,7 +114,11 @@ class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
         return state_text(self.refusal or self.awaits, is_nearby=self.is_nearby)
 
     def accepts(self, group: str, creator: FeedId, sender: FeedId) -> bool:
-        """Return whether the peer accepts an invitation to a group without asking the owner."""
+        """Return whether the peer accepts an invitation to a group without asking the owner.
+
+        The owner agreed by using the link or asking to join, so only this circle's group counts.
+        ``sender`` wrote the invitation.
+        """
         is_due = self.awaits == "circle" or (self.awaits == "key" and sender == self.inviter)
         return is_due and not self.refusal and (group, creator) == (self.group, self.creator)
 
@@ -97,19 +133,22 @@ class Application(Hidden, frozen=True, kw_only=True):
     request: SignedRequest
     short: ShortLink
     seed: bytes
+    """The secret of the poster or invitation, from which the key for calling a helper is made."""
     room: PeerAddress
     """Where the helpers are asked: a room, the host's site, or the steward's own address."""
     tag: str
+    """The poster's public key, which verifies that somebody whom the room lists is a helper."""
     until_ms: int
     doors: tuple[FeedId, ...]
-    """Those in the link."""
+    """The helpers that the poster's link names."""
     had_room: bool
-    """The owner had joined the room before."""
+    """The owner had joined the room before asking, so ending the request does not leave it."""
     stewards: tuple[FeedId, ...] = ()
     """Whose feeds have the minutes and the keys. A helper names them after admission."""
     has_joined: bool = False
-    """Only the membership of the room is still missing."""
+    """The owner is in the circle. The request is kept only to become a member of the room too."""
     is_at_site: bool = False
+    """The poster leads to a host's website instead of a room."""
     nonce: str = ""
     """With an open invitation: the owner's part of the six digits."""
 
@@ -137,7 +176,7 @@ def note_with_place(place: str, note: str) -> str:
 
 
 def note_without_place(place: str, note: str) -> str:
-    """Return such a note as it was typed."""
+    """Return the note that was typed, from a result of ``note_with_place``."""
     return note.removeprefix(place).removeprefix(" · ")
 
 
@@ -156,14 +195,19 @@ def pending_circles(context: Context) -> list[PendingCircle]:
 
 
 def with_removal(context: Context, circle: PendingCircle) -> PendingCircle:
-    """Return a saved circle, with ``removed`` as its refusal if that is why it was declined."""
+    """Return a saved circle, with ``removed`` as its refusal if that is why it was declined.
+
+    The saved state stays ``declined``, which released programs know.
+    """
     is_removed = circle.refusal == "declined" and circle.id in context.removed_from
     return msgspec.structs.replace(circle, refusal="removed") if is_removed else circle
 
 
 def applications(context: Context) -> list[Application]:
-    """Return the applications of the present identity."""
+    """Return the saved requests to join, without those that an earlier identity signed."""
     with suppress(msgspec.ValidationError):  # never set
         saved = msgspec.convert(context.store.local.setting(APPLICATIONS), list[Application])
-        return [each for each in saved if each.request.feed == context.keyring.id]
+        return [
+            application for application in saved if application.request.feed == context.keyring.id
+        ]
     return []

@@ -1,1 +1,1 @@
-"""Reads the folder of a JavaScript peer, which is checked before each own message."""
+"""Imports the logs of JavaScript peers, and checks their folders before each own message."""

@@ -1,4 +1,7 @@
-"""The entries in the report of an import. Commands read them, so this module imports no peer."""
+"""The entries in the report of an import of messages.
+
+Commands read them, and must start quickly, so this module does not import the running peer.
+"""
 
 import msgspec
 
@@ -7,7 +10,7 @@ from lichen.node.interface.requests import Json
 
 
 class Rejection(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """A message that was rejected, with what is known of its place."""
+    """A message that was rejected, with what is known of its position; None if unknown."""
 
     key: MsgId | None = None
     """The id that the file gives, if that is wrong."""

@@ -1,5 +1,8 @@
 """Finds the folder of a JavaScript peer, usually ``~/.ssb``, and locks out its server.
 
+Lichen imports such a folder, and may then serve the programs that used it. The old server has the
+same secret key, so if both published, the feed would split (fork) for good.
+
 Such a server has no lock of its own, but LevelDB locks each of its indexes. Holding these locks
 proves that no server runs, and prevents one from starting.
 """
@@ -16,12 +19,16 @@ from lichen.system.locks import keep_out_leveldb
 from lichen.words import N_
 
 LOGS = ("flume/log.offset", "db2/log.bipf")
-"""In reading order: ssb-db2 starts with a copy of the older log, and the copy can differ."""
+"""The logs of ssb-db and of ssb-db2, in reading order.
+
+ssb-db2 starts with a copy of the older log, and the copy can differ.
+"""
 CONFIG_FILE = "config"
 _LOCKS = ("flume/*/LOCK", "db2/indexes/*/LOCK", "blobs_push/LOCK")
+"""Patterns for the lock files of the LevelDB databases that a server opens."""
 
-_held: set[Path] = set()
-"""The locked folders.
+_locked_folders: set[Path] = set()
+"""The folders that this process has locked.
 
 Closing any descriptor of a file releases the process's lock on it, so their lock files must not be
 opened again.
@@ -39,7 +46,7 @@ def user_folder() -> Path:
 
 
 def usual_folder() -> Path:
-    """Return the folder that programs read, unless a config file names another."""
+    """Return the folder that JavaScript programs use, unless a config file names another."""
     name = app_name()
     path = os.environ.get(f"{name}_path")
     return Path(path).absolute() if path else user_folder() / f".{name}"
@@ -53,7 +60,10 @@ def is_ssb_folder(folder: Path) -> bool:
 
 
 def log_stamps(folder: Path) -> dict[str, str]:
-    """Return for each log in a folder a text that changes whenever the log does."""
+    """Return for each log in a folder a text that changes whenever the log does.
+
+    The keys are those of ``LOGS`` that exist. The text is empty for a log that cannot be accessed.
+    """
     stamps = {}
     for name in LOGS:
         path = folder / name
@@ -62,8 +72,8 @@ def log_stamps(folder: Path) -> dict[str, str]:
             stamps[name] = f"{status.st_size} {status.st_mtime_ns}"
         except OSError as error:
             # An inaccessible log, or one behind a broken link, is not absent: reading it will fail.
-            is_linked = any(map(_is_broken_link, (path, path.parent)))
-            if is_linked or error.errno not in (errno.ENOENT, errno.ENOTDIR):
+            is_behind_broken_link = any(map(_is_broken_link, (path, path.parent)))
+            if is_behind_broken_link or error.errno not in (errno.ENOENT, errno.ENOTDIR):
                 stamps[name] = ""
     return stamps
 
@@ -88,13 +98,17 @@ def in_use(folder: Path) -> ApiError:
 
 @contextmanager
 def without_server(folder: Path) -> Iterator[None]:
-    """Lock JavaScript servers out of a folder, without changing it. Raises ApiError if one runs."""
-    real = folder.resolve()
+    """Lock JavaScript servers out of a folder, without changing it.
+
+    Raises ApiError if one runs. If this process holds the locks already, it does nothing, and the
+    first holder releases them.
+    """
+    real_folder = folder.resolve()
     with ExitStack() as stack:
-        if real not in _held:
-            _held.add(real)
-            stack.callback(_held.discard, real)
-            for path in (each for pattern in _LOCKS for each in folder.glob(pattern)):
+        if real_folder not in _locked_folders:
+            _locked_folders.add(real_folder)
+            stack.callback(_locked_folders.discard, real_folder)
+            for path in (lock for pattern in _LOCKS for lock in folder.glob(pattern)):
                 try:
                     stack.enter_context(keep_out_leveldb(path))
                 except OSError as error:

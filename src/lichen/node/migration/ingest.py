@@ -1,5 +1,18 @@
 """Reads an exported log in blocks of lines, and stores it in batches with the usual checks.
 
+``features/migration`` imports a file in three stages, which overlap in time:
+
+    read_blocks      cuts the file into blocks of lines, with one message a line
+    chain_blocks     has the blocks *chained*, and collects their messages in batches
+    ingest_batches   *ingests* the batches: the store checks and appends them
+
+``logs.py`` supplies blocks from the log of a JavaScript peer to the last two stages. To chain a
+message is to parse it and compute its id, without regard to its feed. Unless ``verifies_all`` is
+set, the store leaves some signatures to the *audit*, which verifies them in the background.
+
+A bad line is counted and reported, and the import goes on. If the file cannot be read to its end,
+each stage passes on what it has before it raises, so that everything up to there is stored.
+
 Other layouts are converted while reading: UTF-16, a byte order mark, objects that span lines, and a
 single list of all messages. JSON lines pass through unchanged.
 """
@@ -31,10 +44,12 @@ from lichen.store.verification.worker import Chained, chain_block, chain_records
 from lichen.words import N_
 
 READ_ERRORS = (OSError, EOFError, zlib.error)
+"""What reading a file can raise. The last two come from a truncated or damaged gzip file."""
 GZIP_MAGIC = b"\x1f\x8b"
 BLOCK_BYTES = 1 << 20
 """The most that is read and parsed at once: a few thousand lines."""
 REJECTED_LISTED_MAX = 100
+"""The most rejections that a report lists; further ones are only counted."""
 OTHER_ID = N_("the id in the file does not match the text")
 NOT_UTF_8 = N_("the text is not UTF-8; save the file as UTF-8")
 CODE_PAGE = N_(
@@ -45,79 +60,84 @@ CODE_PAGE = N_(
 
 Parse = Callable[[bytes], RawMessage | Rejected]
 Refuse = Callable[[Rejected, int, bytes], None]
+"""Takes a rejection, its line number and the text of the line."""
 
 
 class Block(msgspec.Struct):
-    """Lines of a file. ``numbers`` has their original line numbers, unless they are consecutive."""
+    """Lines of a file, joined by line breaks."""
 
     lines: bytes
     numbers: Sequence[int] = ()
+    """The number of each line in the source; empty if they just continue from the last block."""
     records: Sequence[bytes] = ()
-    """Records of ssb-db2, instead of lines."""
+    """Binary records from a log of ssb-db2, instead of lines."""
 
 
 class Batch(msgspec.Struct):
-    """Messages of a file, with their line numbers.
-
-    ``claimed``: the unverified ids that the file gives, by index in the batch. ``read`` also counts
-    the lines that are not messages.
-    """
+    """Messages of a file that are ingested together."""
 
     messages: list[Candidate] = []
     lines: list[int] = []
+    """The line number of each message."""
     claimed: dict[int, MsgId] = {}
+    """The ids that the file gives and that may be wrong, by index in ``messages``."""
     read: int = 0
+    """How many lines were read: the messages and the rejected lines, but no blank ones."""
 
-    def add(self, block: Block, chained: Chained, before: int, parse: Parse, refuse: Refuse) -> int:
-        """Add the messages of a block that follows ``before`` lines; return its line count.
+    def add(
+        self, block: Block, chained: Chained, lines_before: int, parse: Parse, refuse: Refuse
+    ) -> int:
+        """Add the messages of a block, and return its number of lines.
 
-        ``refuse`` is called for each line that is not a message.
+        ``chained`` is the result of chaining the block. ``refuse`` is called for each line that is
+        neither blank nor a message.
         """
-        found = chained.found()
-        numbers = block.numbers or range(before + 1, before + len(found) + 1)
+        messages = chained.found()
+        numbers = block.numbers or range(lines_before + 1, lines_before + len(messages) + 1)
+        # The usual case: every line is a message, and has no wrong id.
         if None not in chained.messages and not chained.claimed:
-            self.messages += cast("list[Candidate]", found)
+            self.messages += cast("list[Candidate]", messages)
             self.lines += numbers
-            self.read += len(found)
-            return len(found)
+            self.read += len(messages)
+            return len(messages)
         lines = [*map(message_text, block.records)] or block.lines.split(b"\n")
-        for index, message in enumerate(found):
+        for index, message in enumerate(messages):
             candidate: Candidate | Rejected | None = message
-            key = chained.claimed.get(index)
+            claimed_id = chained.claimed.get(index)
+            # Chaining gives None for a blank, unusual or invalid line. ``open_line`` tells which.
             if candidate is None:
                 opened = open_line(lines[index], parse)
                 if opened is None:
                     continue
-                candidate, key = opened
+                candidate, claimed_id = opened
             self.read += 1
             if isinstance(candidate, Rejected):
                 refuse(candidate, numbers[index], lines[index])
                 continue
-            if key:
-                self.claimed[len(self.messages)] = MsgId(key)
+            if claimed_id:
+                self.claimed[len(self.messages)] = MsgId(claimed_id)
             self.messages.append(candidate)
             self.lines.append(numbers[index])
         return len(lines)
 
 
 class ImportCounts(msgspec.Struct):
-    """The progress of an import.
-
-    ``unaudited``: messages in the log whose signatures are not verified yet. ``cut``: how often
-    since the start the audit has truncated a feed at an invalid signature.
-    """
+    """The progress of an import."""
 
     read: int = 0
     accepted: int = 0
     duplicates: int = 0
     forks: int = 0
     refused: int = 0
+    """How many messages were rejected. ``rejected`` lists the first of them."""
     rejected: list[Rejection] = []
     unaudited: int = 0
+    """Messages in the log whose signatures are not verified yet."""
     cut: int = 0
+    """How often since the start the audit has truncated a feed at an invalid signature."""
 
     def refuse(self, rejected: Rejected, line: int = 0, text: bytes = b"") -> None:
-        """Count a rejected message; ``text`` is its line."""
+        """Count a rejected message. ``line`` is its line number or 0, and ``text`` the line."""
         rejection = Rejection(
             reason=_encoding_problem(text) or rejected.reason.value,
             author=rejected.author,
@@ -133,6 +153,7 @@ class ImportCounts(msgspec.Struct):
 
 
 def _encoding_problem(text: bytes) -> str | None:
+    """Return advice for a line that is not UTF-8, to report as its reason; else None."""
     try:
         text.decode()
     except UnicodeDecodeError:
@@ -148,6 +169,7 @@ async def ingest_batches(
     Batches read before one of ``READ_ERRORS`` are ingested before it is raised.
     """
     loop = asyncio.get_running_loop()
+    # Each batch in progress, with its task and the end of the log before it.
     waiting: list[tuple[Batch, asyncio.Task[IngestResult], int]] = []
     failure: Exception | None = None
     while True:
@@ -156,13 +178,17 @@ async def ingest_batches(
         except READ_ERRORS as error:
             batch = None
             failure = error
+        # Up to two batches are in progress, so that the store has work while the next one is read.
+        # At the end of the file, all are awaited.
         while waiting and (batch is None or len(waiting) > 1):
             oldest, task, last_no = waiting.pop(0)
-            _count(context, oldest, await task, last_no, counts)
+            _count_batch(context, oldest, await task, last_no=last_no, counts=counts)
             yield oldest
         if batch is None:
             break
         counts.read += batch.read
+        # ``finish`` completes the batch even if the import is cancelled, so that the core, which
+        # replicates, learns of the stored messages.
         work = finish(context.ingest(batch.messages, verifies_all=verifies_all))
         waiting.append((batch, loop.create_task(work), context.store.log.last_no))
     if failure is not None:
@@ -179,24 +205,31 @@ async def chain_blocks(
     loop = asyncio.get_running_loop()
     in_flight: deque[tuple[Block, asyncio.Future[Chained]]] = deque()
     batch = Batch()
-    line = 0
+    line_count = 0
     failure: Exception | None = None
-    is_more = True
-    while is_more or in_flight:
-        if is_more and len(in_flight) < limits.IMPORT_BLOCKS_AHEAD:
+    has_more = True
+    while has_more or in_flight:
+        if has_more and len(in_flight) < limits.IMPORT_BLOCKS_AHEAD:
             try:
                 block = await loop.run_in_executor(None, next, blocks, None)
             except READ_ERRORS as error:
                 block = None
                 failure = error
-            is_more = block is not None
+            has_more = block is not None
             if block is not None:
                 in_flight.append((block, _chain_block(context, block)))
             continue
         oldest, chained = in_flight.popleft()
-        line += batch.add(oldest, await chained, line, context.format.parse, counts.refuse)
-        size = min(max(line // 2, limits.IMPORT_BATCH_FIRST), limits.IMPORT_BATCH)
-        if len(batch.messages) >= size:
+        line_count += batch.add(
+            oldest,
+            await chained,
+            lines_before=line_count,
+            parse=context.format.parse,
+            refuse=counts.refuse,
+        )
+        # The first batches are small, so that writing starts soon.
+        batch_size = min(max(line_count // 2, limits.IMPORT_BATCH_FIRST), limits.IMPORT_BATCH)
+        if len(batch.messages) >= batch_size:
             yield batch
             batch = Batch()
     if batch.read:
@@ -206,6 +239,7 @@ async def chain_blocks(
 
 
 def _chain_block(context: Context, block: Block) -> asyncio.Future[Chained]:
+    """Start chaining a block: in the store's worker process if that is ready, else in a thread."""
     chainer = context.store.chainer
     loop = asyncio.get_running_loop()
     records = block.records
@@ -217,22 +251,26 @@ def _chain_block(context: Context, block: Block) -> asyncio.Future[Chained]:
     return loop.run_in_executor(None, chain_block, block.lines, context.format)
 
 
-def _count(
+def _count_batch(
     context: Context, batch: Batch, result: IngestResult, last_no: int, counts: ImportCounts
 ) -> None:
-    """Count an ingested batch; ``last_no`` is the end of the log before it."""
+    """Add the outcome of an ingested batch to ``counts``, and report wrong ids in the file.
+
+    ``last_no`` is the end of the log before the batch, after which its messages are searched first.
+    """
     counts.accepted += sum(grown.last - grown.first + 1 for grown in result.progress)
     counts.duplicates += len(result.duplicates)
     counts.forks += len(result.forks)
     claimed = batch.claimed
     if result.rejected or result.forks:
-        lines = {
-            (raw.author, raw.sequence): n
-            for raw, n in zip(batch.messages, batch.lines, strict=True)
+        line_of = {
+            (message.author, message.sequence): line
+            for message, line in zip(batch.messages, batch.lines, strict=True)
         }
         for rejected in result.rejected:
-            named = (rejected.author or FeedId(""), rejected.sequence)
-            counts.refuse(rejected, lines.get(named, 0))
+            position = (rejected.author or FeedId(""), rejected.sequence)
+            counts.refuse(rejected, line_of.get(position, 0))
+        # Rejected messages and those of a forked feed may be missing whatever their id.
         refused = {(rejected.author, rejected.sequence) for rejected in result.rejected}
         forked = {fork.first.author for fork in result.forks}
         claimed = {
@@ -241,6 +279,7 @@ def _count(
             if batch.messages[index].author not in forked
             and (batch.messages[index].author, batch.messages[index].sequence) not in refused
         }
+    # The log has each message under its real id, so a claimed id that it lacks was wrong.
     missing = set(context.store.log.missing(list(claimed.values()), after=last_no))
     for index, key in claimed.items():
         if key in missing:
@@ -264,7 +303,8 @@ def read_blocks(file: BufferedIOBase) -> Iterator[Block]:
     """
     pieces = _gather(_read_text(file))
     first = next(pieces, b"")
-    yield from (_cut_lines if is_one_a_line(first) else _cut_values)(first, pieces)
+    cut = _cut_lines if is_one_a_line(first) else _cut_values
+    yield from cut(first, pieces)
 
 
 def _read_text(file: BufferedIOBase) -> Iterator[bytes]:
@@ -301,6 +341,7 @@ def _gather(pieces: Iterator[bytes]) -> Iterator[bytes]:
 
 
 def _cut_lines(block: bytes, pieces: Iterator[bytes]) -> Iterator[Block]:
+    """Yield blocks of a file that has one message a line. ``block`` is its first piece."""
     piece: bytes | None = b""
     while piece is not None:
         end = block.rfind(b"\n")
@@ -308,12 +349,15 @@ def _cut_lines(block: bytes, pieces: Iterator[bytes]) -> Iterator[Block]:
             yield Block(block[:end])
             block = block[end + 1 :]
         piece = next(pieces, None)
+        # What is left is an unfinished line. One byte too many suffices to have it rejected, so a
+        # file without line breaks cannot fill the memory.
         block = block[: LINE_BYTES_MAX + 1] + (piece or b"")
     if block:
         yield Block(block)
 
 
 def _cut_values(piece: bytes | None, pieces: Iterator[bytes]) -> Iterator[Block]:
+    """Yield blocks of a file in another layout, with each JSON object made into one line."""
     cutter = ValueCutter()
     while piece is not None:
         cut = cutter.cut(piece)

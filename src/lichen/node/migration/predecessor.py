@@ -1,7 +1,14 @@
 """Tracks the programs that published with this key before, to prevent a fork.
 
-Their logs may have own messages that no peer has. So nothing is published while such a program
-runs, or before its log has been read to the end. If the log has changed, the rest is read first.
+A *predecessor* is the folder of a JavaScript peer, usually ``~/.ssb``, from which the owner's key
+was imported. A feed *forks*, for good, if two different messages are signed with one sequence.
+
+A predecessor's logs may have own messages that no peer has. So nothing is published while such a
+program runs, or before its log has been read to the end. If the log has changed, the rest is read
+first. The signing gate calls ``Predecessors.refresh`` for that before it publishes.
+
+The folder may also be an outdated copy. That is left to the *guard*, which pauses publishing after
+an import until two peers have confirmed the newest own message, or the owner has.
 """
 
 import asyncio
@@ -24,6 +31,7 @@ from lichen.store.errors import WrongNetwork
 from lichen.words import N_, Phrase
 
 SETTING = "predecessors"
+"""The setting with the list of predecessors, and the name of the lock that an import holds."""
 WAITING = N_(
     "Publishing is paused, also by programs: the imported folder could be an old copy, so "
     "Lichen first asks two peers for your messages. If you published only there, end the wait "
@@ -41,7 +49,10 @@ class Predecessor(msgspec.Struct):
     stamps: dict[str, str] = {}
     """The ``log_stamps`` from when the logs were read to their end."""
     newest: MsgId | None = None
-    """The newest message of our log at that time. If it is lost, imported ones may be lost too."""
+    """The newest message of our log after the last import; None before the first.
+
+    If our log loses it, imported messages may be lost too.
+    """
     own_sequence: int = 0
     """The sequence of the newest own message in the logs, valid or not."""
     differs_from: int = 0
@@ -49,6 +60,7 @@ class Predecessor(msgspec.Struct):
     is_complete: bool = False
     """Blobs, addresses and settings were imported as well."""
     has_published: bool = False
+    """Lichen has published since the import, which ends the warning about this folder."""
     imported_ms: float = 0
     """When the logs were first read. Their messages keep their earlier times of receipt."""
 
@@ -78,23 +90,27 @@ def fork_warning_for(folder: str) -> Phrase:
 
 
 class Predecessors(Source):
-    """The imported folders, and the own data folder if a JavaScript peer has used it."""
+    """The imported folders, and the own data folder if a JavaScript peer has used it.
+
+    ``known`` has them by path.
+    """
 
     def __init__(self, context: Context) -> None:
         self.context = context
         saved = context.store.local.setting(SETTING)
-        found = msgspec.convert(saved, list[Predecessor]) if saved else []
+        predecessors = msgspec.convert(saved, list[Predecessor]) if saved else []
         if has_javascript_log(context.home.directory):
-            found.insert(0, Predecessor(str(context.home.directory.resolve())))
-        self.known = {each.folder: each for each in found}
+            # First, so that a saved entry for the same folder replaces this empty one.
+            predecessors.insert(0, Predecessor(str(context.home.directory.resolve())))
+        self.known = {predecessor.folder: predecessor for predecessor in predecessors}
 
     @property
     def imported_ms(self) -> float:
         """When the newest of these folders was first imported; 0 if none was."""
-        return max((each.imported_ms for each in self.known.values()), default=0)
+        return max((predecessor.imported_ms for predecessor in self.known.values()), default=0)
 
     async def save(self, *, is_durable: bool = False) -> None:
-        """Save the list, waiting only for a durable write. Raises ApiError."""
+        """Save the list. With ``is_durable``, wait until it is on disk, or raise ApiError."""
         known = to_json([*self.known.values()])
         written = self.context.store.local.set_setting(SETTING, known, is_durable=is_durable)
         if is_durable:
@@ -103,42 +119,52 @@ class Predecessors(Source):
 
     def fork_warning(self) -> Phrase | None:
         """Return the warning to show before the first message is published, else None."""
-        for before in self.known.values():
-            if not before.has_published and has_javascript_log(Path(before.folder)):
-                return fork_warning_for(before.folder)
+        for predecessor in self.known.values():
+            if not predecessor.has_published and has_javascript_log(Path(predecessor.folder)):
+                return fork_warning_for(predecessor.folder)
         return None
 
     async def note_published(self) -> None:
         """Record that a message was published here, which ends the fork warning."""
-        for before in self.known.values():
-            if not before.has_published:
-                before.has_published = True
+        for predecessor in self.known.values():
+            if not predecessor.has_published:
+                predecessor.has_published = True
                 await self.save()
 
     def explain(self, reason: Reason, /) -> ApiError | None:
-        """Explain the guard to the programs that used the imported folder."""
+        """Return the error for the guard if this peer replaces an old server; else None.
+
+        That is so while it serves the programs of an old folder, and has not published yet.
+        """
         is_replacing = self.context.settings.ssb_folder and self.fork_warning()
         return ApiError("refused", WAITING) if reason is Reason.GUARDED and is_replacing else None
 
     async def refresh(self, request: Request) -> Request:
         """Import any own messages that only the old folders have. Raises ApiError."""
-        for before in [*self.known.values()]:
-            await self._catch_up(before)
-        if words := self.fork_warning():
-            log.warning("first-message", words=str(words))
+        for predecessor in [*self.known.values()]:
+            await self._catch_up(predecessor)
+        if warning := self.fork_warning():
+            log.warning("first-message", words=str(warning))
         return request
 
-    async def _catch_up(self, before: Predecessor) -> None:
-        folder = Path(before.folder)
+    async def _catch_up(self, predecessor: Predecessor) -> None:
+        """Read what is new in an old folder. Raises ApiError if publishing could fork the feed.
+
+        That is so if its server runs, or if it has own messages that could not be imported.
+        """
+        folder = Path(predecessor.folder)
         own = self.context.keyring.id
         async with self.context.lock(SETTING):
             stamps = log_stamps(folder)
             owner = owner_of(folder)
-            is_closed = owner is None and not any(stamps.values())
-            if not stamps or is_closed or owner not in (own, None):
+            # Neither its secret nor any log can be read.
+            is_inaccessible = owner is None and not any(stamps.values())
+            # A folder without a readable secret may still have own messages in its logs.
+            has_other_key = owner not in (own, None)
+            if not stamps or is_inaccessible or has_other_key:
                 return
             with without_server(folder), store_errors():
-                if not before.is_read(self.context):
+                if not predecessor.is_read(self.context):
                     from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
                     from lichen.node.migration.logs import LogImport  # noqa: PLC0415
 
@@ -146,16 +172,20 @@ class Predecessors(Source):
                         read_config(folder).refuse_other(self.context.home.directory)
                     except WrongNetwork:
                         return  # its messages must not reach this network
-                    async for _ in LogImport(self, before).read_folder():
+                    async for _ in LogImport(self, predecessor).read_folder():
                         pass
-        if not before.differs_from and self.context.store.log.received(own) < before.own_sequence:
+        # Messages of a branch that differs from ours were left out on purpose, so none is awaited.
+        if (
+            not predecessor.differs_from
+            and self.context.store.log.received(own) < predecessor.own_sequence
+        ):
             raise ApiError(
                 "refused",
                 N_(
                     "Your feed in {path} goes up to message {sequence}, but not all of it could be "
                     "imported.",
                     path=folder,
-                    sequence=before.own_sequence,
+                    sequence=predecessor.own_sequence,
                 ),
                 N_(
                     "Connect to a peer that has your feed. If none ever had it, move the folders "
