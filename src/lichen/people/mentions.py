@@ -265,7 +265,8 @@ def _match_at(
         shorter_ends = [other for other in names if other < end]
         is_contested = False
         if any(fit.is_contact and fit.is_exact for fit in fits):
-            rivals = [fit for fit in fits if fit.way != NEARBY]
+            # The contact is ``NEARBY`` too if the writer has taken back the name that they gave.
+            rivals = [fit for fit in fits if fit.way != NEARBY] or list(fits)
         else:
             contacts = [
                 fit for at in shorter_ends for fit in known.get(names[at], ()) if fit.is_contact

@@ -63,6 +63,16 @@ def test_a_similar_name_alone_means_nobody(visit: Any, writer: Any) -> None:
     visit(scene)
 
 
+def test_a_name_that_the_writer_took_back_still_mentions_its_owner(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        _, (other,) = await meet(site, writer, ["Zoe"], "Anna")
+        await site.call("social.setName", {"id": other.id, "name": "Anna"})
+        await site.call("social.setProfile", {"id": other.id, "name": None})
+        assert await preview(site, "@Anna") == (f"[@Anna]({other.id})", [])
+
+    visit(scene)
+
+
 def test_only_followed_and_visible_people_are_offered(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         anna, (stranger,) = await meet(site, writer, ["Dr Ánna Lee"], "Anna Leeds")
