@@ -57,10 +57,10 @@ NEARBY = "nearby"
 class Acquaintance(msgspec.Struct, frozen=True):
     """Somebody whom a name may mean, and how the viewer knows them.
 
-    ``way`` is the first of these that applies: ``named`` by the viewer, ``followed``, a writer in
-    the ``thread``, or else ``nearby``. For ``nearby`` people, ``by`` lists some of the viewer's
-    follows who follow them. ``is_contact`` means that the viewer follows them or gave them the
-    name. Without ``is_exact``, their name is only similar.
+    ``way`` is ``named`` by the viewer, ``followed``, a writer in the ``thread``, or else
+    ``nearby``. For ``nearby`` people, ``by`` lists some of the viewer's follows who follow them.
+    ``is_contact`` means that the viewer follows them or gave them the name, now or earlier.
+    Without ``is_exact``, their name is only similar.
     """
 
     feed: FeedId

@@ -5,9 +5,9 @@ calls ``faces`` once for all its people, which takes a few queries.
 
 ``rank_users`` chooses the name. Its ``source`` is, in order of precedence: ``private`` and ``mine``
 (the viewer's private and public name for the person), ``circle`` (several of the viewer's follows
-agree), ``owner`` (the person's own) and ``others``. Somebody without a public name of these first
-kinds is shown by the name that they gave in one of the viewer's circles. Names cannot break the
-line or change the text direction.
+agree), ``owner`` (the person's own) and ``others``. A name that the person gave in one of the
+viewer's circles is used if they have no public name, or only one from ``others``. Names cannot
+break the line or change the text direction.
 
 The picture is the one that the viewer gave, else the person's own, else the most common one.
 Strangers have no say about the viewer and the viewer's follows.
@@ -311,7 +311,7 @@ def _known_lookalikes(
             if is_other and (feed not in network.follows or spelling != plain_name(text)):
                 looks_like[feed] = other
                 break
-    # A set, so that the keys of one person count once.
+    # A set, so that a replaced key and its replacement count once.
     people_and_shapes = {
         (replaced.get(FeedId(feed), feed), shape)
         for feed, ranked in names.items()

@@ -1,6 +1,6 @@
 """Who is known to the viewer. What anybody else sends unasked is listed under Requests.
 
-Several apps need this rule, and must agree on it.
+Apps get the result for the owner from ``Peer.known``.
 """
 
 from collections.abc import Iterable

@@ -132,8 +132,8 @@ def named_as[Named](
 ) -> list[Named]:
     """Return the things whose name is ``typed``, from pairs of a name and a thing.
 
-    Case is ignored, and so is typography if nothing matches otherwise. With ``takes_prefix``, the
-    beginning of a name suffices if no whole name matches. An empty text matches nothing.
+    A first try ignores case, and a second one typography too. With ``takes_prefix``, a try that
+    finds no whole name takes the names that begin so. An empty text matches nothing.
     """
     for key in (str.casefold, plain_name):
         wanted = key(typed)

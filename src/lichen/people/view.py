@@ -3,7 +3,7 @@
 A *view* is a set of tables that the store builds by passing messages to its ``fold``. Messages can
 be folded in any order and more than once, so a row is replaced only by one with a higher
 ``sequence`` of the same author. A change of ``version`` has the view rebuilt. ``is_early`` has it
-built first, since every page needs it. The other modules of this package query these tables.
+built first, since every page needs it.
 
 A *subject* is the feed, message or blob that an ``about`` message describes. Columns ``feed`` and
 ``author`` of type INTEGER hold a *mark*, a short form of a feed id. A *skeleton* and a *shape* are

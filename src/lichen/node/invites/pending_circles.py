@@ -142,7 +142,10 @@ class Application(Hidden, frozen=True, kw_only=True):
     doors: tuple[FeedId, ...]
     """The helpers that the poster's link names."""
     had_room: bool
-    """The owner had joined the room before asking, so ending the request does not leave it."""
+    """The owner had joined the room before asking, so ending the request does not leave it.
+
+    With an open invitation there is no room, and this is True.
+    """
     stewards: tuple[FeedId, ...] = ()
     """Whose feeds have the minutes and the keys. A helper names them after admission."""
     has_joined: bool = False
@@ -197,7 +200,7 @@ def pending_circles(context: Context) -> list[PendingCircle]:
 def with_removal(context: Context, circle: PendingCircle) -> PendingCircle:
     """Return a saved circle, with ``removed`` as its refusal if that is why it was declined.
 
-    The saved state stays ``declined``, which released programs know.
+    The saved state stays ``declined``.
     """
     is_removed = circle.refusal == "declined" and circle.id in context.removed_from
     return msgspec.structs.replace(circle, refusal="removed") if is_removed else circle

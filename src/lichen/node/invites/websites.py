@@ -110,8 +110,8 @@ async def find_helpers(
     """Like ``enter_with_link``, and return the helpers of a poster that are in the room.
 
     A poster is a reusable link for asking to join a circle, and a helper (``door`` in JSON) is a
-    member who takes such requests. ``tag`` is the poster's public key. Each helper needs a proof
-    that it verifies, or the room could list itself and read or decline requests.
+    member who takes such requests. ``tag`` is the poster's public key. A helper counts only with
+    a proof signed by that key, or the room could list itself and read or decline requests.
     """
     proofs = (await _post_key(http_client, short, id=own, tag=tag)).get("doors")
     listed = islice(proofs.items(), HELPERS_ASKED_MAX) if isinstance(proofs, dict) else ()

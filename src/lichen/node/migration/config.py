@@ -250,7 +250,7 @@ def _parse_ini(text: str) -> dict[str, Any]:
         elif line.startswith("["):
             section = members
             for part in line.strip("[]").split("."):
-                # Called on the class, so that a name which already has a value raises TypeError.
+                # Called on the class, so that ``[a.b]`` after ``a = 1`` raises TypeError.
                 section = dict.setdefault(section, part, {})
         elif line:
             raise ValueError(repr(line[:80]))

@@ -7,8 +7,9 @@
     ingest_batches   *ingests* the batches: the store checks and appends them
 
 ``logs.py`` supplies blocks from the log of a JavaScript peer to the last two stages. To chain a
-message is to parse it and compute its id, without regard to its feed. Unless ``verifies_all`` is
-set, the store leaves some signatures to the *audit*, which verifies them in the background.
+message is to parse it, check its form and compute its id, without regard to its feed. Unless
+``verifies_all`` is set, the store leaves some signatures to the *audit*, which verifies them in the
+background.
 
 A bad line is counted and reported, and the import goes on. If the file cannot be read to its end,
 each stage passes on what it has before it raises, so that everything up to there is stored.
