@@ -90,7 +90,7 @@ def successions(
                 claim.new in network.mine,
                 len(claim.accepted_by),
                 claim.is_signed,
-                len(introducers.get(claim.new, ())),
+                len({*introducers.get(claim.new, ())} - {old}),
             )
 
         claims = [claim_of(old, new) for new in claims_by_old[old]]

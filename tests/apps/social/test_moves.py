@@ -261,6 +261,19 @@ def test_a_thief_cannot_vouch_and_a_rival_is_shown(visit: Visit, writer: Any) ->
     in_town(visit, writer, scene)
 
 
+def test_a_follow_by_the_old_id_does_not_rank_a_claim(visit: Visit, writer: Any) -> None:
+    async def scene(town: Town, site: Any) -> None:
+        thief = town.thief
+        thief.write(encode_move(town.old.identity, thief.id))
+        town.bo.write(encode_follow(thief.id))
+        town.old.write(encode_follow(thief.id))
+        await site.receive(town.old, town.bo, thief)
+        (succession,) = await site.call("social.moves")
+        assert [claim["new"] for claim in succession["claims"]] == [town.new.id, thief.id]
+
+    in_town(visit, writer, scene)
+
+
 def test_a_thousand_strangers_neither_notify_nor_bury(visit: Visit, writer: Any) -> None:
     async def scene(town: Town, site: Any) -> None:
         old = town.old
