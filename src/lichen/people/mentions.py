@@ -264,9 +264,10 @@ def _match_at(
         fits = known[name]
         shorter_ends = [other for other in names if other < end]
         is_contested = False
-        if any(fit.is_contact and fit.is_exact for fit in fits):
-            # The contact is ``NEARBY`` too if the writer has taken back the name that they gave.
-            rivals = [fit for fit in fits if fit.way != NEARBY] or list(fits)
+        # A contact is ``NEARBY`` if the writer has taken back the name that they gave. Such a
+        # person competes like anybody else.
+        if any(fit.is_contact and fit.is_exact and fit.way != NEARBY for fit in fits):
+            rivals = [fit for fit in fits if fit.way != NEARBY]
         else:
             contacts = [
                 fit for at in shorter_ends for fit in known.get(names[at], ()) if fit.is_contact

@@ -13,6 +13,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.people import acquaintances, suggestions
 from lichen.people.faces import faces
+from lichen.people.mentions import resolve
 
 
 async def meet(site: Any, writer: Any, names: list[str], *taken: str) -> tuple[Any, list[Any]]:
@@ -69,6 +70,18 @@ def test_a_name_that_the_writer_took_back_still_mentions_its_owner(visit: Any, w
         await site.call("social.setName", {"id": other.id, "name": "Anna"})
         await site.call("social.setProfile", {"id": other.id, "name": None})
         assert await preview(site, "@Anna") == (f"[@Anna]({other.id})", [])
+
+    visit(scene)
+
+
+def test_a_name_that_was_taken_back_does_not_go_to_a_namesake(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        _, (other, in_thread) = await meet(site, writer, ["Zoe"], "Anna", "Anna")
+        await site.call("social.setName", {"id": other.id, "name": "Anna"})
+        await site.call("social.setProfile", {"id": other.id, "name": None})
+        assert (await preview(site, "@Anna"))[0] == "@Anna"
+        resolved = resolve(site.service.peer_for("social"), site.own, "@Anna", {}, [in_thread.id])
+        assert [named.name for named in resolved.open_names] == ["Anna"]
 
     visit(scene)
 
