@@ -1,11 +1,14 @@
 """Attachments: stores files as blobs, links them in Markdown, and finds the links again.
 
-The text alone describes them, as in other clients: ``![description](&ID.sha256)`` is a picture,
-``![audio:name](…)`` and ``![video:name](…)`` are played, and ``[name](…)`` is a download. In a
-private message the blob is encrypted and the link contains its key. The key is random, because one
-derived from the file would reveal who else has it.
+A *blob* is a file that is named by its hash, and transferred separately from messages. The text of
+a message alone describes its attachments, as in other clients: ``![description](&ID.sha256)`` is a
+picture, ``![audio:name](…)`` and ``![video:name](…)`` are played, and ``[name](…)`` is a download.
+In a private message the blob is encrypted, and the link contains its key after ``?unbox=``. The key
+is random, because one derived from the file would reveal who else has it.
 
-Other peers learn of a file only when ``share_files`` is called after publishing.
+Pages and commands first ``attach`` a file, and put its link into the text. Whoever publishes that
+text adds its ``file_mentions`` to the message. Other peers learn of a file only when
+``share_files`` is called after publishing, so a draft's files stay on this computer.
 """
 
 import asyncio
@@ -65,8 +68,10 @@ FILE_BYTES_MAX = 128 << 20
 """The most that is read of a file: enough for a photograph of 200 megapixels."""
 DESCRIPTION_CHARACTERS_MAX = 500
 COMMAND = (sys.executable, "-m", "lichen.node.attachments.scaler")
+"""Starts the scaler. It is a separate process, so that a malicious picture cannot end the peer."""
 _PLAYED = ("audio", "video")
 _UNDESCRIBED = re.compile(rf"!\[\]\((&{KEY_PATTERN}\.sha256(?:\?unbox=[^)\s]+)?)\)")
+"""A picture with an empty description. The group is its link."""
 
 
 class FileInfo(msgspec.Struct, frozen=True):
@@ -75,7 +80,9 @@ class FileInfo(msgspec.Struct, frozen=True):
     type: str
     size: int
     is_tall: bool = False
+    """The file is a picture that is too tall to be shown at once, such as a long screenshot."""
     has_location: bool = False
+    """The file is a recording with location data."""
 
 
 class Attachment(msgspec.Struct, frozen=True):
@@ -124,10 +131,13 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attachment:
         raise ApiError("usage", N_("The file {name} is empty.", name=name))
     refuse_unsupported(data)
     if not is_private:
-        peer.public_network.require_consent("file")  # before the work of scaling
+        # With the setting "Public network" off, a form asks before it stores a public file. Do that
+        # before the work of scaling.
+        peer.public_network.require_consent("file")
     if is_picture(data):
         data = await prepare_pages(data)
         name = f"{PurePath(name).stem}.pdf" if media_type(data) == PDF else name
+    # The limit applies after scaling, so a photograph may be larger than a blob.
     bytes_max = file_bytes_max(peer.blobs, is_private=is_private)
     if len(data) > bytes_max:
         raise file_too_large(name, media_type(data), len(data), bytes_max)
@@ -142,7 +152,7 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attachment:
 
 
 def file_bytes_max(blobs: PeerBlobs, *, is_private: bool) -> int:
-    """Return the size of the largest file that fits into a blob."""
+    """Return the size of the largest file that fits into a blob; encryption takes some room."""
     return plain_size(blobs.bytes_max) if is_private else blobs.bytes_max
 
 
@@ -160,14 +170,19 @@ async def attach_files(visit: Visit, *, is_private: bool) -> FormText:
     text = await form_text(visit)
     files = [upload for name, upload in visit.uploads.items() if name.partition(" ")[0] == FIELD]
     attached = [await attach(visit.peer, upload, is_private=is_private) for upload in files]
-    located = tuple(each.link for each in attached if each.has_location)
+    located = tuple(attachment.link for attachment in attached if attachment.has_location)
     return FormText(
-        with_links(text, [each.markdown() for each in attached]), bool(attached), located
+        with_links(text, [attachment.markdown() for attachment in attached]),
+        bool(attached),
+        located,
     )
 
 
 async def form_text(visit: Visit) -> str:
-    """Return a form's text with picture descriptions, and emoji if it has an ``emoji`` field."""
+    """Return a form's text with picture descriptions.
+
+    If the form has a field ``emoji``, codes such as ``:smile:`` are replaced too.
+    """
     text = describe(visit.form.get("text", ""), visit.form)
     if "emoji" in visit.form and ":" in text:
         text = await asyncio.to_thread(with_emoji, text)
@@ -180,6 +195,7 @@ def describe(text: str, form: Mapping[str, str]) -> str:
     for field, typed in form.items():
         link = field.removeprefix(DESCRIBES)
         label = label_of(typed, DESCRIPTION_CHARACTERS_MAX)
+        # Only a field with the prefix, a description and a valid link counts.
         if link != field and label and _blob_in(link) is not None:
             text = text.replace(f"![]({link})", f"![{label}]({link})")
     return text
@@ -192,14 +208,14 @@ def undescribed(text: str) -> list[str]:
 
 def file_links(text: str, *, is_chat: bool = False) -> Iterator[Link]:
     """Yield the links to blobs in a text; with ``is_chat``, those that a chat shows."""
-    if "&" in text or "ssb:" in text:  # skip parsing for most texts
+    if "&" in text or "ssb:" in text:  # a link to a blob has one of these, and most texts neither
         links = chat_links(text) if is_chat else links_in(text)
         yield from (link for link in links if link.target.kind == "blob")
 
 
 def file_mentions(blobs: PeerBlobs, text: str, *, is_chat: bool = False) -> list[JsonValue]:
     """Return the entries of a message's ``mentions`` for the files that its text links."""
-    found: dict[tuple[str, str], JsonValue] = {}
+    mentions: dict[tuple[str, str], JsonValue] = {}
     for link in file_links(text, is_chat=is_chat):
         blob = BlobId(link.target.to)
         unbox = link.target.unbox
@@ -213,8 +229,8 @@ def file_mentions(blobs: PeerBlobs, text: str, *, is_chat: bool = False) -> list
         mention["name"] = name or (info.type.partition("/")[0] if info else "file")
         if info is not None:
             mention |= {"type": info.type, "size": info.size}
-        found.setdefault((blob, unbox), mention)
-    return list(found.values())
+        mentions.setdefault((blob, unbox), mention)
+    return list(mentions.values())
 
 
 def share_files(blobs: PeerBlobs, text: str, *, is_chat: bool = False) -> None:
@@ -235,11 +251,15 @@ def file_info(blobs: PeerBlobs, blob: BlobId, unbox: str = "") -> FileInfo | Non
     link = parse_unbox_link(f"{blob}?unbox={unbox}") if unbox else None
     if unbox and link is None:
         return FileInfo(OTHER, size)
+    # The first bytes usually tell the type. An encrypted blob needs its whole first box for them.
     data = blobs.beginning(blob, FIRST_BOX_BYTES if link else FIRST_BYTES) or b""
-    data = (unbox_beginning(data, link.key) or b"") if link else data
+    if link:
+        data = unbox_beginning(data, link.key) or b""
+    # A container, such as MP4, may describe its tracks and location only at its end.
     if is_container(data):
-        whole = blobs.beginning(blob, size) or b""
-        data = (unbox_blob(whole, link.key) or b"") if link else whole
+        data = blobs.beginning(blob, size) or b""
+        if link:
+            data = unbox_blob(data, link.key) or b""
     size = plain_size(size) if link else size
     return FileInfo(media_type(data), size, is_tall(data), has_location(data))
 
@@ -251,13 +271,14 @@ def open_file(data: bytes, blob: BlobId, unbox: str) -> bytes | None:
 
 
 def _blob_in(link: str) -> BlobId | None:
+    """Return the blob that a link names, with or without a key; None if it names none."""
     opened = parse_unbox_link(link)
     ref = link if opened is None else opened.target
     return ref if is_blob_id(ref) else None
 
 
 async def prepare_face(data: bytes) -> bytes:
-    """Return a picture as a small square. Raises ApiError if it cannot be read."""
+    """Return a profile picture: a small square. Raises ApiError if it cannot be read."""
     return await prepare_pages(data, "face")
 
 
@@ -277,13 +298,15 @@ async def prepare_pages(data: bytes, kind: str = "picture") -> bytes:
     """Scale a picture in a separate process; a scan of several pages becomes a PDF.
 
     A photograph records its location and camera, and publishing cannot be undone, so only the
-    pixels are kept. ``kind`` is the argument of ``scaler``.
+    pixels are kept. ``kind`` is "picture", or "face" for a small square. Raises ApiError.
     """
     refuse_unsupported(data)
+    # A host runs the peers of many members. Each gets a memory limit of its own, and they take
+    # turns, so that one picture is scaled at a time.
     memory_bytes = MEMBER_PICTURE_BYTES_MAX if is_for_member() else MEMORY_BYTES_MAX
     async with turn_at("picture"):
         result = await run_limited((*COMMAND, kind), data=data, memory_bytes=memory_bytes)
-    # A process that hit a limit had a picture that takes too much memory or time.
+    # A process that was ended at a limit has no code. Its picture takes too much memory or time.
     if result.code in {None, TOO_LARGE}:
         raise ApiError("usage", N_("This picture is too large."), N_("Make it smaller first."))
     if result.code != 0:

@@ -1,6 +1,9 @@
 """The program that makes previews, one after another, until its standard input ends.
 
-``previews`` starts it with limited memory and time.
+A preview is a small copy of a picture for a phone. ``previews`` starts this program with limited
+memory and time, so that a malicious picture ends it and not the peer. Each request is a ``REQUEST``
+header and a picture, and each answer an ``ANSWER`` header and a preview. After an empty answer, the
+peer sends the whole picture.
 """
 
 import os
@@ -13,15 +16,18 @@ from lichen.node.attachments import scaler
 from lichen.node.attachments.preview_sizes import ANSWER, PICTURE, REQUEST, PreviewSize
 
 QUALITIES = (75, 60, 45)
-"""Tried in turn, until a preview is small enough."""
+"""Tried in turn, until a preview is small enough. If none is, the last one is used."""
 TALL_WIDTH_MAX = 720
-"""A tall picture is read in the page, so only its width is limited."""
+"""A tall picture, such as a long screenshot, is read in the page, so only its width is limited.
+
+That applies to the size ``PICTURE``, not to tiles and avatars.
+"""
 
 
 def make_preview(data: bytes, size: PreviewSize) -> bytes:
     """Return a picture's preview, or no bytes if it is animated or would not become smaller.
 
-    Fails like ``scaler.shrink``.
+    Raises ``scaler.PictureTooLargeError``, or Pillow's errors for an unreadable file.
     """
     with scaler.open_picture(data, scaler.KINDS) as opened:
         if scaler.is_animated(opened):
@@ -31,6 +37,7 @@ def make_preview(data: bytes, size: PreviewSize) -> bytes:
         else:
             scale = (size.pixels_max / (opened.width * opened.height)) ** 0.5
         small = scaler.scale_down(opened, scale)
+    # A tall preview can have more pixels than ``size``, and gets more bytes in proportion.
     bytes_max = size.bytes_max * max(small.width * small.height / size.pixels_max, 1)
     for quality in QUALITIES:
         preview = _encode(small, quality)
@@ -40,7 +47,7 @@ def make_preview(data: bytes, size: PreviewSize) -> bytes:
 
 
 def _encode(small: Image.Image, quality: int) -> bytes:
-    if scaler.is_transparent(small):
+    if scaler.is_transparent(small):  # JPEG has no transparency
         return scaler.save(small, "WEBP", quality=quality, method=2)
     return scaler.save(small.convert("RGB"), "JPEG", quality=quality, optimize=True)
 

@@ -1,9 +1,17 @@
 """Scales pictures down, rotates them upright and converts them to sRGB.
 
 ``python -m lichen.node.attachments.scaler KIND`` reads a picture from standard input and writes the
-result to standard output. ``face`` crops it to a square. ``picture`` keeps all of it, including
-animation, and turns several pages into a PDF. The process has limited memory and time, so a
-malicious file ends it and not the peer.
+result to standard output. ``face`` crops it to a square, for a profile. ``picture`` keeps all of
+it, including animation, and turns several pages into a PDF. The exit code ``TOO_LARGE`` means that
+the picture exceeds a limit, and any other failure that it is unreadable.
+
+``files.py`` runs this for each uploaded picture, with limited memory and time, so a malicious file
+ends this process and not the peer. ``previewer`` uses the same functions. A photograph records its
+location and camera, and publishing cannot be undone, so the result has no metadata. The orientation
+and colour profile are therefore applied to the pixels.
+
+``opened`` is a picture as Pillow has opened it, with its metadata. A ``scale`` is a factor for both
+sides.
 """
 
 import sys
@@ -42,19 +50,25 @@ PIXELS_MAX: Final = 300_000_000
 UNPACKED_PIXELS_MAX: Final = 110_000_000
 """For a picture that must be decoded at full size, at 4 bytes a pixel."""
 CROWDED_PIXELS_MIN: Final = 50_000_000
-"""Decoders report a lack of memory like a damaged file. From this size on, the first is assumed."""
+"""Decoders report a lack of memory like a damaged file.
+
+From this size on, a failure is taken for a lack of memory.
+"""
 DRAWN_BYTES_MAX: Final = 600_000
 """A drawing stays lossless up to this size; a larger one is compressed like a photograph."""
 BYTES_MAX: Final = 5_000_000
-"""The size of the result: more does not fit into a blob."""
+"""The size of the result: more does not fit into a blob, the form in which files are shared."""
 QUALITY: Final = 85
 KINDS: Final = ("PNG", "JPEG", "GIF", "WEBP", "AVIF")
+"""The formats that are read for profile pictures and previews, by Pillow's names."""
 MORE_KINDS: Final = (*KINDS, "BMP", "TIFF")
+"""The formats that are read for a picture in a message."""
 ANIMATED_KINDS: Final = frozenset({"PNG", "GIF", "WEBP", "AVIF"})
 FRAME_MS: Final = 100
 """The duration of a frame that specifies none, as in browsers."""
 _ORIENTATION = 0x0112
-_TURNS = {
+"""The EXIF tag that says how a picture has to be turned."""
+_TRANSPOSITIONS = {
     2: Image.Transpose.FLIP_LEFT_RIGHT,
     3: Image.Transpose.ROTATE_180,
     4: Image.Transpose.FLIP_TOP_BOTTOM,
@@ -63,8 +77,10 @@ _TURNS = {
     7: Image.Transpose.TRANSVERSE,
     8: Image.Transpose.ROTATE_90,
 }
+"""What makes a picture upright, by its orientation. 1 is upright, and 5 to 8 swap the sides."""
 _SUBFILE = 0x00FE
-_NO_PAGE = 0b101
+"""The TIFF tag with a frame's flags, such as ``_PREVIEW_OR_MASK``."""
+_PREVIEW_OR_MASK = 0b101
 
 
 class PictureTooLargeError(Exception):
@@ -79,7 +95,7 @@ def shrink(data: bytes) -> bytes:
     with open_picture(data, KINDS) as opened:
         image = _decode(opened, SIDE_PIXELS_MAX / min(opened.size))
         side = min(*opened.size, SIDE_PIXELS_MAX)
-        square = _strip(ImageOps.fit(image, (side, side)), opened)
+        square = _upright_and_bare(ImageOps.fit(image, (side, side)), opened)
     return save(square, "PNG" if square.mode == "RGBA" else "JPEG", quality=QUALITY, optimize=True)
 
 
@@ -91,7 +107,9 @@ def shrink_whole(data: bytes) -> bytes:
         if opened.format == "TIFF" and len(pages := _pages_of(opened)) > 1:
             return _as_pdf(opened, pages)
         small = _scale_frame(opened)
+        # Cameras write these formats. Any other may be a drawing or screenshot, best kept lossless.
         is_drawn = opened.format not in {"JPEG", "HEIF"}
+    # The size grows roughly with the area, hence the root. Aim a little below the limit.
     while len(result := _encode(small, is_drawn=is_drawn)) > BYTES_MAX:
         small = _scaled(small, 0.9 * (BYTES_MAX / len(result)) ** 0.5)
     return result
@@ -100,6 +118,7 @@ def shrink_whole(data: bytes) -> bytes:
 def open_picture(data: bytes, kinds: tuple[str, ...]) -> Image.Image:
     """Open a picture in one of Pillow's formats ``kinds``, or in HEIC, without decoding it."""
     if data.startswith(jpeg.SIGNATURE):
+        # Pillow refuses some damaged files that browsers show, so it gets only the essential parts.
         bare, exif, profile = jpeg.split_jpeg(data)
         opened = Image.open(BytesIO(bare), formats=["JPEG"])
         opened.info.update({"exif": exif, "icc_profile": profile})
@@ -133,9 +152,10 @@ def is_transparent(image: Image.Image) -> bool:
 
 def scale_down(opened: Image.Image, scale: float) -> Image.Image:
     """Return the current frame at no more than ``scale``, upright, in sRGB and without metadata."""
-    long = max(opened.size) * scale
+    longer_side = max(opened.size) * scale
+    # A JPEG may be decoded at a reduced size, so the remaining factor is computed afterwards.
     image = _decode(opened, scale)
-    return _strip(_scaled(image, long / max(image.size)), opened)
+    return _upright_and_bare(_scaled(image, longer_side / max(image.size)), opened)
 
 
 def _scale_frame(opened: Image.Image) -> Image.Image:
@@ -159,19 +179,24 @@ def _orientation_of(image: Image.Image) -> int:
 
 
 def _scaled(image: Image.Image, scale: float) -> Image.Image:
+    """Return a picture scaled down. It is never enlarged."""
     if scale >= 1:
         return image
     return image.resize((max(round(image.width * scale), 1), max(round(image.height * scale), 1)))
 
 
 def _encode(small: Image.Image, *, is_drawn: bool) -> bytes:
+    """Return a picture as a file: PNG for a small drawing, else JPEG, or WebP if transparent.
+
+    A transparent picture that is too long for WebP is PNG too.
+    """
     has_alpha = is_transparent(small)
     if has_alpha and max(small.size) > WEBP_PIXELS_MAX:
         return save(small, "PNG")
     if is_drawn:
-        exact = save(small if has_alpha else small.convert("RGB"), "PNG")
-        if len(exact) <= DRAWN_BYTES_MAX:
-            return exact
+        lossless = save(small if has_alpha else small.convert("RGB"), "PNG")
+        if len(lossless) <= DRAWN_BYTES_MAX:
+            return lossless
     if has_alpha:
         return save(small, "WEBP", quality=QUALITY)
     return save(small.convert("RGB"), "JPEG", quality=QUALITY, optimize=True)
@@ -180,13 +205,18 @@ def _encode(small: Image.Image, *, is_drawn: bool) -> bytes:
 def _pages_of(opened: Image.Image) -> list[int]:
     """Return the frames of a TIFF that are pages, not previews or masks, and seek to the first."""
     frames = ImageSequence.Iterator(opened)
-    pages = [each.tell() for each in frames if not each.getexif().get(_SUBFILE, 0) & _NO_PAGE]
+    pages = [
+        frame.tell() for frame in frames if not frame.getexif().get(_SUBFILE, 0) & _PREVIEW_OR_MASK
+    ]
     opened.seek(pages[0] if pages else 0)
     return pages
 
 
 def _as_pdf(opened: Image.Image, pages: list[int]) -> bytes:
-    """Return the pages of a scan as a PDF, holding one page in memory at a time."""
+    """Return the pages of a scan as a PDF, holding one page in memory at a time.
+
+    Raises ``PictureTooLargeError`` if they do not all fit.
+    """
     out = BytesIO()
     for number in pages:
         opened.seek(number)
@@ -203,6 +233,7 @@ def _as_pdf(opened: Image.Image, pages: list[int]) -> bytes:
 
 
 def _as_page(opened: Image.Image) -> Image.Image:
+    """Return the current frame as a page of a PDF, with white in place of transparency."""
     if opened.mode == "1" and opened.width * opened.height <= UNPACKED_PIXELS_MAX:
         # Black and white is smaller in full size than scaled down to grey.
         return Image.frombytes("1", opened.size, opened.tobytes())
@@ -211,6 +242,10 @@ def _as_page(opened: Image.Image) -> Image.Image:
 
 
 def _shrink_animation(opened: Image.Image) -> bytes:
+    """Return an animation as WebP, with its sides halved until it fits into ``BYTES_MAX``.
+
+    Below a quarter of ``SIDE_PIXELS_MAX`` it is returned even if it is still too large.
+    """
     frames_count: int = getattr(opened, "n_frames", 1)
     if opened.width * opened.height > UNPACKED_PIXELS_MAX:
         raise PictureTooLargeError
@@ -228,11 +263,11 @@ def _shrink_animation(opened: Image.Image) -> bytes:
         small.info.clear()
         frames.append(small)
     # A GIF without a loop count plays once; 0 means forever in all formats.
-    times = opened.info.get("loop", 1 if opened.format == "GIF" else 0)
+    loop_count = opened.info.get("loop", 1 if opened.format == "GIF" else 0)
     while True:
         result = save(
             frames[0], "WEBP", save_all=True, append_images=frames[1:], duration=durations,
-            loop=times, quality=QUALITY, method=2, allow_mixed=True,
+            loop=loop_count, quality=QUALITY, method=2, allow_mixed=True,
         )  # fmt: skip
         if len(result) <= BYTES_MAX or side < SIDE_PIXELS_MAX // 4:
             return result
@@ -245,6 +280,7 @@ def _decode(opened: Image.Image, scale: float) -> Image.Image:
     pixels = opened.width * opened.height
     if opened.format == "JPEG":
         _reduce_jpeg(opened, scale)
+    # ``opened`` has the reduced size here, but a progressive JPEG takes memory for its full size.
     unpacked = pixels if "progressive" in opened.info else opened.width * opened.height
     if pixels > PIXELS_MAX or unpacked > UNPACKED_PIXELS_MAX:
         raise PictureTooLargeError
@@ -256,7 +292,7 @@ def _decode(opened: Image.Image, scale: float) -> Image.Image:
         raise
     has_alpha = opened.has_transparency_data
     image = opened
-    if image.mode.startswith("I;16"):
+    if image.mode.startswith("I;16"):  # 16 bits of grey, which a plain conversion would clip
         image = image.point(lambda value: value / 256).convert("L")
     if image.mode not in ({"RGBA"} if has_alpha else {"L", "RGB", "CMYK"}):
         image = image.convert("RGBA" if has_alpha else "RGB")
@@ -264,7 +300,10 @@ def _decode(opened: Image.Image, scale: float) -> Image.Image:
 
 
 def _reduce_jpeg(opened: Image.Image, scale: float) -> None:
-    """Have a JPEG decoded at a half, a quarter or an eighth, if that is enough or all that fits."""
+    """Have a JPEG decoded at a half, a quarter or an eighth of its size, to save memory.
+
+    It is reduced as far as ``scale`` allows, and further while it exceeds ``LONG_AREA_MAX``.
+    """
     width, height = opened.size
     divisor = 1
     while divisor < 8 and (2 * divisor * scale <= 1 or width * height > LONG_AREA_MAX * divisor**2):
@@ -272,10 +311,10 @@ def _reduce_jpeg(opened: Image.Image, scale: float) -> None:
     opened.draft(None, (max(width // divisor, 1), max(height // divisor, 1)))
 
 
-def _strip(image: Image.Image, opened: Image.Image) -> Image.Image:
+def _upright_and_bare(image: Image.Image, opened: Image.Image) -> Image.Image:
     """Return a scaled picture upright, in sRGB and without metadata."""
-    if (turn := _TURNS.get(_orientation_of(opened))) is not None:
-        image = image.transpose(turn)
+    if (transposition := _TRANSPOSITIONS.get(_orientation_of(opened))) is not None:
+        image = image.transpose(transposition)
     image = _in_srgb(image, opened.info.get("icc_profile"))
     # Pillow would write comments and colour profiles again.
     image.info.clear()

@@ -7,7 +7,10 @@ _RELEASED = {
     **dict.fromkeys(("Opened", "PrivateMessages"), "messages"),
     **dict.fromkeys(("open_stored", "open_with", "unseal", "with_content"), "boxes"),
 }
-"""The names that were released at this path, each with the module that defines it."""
+"""The names that a release offered at this path, each with the module that defines it.
+
+They are imported on first use, so that apps written for that release keep working.
+"""
 
 if not TYPE_CHECKING:  # a type checker would accept every name
 

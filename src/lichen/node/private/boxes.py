@@ -1,4 +1,13 @@
-"""Decrypts stored messages."""
+"""Decrypts stored messages.
+
+The content of a private message is a base64 text that ends in ``.box`` (box1, for a few people) or
+``.box2`` (for a group and its invitations). ``Stored.data`` is the whole message as compact JSON,
+which these functions search and splice as bytes.
+
+``decrypt`` returns whatever the owner's keys open, as the views of private.db need it. ``unseal``
+also applies a group's rules, which hide messages such as those of a person who was removed for
+good. The other functions return the format of ssb-db, the JavaScript database, for the local API.
+"""
 
 from binascii import b2a_base64
 from math import inf
@@ -26,17 +35,20 @@ def unseal(keyring: Keyring, stored: Stored) -> Unsealed | None:
 def decrypt(keyring: Keyring, stored: Stored) -> Unsealed | None:
     """Decrypt a stored message; return None if it is public or for others.
 
-    What an earlier identity wrote after the owner moved is not decrypted either: a thief may have
-    its key. This runs for every private message in the log, so it parses as little as possible.
+    An owner can move to a new identity, and ``keyring.earlier`` has the last sequence that they
+    wrote with each old one. What such a feed says after that is not decrypted either: a thief may
+    have its key. This runs for every private message in the log, so it parses as little as
+    possible.
     """
     if BOXED_MARK not in stored.data or stored.sequence > keyring.earlier.get(stored.author, inf):
         return None
-    # Only ids, numbers and their keys precede the content.
+    # Only ids, numbers and their keys precede the content, so the first match is the real one.
     start = stored.data.index(_CONTENT) + len(_CONTENT)
     end = stored.data.index(b'"', start + 1)
-    if stored.data[start : start + 1] != b'"':
+    if stored.data[start : start + 1] != b'"':  # a public content, which only contains the mark
         return None
     text = stored.data[start + 1 : end].decode("utf-8", "replace")
+    # Only box2 binds its encryption to the previous message, so only it needs the JSON parsed.
     previous = decode_value(stored.data).get("previous") if text.endswith(".box2") else None
     return keyring.unseal(
         text, stored.author, MsgId(previous) if isinstance(previous, str) else None
@@ -44,10 +56,9 @@ def decrypt(keyring: Keyring, stored: Stored) -> Unsealed | None:
 
 
 def open_stored(keyring: Keyring, stored: Stored) -> Stored:
-    """Return a private message decrypted in the format of ssb-db, and any other unchanged.
+    """Return a private message decrypted in the format of ssb-db.
 
-    The decrypted content replaces the ciphertext, which is appended twice, with the key that
-    decrypts only this message.
+    A message that ``unseal`` does not open is returned unchanged.
     """
     unsealed = unseal(keyring, stored)
     return stored if unsealed is None else with_content(stored, unsealed)
@@ -63,12 +74,18 @@ def open_with(key: bytes, stored: Stored) -> Stored | None:
 
 
 def with_content(stored: Stored, unsealed: Unsealed) -> Stored:
-    """Like ``open_stored``, with content that is already decrypted."""
+    """Return a message in the format of ssb-db, given its decrypted content.
+
+    The content replaces the ciphertext. The ciphertext is appended twice, under ``meta`` and at the
+    top level, each time with ``unbox``: the key that decrypts only this message.
+    """
+    # From the opening quote of the ciphertext to just after its closing quote.
     start = stored.data.index(BOXED_MARK) + len(BOXED_MARK) - 1
     end = stored.data.index(b'"', start + 1) + 1
-    text = stored.data[start:end]
+    ciphertext = stored.data[start:end]
     key = b2a_base64(unsealed.key, newline=False)
+    # Leave out the message's closing brace, so that more fields can follow.
     data = b"%b%b%b" % (stored.data[:start], unsealed.content.data, stored.data[end:-1])
-    data += b',"meta":{"original":{"content":%b},"private":true,"unbox":"%b"}' % (text, key)
-    data += b',"cyphertext":%b,"private":true,"unbox":"%b"}' % (text, key)
+    data += b',"meta":{"original":{"content":%b},"private":true,"unbox":"%b"}' % (ciphertext, key)
+    data += b',"cyphertext":%b,"private":true,"unbox":"%b"}' % (ciphertext, key)
     return msgspec.structs.replace(stored, data=data)

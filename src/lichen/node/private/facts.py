@@ -1,15 +1,17 @@
 """Facts: private key-value data that follows the owner to other machines.
 
 ``peer.note`` stores data of this machine; ``peer.private.facts`` stores data of the person, such as
-private names or bookmarks. Everybody sees that a message was written for a change, and it cannot be
-deleted: use facts for the user's decisions, not for values that change constantly.
+private names or bookmarks. Each change is a message in the own feed, encrypted to the owner alone.
+Everybody sees that a message was written, and it cannot be deleted: use facts for the user's
+decisions, not for values that change constantly.
 
     facts = peer.private.facts
     await facts.set("seeds-wish", "tomato", {"count": 3})    # True: it was published
     facts.all("seeds-wish")                                  # {"tomato": {"count": 3}}
 
-The later message in the own feed wins, regardless of timestamps and folding order. Decrypted values
-are stored only in private.db, and appear in no conversation.
+``FactsView`` *folds* (indexes) these messages into a table, which ``Facts`` reads. The later
+message in the own feed wins, regardless of timestamps and folding order. Decrypted values are
+stored only in private.db, and appear in no conversation.
 """
 
 from collections.abc import Callable, Sequence
@@ -38,9 +40,11 @@ WHERE excluded.sequence > sequence
 
 
 class FactsView:
-    """The newest value of each fact. A deleted one stays as null, since older ones may follow.
+    """The newest value of each fact.
 
-    ``feed`` is the author: others may write such messages too, but only the owner's count.
+    A deleted fact stays as null, since an older message may be folded later and must not bring it
+    back. ``feed`` is a number that stands for the author: others may write such messages too, but
+    only the owner's count.
     """
 
     name = "private_facts"
@@ -56,7 +60,7 @@ class FactsView:
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Fold the facts that authors wrote to themselves."""
-        found = []
+        facts = []
         for row in rows:
             content = row.content if isinstance(row.content, dict) else {}
             kind = content.get("kind")
@@ -65,8 +69,8 @@ class FactsView:
             is_fact = content.get("type") == TYPE and recps == (row.author,)
             if is_fact and isinstance(kind, str) and isinstance(name, str):
                 value = _encode(content.get("value"))
-                found.append((feed_mark(row.author), kind, name, row.sequence, value))
-        db.executemany(_SET, found)
+                facts.append((feed_mark(row.author), kind, name, row.sequence, value))
+        db.executemany(_SET, facts)
 
 
 class Facts:
@@ -81,8 +85,10 @@ class Facts:
     __slots__ = ("_context", "_own", "_tables")
 
     def __init__(self, service: Context, tables: Callable[[], Views]) -> None:
-        self._context: Context = getattr(service, "context", service)  # released: a ``Service``
+        # A release took the ``Service`` here, under this name, so both are accepted.
+        self._context: Context = getattr(service, "context", service)
         self._tables = tables
+        """Returns the views of private.db. Raises ApiError if they cannot be read."""
         self._own = feed_mark(self._context.keyring.id)
 
     def get(self, kind: str, name: str) -> JsonValue:
@@ -116,7 +122,8 @@ class Facts:
                 "usage",
                 N_("A kind or name has at most {most} characters.", most=NAME_CHARACTERS_MAX),
             )
-        self._tables()  # raise before waiting
+        self._tables()  # if the facts cannot be read, raise before waiting
+        # With the lock and the waits, a second call compares with what the first has published.
         async with self._context.lock("facts"):
             await self._context.folded(FactsView.name)
             if self._read(kind, name) == _encode(value):
@@ -131,6 +138,7 @@ class Facts:
         return {"type": TYPE, "kind": kind, "name": name, "value": value, "recps": [own]}
 
     def _read(self, kind: str, name: str) -> str:
+        """Return a fact as canonical JSON, which is "null" if it is unset or deleted."""
         rows = self._tables().read(
             "SELECT value FROM private_facts WHERE feed = ? AND kind = ? AND name = ?",
             (self._own, kind, name),
@@ -139,7 +147,7 @@ class Facts:
 
 
 def _encode(value: JsonValue) -> str:
-    """Return the canonical JSON of a value, with sorted keys."""
+    """Return the canonical JSON of a value, with sorted keys, so that texts can be compared."""
     plain = orjson.loads(encode_compact(value).encode("utf-8", "replace"))
     return orjson.dumps(plain, option=orjson.OPT_SORT_KEYS).decode()
 

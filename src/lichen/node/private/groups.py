@@ -1,8 +1,18 @@
 """Private groups for apps (``peer.groups``): creating, joining, leaving and publishing.
 
+A group is people who share a key. Its first message is its *root*, and any member can send the key
+to others in an *invitation*. A group can have an *own circle*, whose *minutes* record who is a
+member, and can remove somebody *for good*. Its users know only the circle, so errors then speak of
+that. An *earlier identity* is one from which the owner has moved; a thief may have its key.
+
 A message to a group is an ordinary private message: ``peer.private`` decrypts it, and private views
 get it with ``FoldRow.group``, the group whose key decrypted it. Only that proves that a message is
-in a group, since anybody can name one in ``recps``.
+in a group, since anybody can name one in ``recps``, the list of recipients.
+
+``Memberships`` tracks the groups as messages are *folded* (indexed). ``GroupKeys`` chooses the key
+for a message, and its *preface*: what is signed just before it, such as a switch to a new key. This
+module checks and composes the messages. A ``Letter`` is a content with the keys to encrypt it for,
+and a ``Sequel`` makes a content from the messages signed before it in the same transaction.
 
 The format is that of ssb-tribes 4, version 1 of private-group-spec. It is implemented in
 ``feed/boxes``; this module does not depend on its contents and keys.
@@ -54,7 +64,10 @@ from lichen.store.views.tangles import tips_of
 from lichen.words import N_, Phrase
 
 OFFERS_MAX: Final = 200
-"""How many of the newest invitations are considered: of known people, and as many of others."""
+"""How many of the newest invitations are considered: of known people, and as many of others.
+
+With a limit for each, strangers cannot crowd out the invitations of known people.
+"""
 DECLINED_MAX: Final = 50
 """The invitations that one message can decline: more do not fit."""
 EXCLUDED_MAX: Final = 50
@@ -66,30 +79,30 @@ _LEFT_CIRCLE: Final = N_("You have left this circle for good, or were removed fr
 
 
 class GroupInfo(Hidden, frozen=True):
-    """A group that the owner has joined, and perhaps left since.
-
-    ``members``: the known members, oldest first, including the owner until leaving. ``is_left``:
-    also true if a member removed the owner, as some programs can. ``invited_by``: whose invitation
-    the owner accepted; None if the owner created the group. ``is_earlier``: only an
-    identity from which the owner has moved was in it, so it counts as left. ``is_exposed``: such an
-    identity has its key. ``former``: the others who have left; they keep the keys that they had.
-    ``may_have_more``: somebody's invitations do not arrive here, so there may be unknown members.
-    ``saved_name``: its name when the feed of its creator was removed. ``keyless``: the members and
-    former members who are not given its newest key.
-    """
+    """A group that the owner has joined, and perhaps left since."""
 
     id: GroupId
     root: MsgId
+    """The id of the group's first message."""
     creator: FeedId
     members: tuple[FeedId, ...]
+    """The known members, oldest first, including the owner until leaving."""
     is_left: bool = False
+    """The owner has left, or was removed."""
     invited_by: FeedId | None = None
+    """Whose invitation the owner accepted; None if the owner created the group."""
     is_earlier: bool = False
+    """Only an identity from which the owner has moved was in the group, so it counts as left."""
     is_exposed: bool = False
+    """An identity from which the owner has moved has the group's key."""
     former: tuple[FeedId, ...] = ()
+    """The others who have left. They keep the keys that they had."""
     may_have_more: bool = False
+    """Somebody's invitations may not arrive here, so there may be unknown members."""
     saved_name: str = ""
+    """The group's name when the feed of its creator was removed from this computer; else empty."""
     keyless: tuple[FeedId, ...] = ()
+    """The members and former members who are not given the group's newest key."""
 
     @property
     def readers(self) -> tuple[FeedId, ...]:
@@ -99,22 +112,21 @@ class GroupInfo(Hidden, frozen=True):
 
 
 class Invitation(Hidden, frozen=True):
-    """An invitation to a group. The members' feeds are not fetched until it is accepted.
-
-    ``message``: the id of the inviting message. ``text``: the note sent with it, often "".
-    ``is_request``: its sender is not among the people whom the owner knows. ``is_exposed``: an
-    identity from which the owner has moved has its key.
-    """
+    """An invitation to a group. The members' feeds are not fetched until it is accepted."""
 
     id: GroupId
     root: MsgId
     creator: FeedId
     invited_by: FeedId
     text: str
+    """The note that was sent with the invitation, often ""."""
     message: MsgId
+    """The id of the inviting message."""
     is_declined: bool = False
     is_request: bool = False
+    """The sender is not among the people whom the owner knows."""
     is_exposed: bool = False
+    """An identity from which the owner has moved has the group's key."""
 
 
 class _Circles(Protocol):
@@ -132,6 +144,11 @@ class _Peer(Protocol):
 
 
 class _Service(Protocol):
+    """What ``Groups`` needs of the ``Service``, whose module imports this one.
+
+    ``peer_for("")`` returns the ``Peer`` that belongs to no app.
+    """
+
     context: Context
 
     def peer_for(self, app: str, /) -> _Peer: ...
@@ -159,12 +176,12 @@ class Groups:
 
     def all(self) -> list[GroupInfo]:
         """Return the groups that the owner has joined, including those left; oldest first."""
-        return [self._info(each) for each in self.memberships.joined().values()]
+        return [self._info(membership) for membership in self.memberships.joined().values()]
 
     def get(self, group: str) -> GroupInfo | None:
         """Return a group that the owner has joined or left; None for any other."""
-        found = self.memberships.joined().get(GroupId(group))
-        return None if found is None else self._info(found)
+        membership = self.memberships.joined().get(GroupId(group))
+        return None if membership is None else self._info(membership)
 
     def invitations(
         self, *, with_declined: bool = False, with_requests: bool = True
@@ -173,30 +190,33 @@ class Groups:
 
         Each part has those of known people first, newest first. Invitations from blocked people are
         omitted. Unless ``with_declined``, so are the declined ones, and those that the peer is
-        about to accept because the owner has used a link or a poster.
+        about to accept because the owner has used a link or a poster. Without ``with_requests``,
+        only those of known people are returned.
         """
-        joined = self._joined()
+        joined = self._joined_by_present_identity()
         known = self._service.peer_for("").known()
         pending = self._service.peer_for("").circles.pending()
-        found: dict[GroupId, Invitation] = {}
+        invitations: dict[GroupId, Invitation] = {}
         for offer, is_declined in self._offers(with_requests=with_requests):
             group = offer.group
             stored = offer.stored
-            is_agreed = any(e.accepts(group.id, offer.creator, stored.author) for e in pending)
+            is_agreed = any(
+                link.accepts(group.id, offer.creator, stored.author) for link in pending
+            )
             if group.id not in joined and (with_declined or not (is_declined or is_agreed)):
                 invitation = Invitation(
-                    group.id,
-                    group.root,
-                    offer.creator,
-                    stored.author,
-                    offer.text,
-                    stored.key,
-                    is_declined,
-                    stored.author not in known,
-                    self.memberships.is_exposed(group.id),
+                    id=group.id,
+                    root=group.root,
+                    creator=offer.creator,
+                    invited_by=stored.author,
+                    text=offer.text,
+                    message=stored.key,
+                    is_declined=is_declined,
+                    is_request=stored.author not in known,
+                    is_exposed=self.memberships.is_exposed(group.id),
                 )
-                found.setdefault(group.id, invitation)
-        return list(found.values())
+                invitations.setdefault(group.id, invitation)
+        return list(invitations.values())
 
     def _is_open(self, group: str) -> bool:
         """Return whether the owner has joined a group and not left it, without listing members."""
@@ -221,40 +241,47 @@ class Groups:
         key = os.urandom(KEY_BYTES)
         people = list(dict.fromkeys(feeds))
         if people:
-            _check_count(people)
+            _check_invited_count(people)
         if reason := next(filter(None, map(self.why_not_invite_to_new, people)), None):
             raise ApiError("refused", reason)
         await check_newcomers(own, people)
+        # The first message is encrypted for the new key, and for the owner's own.
         slots = [Recipient(key, GROUP_SCHEME), *context.keyring.slots([own])]
 
-        def adding(made: Sequence[Message], feeds: Sequence[FeedId], text: str = "") -> Letter:
-            group = _created(made, key)
-            tips = Tips([made[-1].key], [each.key for each in made[1:2]])
+        # The group's id depends on its signed first message, so the other contents are sequels.
+        def adding(signed: Sequence[Message], feeds: Sequence[FeedId], text: str = "") -> Letter:
+            group = _group_created_by(signed, key)
+            # The second message adds the owner, and so precedes any other in the members' tangle.
+            tips = Tips([signed[-1].key], [message.key for message in signed[1:2]])
             return self._letter(encode_add_member(group, feeds, tips, text), group.recipient, feeds)
 
-        def named(made: Sequence[Message]) -> Letter:
+        def named(signed: Sequence[Message]) -> Letter:
             assert naming is not None, "only then it is called"
-            group = _created(made, key)
-            data = encode_for_group(naming(group.root), group, Tips([made[-1].key]))
+            group = _group_created_by(signed, key)
+            data = encode_for_group(naming(group.root), group, Tips([signed[-1].key]))
             return self._letter(data, group.recipient, ())
 
         letters: list[OwnContent] = [
             Letter(encode_group_init(), slots),
+            # Opened by the owner's own key too, this message restores the group with the own feed.
             partial(adding, feeds=[own]),
         ]
         letters += [named] if naming else []
         letters += [partial(adding, feeds=people, text=text)] if people else []
-        made = await context.publisher.publish_sealed(letters)
-        return await self._adopt(_created(made, key), made)
+        messages = await context.publisher.publish_sealed(letters)
+        return await self._adopt(_group_created_by(messages, key), messages)
 
-    async def _adopt(self, group: Group, made: Sequence[Message]) -> GroupInfo:
-        """Start using a new group's key; its first messages may have been folded without it."""
+    async def _adopt(self, group: Group, messages: Sequence[Message]) -> GroupInfo:
+        """Start using a new group's key; its first messages may have been folded without it.
+
+        ``messages`` are those that ``create`` has just published.
+        """
         context = self._context
         context.keyring.add_group(group)
-        stored = [each for message in made if (each := context.store.log.get(message.key))]
-        self.memberships.add_own(stored[1])
+        stored = [entry for message in messages if (entry := context.store.log.get(message.key))]
+        self.memberships.add_own(stored[1])  # the message that adds the owner
         note = partial(note_read, groups=[group.id])  # no older message can be for it
-        numbers = [each.received_no for each in stored]
+        numbers = [entry.received_no for entry in stored]
         refolding = context.store.read_again(PRIVATE_FILE, numbers, note, is_exact=True)
         await asyncio.wrap_future(refolding)
         await self.memberships.caught_up()
@@ -266,25 +293,29 @@ class Groups:
         """Send people the group's first key with an optional text, and return that message.
 
         One call invites at most 15 people. Raises ApiError, also for the reasons that
-        ``why_not_invite`` returns.
+        ``why_not_invite`` returns, which explains ``is_lichen``.
         """
         people = list(dict.fromkeys(feeds))
-        _check_count(people)
+        _check_invited_count(people)
         await self.folded()
-        found = await self._own_group(group)
+        own_group = await self._own_group(group)
         for feed in people:
             reason = await asyncio.to_thread(self.why_not_invite, group, feed, is_lichen=is_lichen)
             if reason is not None:
                 raise ApiError("refused", reason)
+        # Both checks are about the old keys of people who have moved to a new identity.
         await check_readers(self._context.keyring.id, [{"recps": [group]}])
         await check_newcomers(self._context.keyring.id, people)
         creator = await asyncio.to_thread(self.memberships.removed_creator, group)
-        # JavaScript peers ignore an invitation with this member, so it is sent only where needed.
+        # An invitation names a creator who was removed for good, so that the newcomer fetches the
+        # root. JavaScript peers ignore one with that field, so it is sent only where needed.
         graph = self._context.shell.core.graph
         if creator and all(graph.value(feed, creator) == FOLLOW for feed in people):
             creator = None
-        content = encode_add_member(found, people, await self._tips(found), text, creator=creator)
-        stored = await self._send(ADD, content, found, people)
+        content = encode_add_member(
+            own_group, people, await self._tips(own_group), text, creator=creator
+        )
+        stored = await self._send(ADD, content, own_group, people)
         await self.folded()
         return stored
 
@@ -310,6 +341,7 @@ class Groups:
             return N_("This person has left or was removed. Nobody can be added again.")
         if reason := self.why_not_invite_to_new(feed):
             return reason
+        # The invited peer can verify the invitation only with the root, in the creator's feed.
         has_root = is_lichen or graph.value(feed, membership.creator) == FOLLOW
         if not has_root and self.memberships.removed_creator(group):
             # The invitation names the creator then, and a peer heeds that from those it follows.
@@ -350,12 +382,14 @@ class Groups:
         """
         await self.folded()
         async with self._context.lock(_LOCK):
-            found = (await asyncio.to_thread(self._joined)).get(GroupId(group))
-            if found is not None:
-                await self._own_group(group)
-                return self._info(found)
-            offer = await self._offer(group)
-            await self._answer(Join(offer.group, offer.creator, offer.stored.author))
+            membership = (await asyncio.to_thread(self._joined_by_present_identity)).get(
+                GroupId(group)
+            )
+            if membership is not None:
+                await self._own_group(group)  # raises if the owner has left
+                return self._info(membership)
+            offer = await self._find_offer(group)
+            await self._publish_answer(Join(offer.group, offer.creator, offer.stored.author))
             self._context.keyring.add_group(offer.group)
             self.memberships.refresh()
         await self.memberships.caught_up()
@@ -363,6 +397,9 @@ class Groups:
 
     async def _accept_ahead(self, group: str, host: Groups) -> None:
         """Let a new identity accept an invitation that only its host has yet. Raises ApiError.
+
+        A host runs the peers of its members in one process, and ``host`` is its ``Groups``. Nothing
+        happens if the identity has published already, or the host has no valid invitation for it.
 
         The group's messages are then decrypted as they arrive. Without the key, each is first tried
         in vain, which takes several times as long.
@@ -373,7 +410,7 @@ class Groups:
             await host.folded()
             offer = await asyncio.to_thread(self.memberships.offer_held_by, host.memberships, group)
             if offer is not None and offer.group.id == group:
-                await self._answer(Join(offer.group, offer.creator, offer.stored.author))
+                await self._publish_answer(Join(offer.group, offer.creator, offer.stored.author))
                 self._context.keyring.add_group(offer.group)
                 self.memberships.refresh()
 
@@ -381,16 +418,18 @@ class Groups:
         """Decline the open invitations to a group, for all own devices. Raises ApiError."""
         await self.folded()
         async with self._context.lock(_LOCK):
-            if GroupId(group) in await asyncio.to_thread(self._joined):
+            if GroupId(group) in await asyncio.to_thread(self._joined_by_present_identity):
                 raise ApiError("refused", N_("You have joined already."), N_("Leave it instead."))
-            await self._offer(group)
+            await self._find_offer(group)  # raises if there is no invitation
             keys = [
                 offer.stored.key
                 for offer, is_declined in await asyncio.to_thread(self._offers)
                 if offer.group.id == group and not is_declined
             ]
             for start in range(0, len(keys), DECLINED_MAX):
-                await self._answer(Decline(GroupId(group), (*keys[start : start + DECLINED_MAX],)))
+                await self._publish_answer(
+                    Decline(GroupId(group), (*keys[start : start + DECLINED_MAX],))
+                )
 
     async def unsettled(self, group: str) -> list[Phrase]:
         """Return a sentence for each of the owner's open matters in a group, such as a debt."""
@@ -407,10 +446,11 @@ class Groups:
         """
         await self.folded()
         async with self._context.lock(_LOCK):
-            found, own = await self._own_group(group), self._context.keyring.id
-            content = encode_exclude_member(found, [own], await self._tips(found))
-            await self._send(EXCLUDE, content, found)
-            self.memberships.mark_left(found.id)
+            own_group = await self._own_group(group)
+            own = self._context.keyring.id
+            content = encode_exclude_member(own_group, [own], await self._tips(own_group))
+            await self._send(EXCLUDE, content, own_group)
+            self.memberships.mark_left(own_group.id)
         await self.folded()
 
     async def exclude(self, group: str, feeds: Sequence[FeedId]) -> list[MsgId]:
@@ -418,18 +458,18 @@ class Groups:
 
         People who are not in ``KeyStatus.unannounced`` are skipped. Raises ApiError.
         """
-        made = []
+        published = []
         async with self._context.lock(_LOCK):
             await self.folded()
-            found = await self._own_group(group)
+            own_group = await self._own_group(group)
             status = await asyncio.to_thread(self.keys.status, group)
             people = [feed for feed in status.unannounced if feed in feeds]
             for start in range(0, len(people), EXCLUDED_MAX):
-                some = people[start : start + EXCLUDED_MAX]
-                content = encode_exclude_member(found, some, await self._tips(found))
-                made.append((await self._send(EXCLUDE, content, found)).key)
+                batch = people[start : start + EXCLUDED_MAX]
+                content = encode_exclude_member(own_group, batch, await self._tips(own_group))
+                published.append((await self._send(EXCLUDE, content, own_group)).key)
         await self.folded()
-        return made
+        return published
 
     async def publish(self, content: dict[str, JsonValue], group: str) -> Stored:
         """Publish content to a group, setting its ``recps`` and ``tangles.group``.
@@ -446,31 +486,32 @@ class Groups:
 
         Raises ApiError if that is for a group which the owner is not in.
         """
-        named = original.group or group_of(original.content)
-        if named is None:
+        group_id = original.group or group_of(original.content)
+        if group_id is None:
             return {**content, "recps": [*sorted(original.recps)]}
         if original.group is None:  # it only names a group, and was encrypted to the owner
             raise ApiError("refused", N_("You are not in this group."))
-        return {**content, "recps": [(await self._own_group(named)).id]}
+        return {**content, "recps": [(await self._own_group(group_id)).id]}
 
     async def publish_after_leaving(self, content: dict[str, JsonValue], group: str) -> Stored:
         """Publish content to a group that the owner has left, to settle an open matter.
 
         Members get it only if they still fetch the owner's feed. Raises ApiError.
         """
-        found = (await asyncio.to_thread(self._joined)).get(GroupId(group))
-        if found is None:
+        membership = (await asyncio.to_thread(self._joined_by_present_identity)).get(GroupId(group))
+        if membership is None:
             raise ApiError("not-found", N_("You are not in this group."))
         addressed: dict[str, JsonValue] = {**content, "recps": [group]}
         await check_readers(self._context.keyring.id, [addressed])
-        data = encode_for_group(addressed, found.group, await self._tips(found.group), ())
-        return await self._send(content.get("type"), data, found.group)
+        data = encode_for_group(addressed, membership.group, await self._tips(membership.group), ())
+        return await self._send(content.get("type"), data, membership.group)
 
     async def seal_and_publish(
         self, contents: Sequence[JsonValue | Sequel[JsonValue]]
     ) -> list[Message]:
         """Seal and publish contents, together with a due switch or introduction before them."""
-        has_group = any(group_of(each) for each in contents if not callable(each))
+        # Only a message to a group needs its key to stay the same until it is signed.
+        has_group = any(group_of(content) for content in contents if not callable(content))
         async with self.keys.lock if has_group else nullcontext():
             preface, sealed = await self._seal(contents)
             return await publish_after(self._context.publisher, preface, sealed)
@@ -490,7 +531,10 @@ class Groups:
     async def _seal(
         self, contents: Sequence[JsonValue | Sequel[JsonValue]]
     ) -> tuple[list[Letter], list[OwnContent]]:
-        """Return the preface of some contents, and their encoded forms."""
+        """Return the preface of some contents, and their encoded forms.
+
+        A content for no group becomes plain JSON, which the store encrypts if it has ``recps``.
+        """
         await check_readers(self._context.keyring.id, contents)
         preface: list[Letter] = []
         sealed: list[OwnContent] = []
@@ -501,8 +545,8 @@ class Groups:
                 sealed.append(partial(self._encode_sequel, content))
                 continue
             self._refuse_earlier(content)
-            named = group_of(content)
-            if named is None or not isinstance(content, dict):
+            group_id = group_of(content)
+            if group_id is None or not isinstance(content, dict):
                 sealed.append(_encode(content))
                 continue
             own = self._context.keyring.id
@@ -511,11 +555,13 @@ class Groups:
             except ContentError as error:
                 reason = Phrase(error.template, error.values)
                 raise from_store_error(ContentRefused(index, reason)) from error
-            group, feeds = await self._own_group(named), recipients_of(content, own)
+            group = await self._own_group(group_id)
+            feeds = recipients_of(content, own)
+            # The key, preface and tips are found once for all contents to one group.
             if group.id not in tips:
-                theirs = _contents_for(group, contents)
-                kinds = [each.get("type") for each in theirs]
-                of_member = (other for other in theirs if other.get("type") == MEMBER)
+                group_contents = _contents_for(group, contents)
+                kinds = [other.get("type") for other in group_contents]
+                of_member = (other for other in group_contents if other.get("type") == MEMBER)
                 sent_fields = {field for other in of_member for field in other}
                 keys[group.id], due = await self.keys._prepare(group, kinds, sent_fields)
                 preface += due
@@ -524,21 +570,26 @@ class Groups:
             sealed.append(self._letter(data, keys[group.id], feeds))
         return preface, sealed
 
-    def _encode_sequel(self, sequel: Sequel[JsonValue], made: Sequence[Message]) -> bytes:
-        self._refuse_earlier(content := sequel(made))
+    def _encode_sequel(self, sequel: Sequel[JsonValue], signed: Sequence[Message]) -> bytes:
+        """Encode a sequel's content. It does not get a group's key or tangles."""
+        self._refuse_earlier(content := sequel(signed))
         return _encode(content)
 
     def _refuse_earlier(self, content: JsonValue) -> None:
         """Raise ApiError if a content is for an earlier key, which a thief may have."""
         earlier = self._context.keyring.earlier
-        if isinstance(content, dict) and any(each in str(content.get("recps")) for each in earlier):
+        if isinstance(content, dict) and any(feed in str(content.get("recps")) for feed in earlier):
             raise ApiError("refused", _TO_EARLIER)
 
-    def _joined(self) -> dict[GroupId, Membership]:
+    def _joined_by_present_identity(self) -> dict[GroupId, Membership]:
         """Return the groups that the present identity has joined."""
-        return {id_: each for id_, each in self.memberships.joined().items() if not each.is_earlier}
+        return {
+            group_id: membership
+            for group_id, membership in self.memberships.joined().items()
+            if not membership.is_earlier
+        }
 
-    def _has_shut_out(self, group: str) -> bool:
+    def _has_shut_out_earlier(self, group: str) -> bool:
         """Return whether the key has changed since the owner's earlier identities were removed."""
         circle = self.memberships.access.restrictions(group).circle
         if circle is None or not circle.removals.keys:
@@ -562,7 +613,8 @@ class Groups:
             is_left=is_left,
             invited_by=membership.invited_by,
             is_earlier=membership.is_earlier,
-            is_exposed=self.memberships.is_exposed(group.id) and not self._has_shut_out(group.id),
+            is_exposed=self.memberships.is_exposed(group.id)
+            and not self._has_shut_out_earlier(group.id),
             former=former,
             may_have_more=bool(former) or self._lacks_feeds(membership, members),
             saved_name=self.memberships.saved.get(group.id).name,
@@ -570,28 +622,36 @@ class Groups:
         )
 
     def _lacks_feeds(self, membership: Membership, members: Sequence[FeedId]) -> bool:
-        """Return whether the feed of the creator is missing, or that of a member is not fetched."""
+        """Return whether the feed of the creator is missing, or that of a member is not fetched.
+
+        A block in either direction can stop a feed, and members beyond ``MEMBERS_MAX`` are not
+        fetched.
+        """
         own = self._context.keyring.id
         core = self._context.shell.core
         return (
             len(members) >= MEMBERS_MAX
             or not self._context.store.log.received(membership.creator)
-            or any(core.is_stopped_by_block(f) or core.blocks_publicly(f, own) for f in members)
+            or any(
+                core.is_stopped_by_block(feed) or core.blocks_publicly(feed, own)
+                for feed in members
+            )
         )
 
     async def _own_group(self, group: str) -> Group:
         """Return a group that the owner is in now. Raises ApiError."""
-        found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
-        if found is None:
+        membership = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
+        if membership is None:
+            # The group may just not be indexed yet, as during a first sync or a rebuild.
             await self._context.catch_up.before_lookup()
-            found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
-        if found is None:
+            membership = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
+        if membership is None:
             raise ApiError(
                 "not-found",
                 N_("You are not in the group {id}.", id=group),
                 N_("If you were invited to it, accept the invitation first."),
             )
-        if found.is_earlier:
+        if membership.is_earlier:
             is_circle = await asyncio.to_thread(self._is_circle, group)
             raise ApiError(
                 "refused",
@@ -600,7 +660,7 @@ class Groups:
                 else N_("Your old identity was in this group."),
                 N_("To write here, ask a member to invite your new identity."),
             )
-        if await asyncio.to_thread(self.memberships.is_left, found.group.id):
+        if await asyncio.to_thread(self.memberships.is_left, membership.group.id):
             if await asyncio.to_thread(self._is_circle, group):
                 raise ApiError("refused", _LEFT_CIRCLE)
             raise ApiError(
@@ -608,13 +668,17 @@ class Groups:
                 N_("You are no longer in this group, and nobody can return to a group."),
                 N_("Ask its members to create a new one."),
             )
-        return found.group
+        return membership.group
 
     def _is_circle(self, group: str) -> bool:
+        """Return whether a group has an own circle."""
         return self.memberships.access.get(group).circle is not None
 
     def _offers(self, *, with_requests: bool = True) -> list[tuple[Offer, bool]]:
-        """Return the invitations of unblocked people and whether each is declined; those last."""
+        """Return the invitations of unblocked people and whether each is declined; those last.
+
+        Without ``with_requests``, return only the invitations of people whom the owner knows.
+        """
         graph = self._context.shell.core.graph
         own = self._context.keyring.id
         known = self._service.peer_for("").known()
@@ -623,16 +687,23 @@ class Groups:
         if with_requests:
             blocked = [feed for feed, value in graph.edges(own).items() if value == BLOCK]
             offers += memberships.offers(OFFERS_MAX, known.union(blocked), are_theirs=False)
-        found = [(offer, memberships.is_declined(offer)) for offer in offers]
-        return sorted(found, key=lambda pair: pair[1])
+        pairs = [(offer, memberships.is_declined(offer)) for offer in offers]
+        return sorted(pairs, key=lambda pair: pair[1])
 
-    async def _offer(self, group: str) -> Offer:
+    async def _find_offer(self, group: str) -> Offer:
+        """Return the first invitation to a group in ``_offers``. Raises ApiError if none."""
         for offer, _is_declined in await asyncio.to_thread(self._offers):
             if offer.group.id == group:
                 return offer
         raise ApiError("not-found", N_("Nobody has invited you to {id}.", id=group))
 
     async def _tips(self, group: Group) -> Tips:
+        """Return the latest messages of a group's two tangles, which a new message names.
+
+        A tangle orders messages by such links. One has all messages, the other the changes of
+        members.
+        """
+
         def find() -> Tips:
             views = self.memberships.private.views
             tips = partial(tips_of, views, self._context.store.log, group.root)
@@ -640,16 +711,22 @@ class Groups:
 
         return await asyncio.to_thread(find)
 
-    async def _answer(self, answer: Join | Decline) -> None:
+    async def _publish_answer(self, answer: Join | Decline) -> None:
+        """Record an acceptance or refusal in a private message that only the owner can read."""
         to_self = await self.memberships.private.publish(encode_answer(answer), ())
         self.memberships.add_own(to_self)
 
     def _letter(self, data: bytes, key: Recipient, feeds: Collection[FeedId]) -> Letter:
+        """Return a letter that a group's ``key`` opens, and each of ``feeds`` with their own."""
         return Letter(data, [key, *self._context.keyring.slots(feeds)])
 
     async def _send(
         self, kind: JsonValue, data: bytes, group: Group, feeds: Collection[FeedId] = ()
     ) -> Stored:
+        """Publish an encoded content of the type ``kind`` to a group, after any due preface.
+
+        ``feeds`` can read it even without the group's key, as invited people must.
+        """
         async with self.keys.lock:
             key, preface = await self.keys._prepare(group, [kind])
             letter = self._letter(data, key, feeds)
@@ -659,8 +736,9 @@ class Groups:
         return stored
 
 
-def _created(made: Sequence[Message], key: bytes) -> Group:
-    group = identify_group(made[0], key)
+def _group_created_by(signed: Sequence[Message], key: bytes) -> Group:
+    """Return the group whose root is the first of these messages."""
+    group = identify_group(signed[0], key)
     assert group is not None, "it was just made"
     return group
 
@@ -668,11 +746,11 @@ def _created(made: Sequence[Message], key: bytes) -> Group:
 def _contents_for(
     group: Group, contents: Sequence[JsonValue | Sequel[JsonValue]]
 ) -> list[dict[str, JsonValue]]:
-    objects = (each for each in contents if isinstance(each, dict))
-    return [each for each in objects if group_of(each) == group.id]
+    objects = (content for content in contents if isinstance(content, dict))
+    return [content for content in objects if group_of(content) == group.id]
 
 
-def _check_count(people: Collection[FeedId]) -> None:
+def _check_invited_count(people: Collection[FeedId]) -> None:
     if not 0 < len(people) <= INVITED_MAX:
         raise ApiError(
             "usage",

@@ -1,4 +1,17 @@
-"""Private messages for apps: decrypting, querying and publishing them."""
+"""Private messages for apps (``peer.private``): decrypting, querying and publishing them.
+
+The log stores only ciphertext, so a message is decrypted when it is read. The views of private.db,
+into which messages are *folded* (indexed) in the background, say which messages can be decrypted,
+and which have reactions or a *revision*: an edit or a deletion by their author. Revisions are
+applied here, so that no app shows deleted text by mistake.
+
+A message is either *direct*, for the people in its ``recps``, or in a group. A group can *silence*
+(hide) messages, such as those of somebody who was removed from it for good. An owner who has
+*moved* to a new identity still reads the messages of the earlier ones.
+
+A ``received_no`` is a message's position in the log. A *mark* is the short form in which the views
+store a feed, a message or a set of readers; a *read mark* instead says how far the owner has read.
+"""
 
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -41,15 +54,19 @@ from lichen.store.views.rows import decode_value
 from lichen.words import N_
 
 BASE_VIEWS = frozenset(view.name for view in private_base_views())
+"""The private views that every peer has, and every app may read."""
 UNSEALED_MAX = 1_000
 """Decrypted messages that stay in memory: twice the longest page of a chat."""
-_CHANGES = (PrivateRevisionsView.name, PrivateVotesView.name, PrivateReadersView.name)
-# An edit is looked up by its original, because deleting that deletes its text too.
+_CHANGE_VIEWS = (PrivateRevisionsView.name, PrivateVotesView.name, PrivateReadersView.name)
+"""The views of revisions, reactions and readers, for which ``folded`` always waits."""
+# The revision that counts: a deletion wins over every edit, and otherwise the newest. An edit is
+# looked up by its original, because deleting that deletes its text too.
 _LAST_REVISION = """
 SELECT received_no FROM private_revisions
 WHERE original = ifnull((SELECT original FROM private_revisions WHERE received_no = ?1), ?1)
 ORDER BY is_deletion DESC, received_no DESC LIMIT 1
 """
+# Which of some messages have a revision, or are one.
 _REVISED = """
 SELECT value FROM json_each(?) n
 WHERE EXISTS (SELECT 1 FROM private_revisions WHERE original = n.value)
@@ -58,26 +75,28 @@ OR EXISTS (SELECT 1 FROM private_revisions WHERE received_no = n.value)
 
 
 class Opened(Hidden, frozen=True):
-    """A decrypted private message. Its ``repr`` hides the content.
-
-    ``recps``: the recipients that it claims, plus its author and the owner. ``group``: the group
-    whose key decrypted it, or None for a direct message. Trust this, not a group in ``content``.
-    ``content`` has the text of the last edit if ``is_edited``, and none if ``is_deleted``.
-    ``is_earlier``: it is from or to an identity from which the owner has moved.
-    """
+    """A decrypted private message. Its ``repr`` hides the content."""
 
     stored: Stored
     content: dict[str, JsonValue]
+    """The content, with the text of the last edit if ``is_edited``, and none if ``is_deleted``."""
     recps: tuple[FeedId, ...]
+    """The recipients that the message claims, plus its author and the owner."""
     group: GroupId | None = None
+    """The group whose key decrypted the message, or None for a direct message.
+
+    Trust this, not a group in ``content``.
+    """
     is_edited: bool = False
     is_deleted: bool = False
     is_earlier: bool = False
+    """The message is from or to an identity from which the owner has moved."""
     revision: Stored | None = None
     """The message that has edited or deleted it."""
 
 
 PathOf = Callable[[Opened], str | None]
+"""Returns the path of the page that shows a message, or None if no app has one."""
 
 
 class PrivateMessages:
@@ -91,14 +110,17 @@ class PrivateMessages:
     def __init__(
         self, context: Context, views: Collection[str] = (), path_of: PathOf | None = None
     ) -> None:
-        """Take the names of the app's own private views."""
+        """Take the names of the app's own private views, which it may read too."""
         self._path_of = path_of
         self._context = context
         self._allowed = {*BASE_VIEWS, *views}
         self._views: LimitedViews | None = None
         self._names: tuple[int, Mapping[str, str]] = (-1, {})
+        """The private names, with the view's changes or the own sequence at which they were read.
+        """
         self._unsealed: dict[MsgId, Unsealed] = {}
         self._opened: dict[MsgId, tuple[object, Opened]] = {}
+        """Parsed messages before any revision, each with the values that it was made from."""
 
     @property
     def own_ids(self) -> tuple[FeedId, ...]:
@@ -122,14 +144,18 @@ class PrivateMessages:
     async def folded(self, *views: str) -> None:
         """Wait briefly until these private views, or all, have the newest messages."""
         tables = self._tables()
-        names = (*views, *_CHANGES) if views else [each.name for each in tables.progress()]
+        names = (
+            (*views, *_CHANGE_VIEWS) if views else [progress.name for progress in tables.progress()]
+        )
         await self._context.folded(*names)
 
     def numbers(self, page: LogPage) -> list[int]:
         """Return the ``received_no`` of private messages on a page of the log."""
         order = "DESC" if page.newest_first else "ASC"
-        place = "received_no > ? AND received_no < ?"
-        sql = f"SELECT received_no FROM private_messages WHERE {place} ORDER BY 1 {order} LIMIT ?"  # noqa: S608 (fixed texts)
+        condition = "received_no > ? AND received_no < ?"
+        sql = (
+            f"SELECT received_no FROM private_messages WHERE {condition} ORDER BY 1 {order} LIMIT ?"  # noqa: S608 (fixed texts)
+        )
         rows = self.views.read(sql, (page.after, page.before, page.limit))
         return [number for (number,) in rows if isinstance(number, int)]
 
@@ -152,16 +178,23 @@ class PrivateMessages:
         return self._decode(stored, unsealed) if stored and unsealed else None
 
     def at_numbers(self, numbers: Sequence[int]) -> list[Opened]:
-        """Return what ``get`` does for each ``received_no``, except None, with fewer queries.
+        """Like ``get`` for each ``received_no``, with fewer queries and without the Nones.
 
         The results are shared between callers, so do not change their ``content``.
         """
         rows = self._tables().read(_REVISED, (orjson.dumps([*numbers]).decode(),))
         revised = {number for (number,) in rows}
-        found = filter(None, map(self._reopen, self._context.store.log.at_numbers(numbers)))
-        return [self._revise(one) if one.stored.received_no in revised else one for one in found]
+        messages = filter(None, map(self._open_cached, self._context.store.log.at_numbers(numbers)))
+        return [
+            self._revise(opened) if opened.stored.received_no in revised else opened
+            for opened in messages
+        ]
 
     def _revise(self, opened: Opened) -> Opened:
+        """Return a post with its last edit or its deletion applied.
+
+        An edit is itself changed only by the deletion of its post. Other types cannot be revised.
+        """
         if opened.content.get("type") not in (POST, *EDITS):
             return opened
         revision = self._last_revision(opened)
@@ -171,6 +204,7 @@ class PrivateMessages:
         if opened.content["type"] in EDITS and not is_deleted:
             return opened
         content = revise(opened.content, revision.content)
+        # A deletion drops most fields, but the message must still name its readers.
         content["recps"] = named_readers(opened.content)
         opened = replace(opened, revision=revision.stored)
         return replace(opened, content=content, is_edited=not is_deleted, is_deleted=is_deleted)
@@ -188,18 +222,18 @@ class PrivateMessages:
             (orjson.dumps([*marks]).decode(),),
         )
         keys = [marks[str(mark)] for (mark,) in voted]
-        return {key: found for key in keys if (found := self._reactions_to(key))}
+        return {key: reactions for key in keys if (reactions := self._reactions_to(key))}
 
     def has_written_to(self, people: Iterable[str]) -> bool:
         """Return whether the owner has sent a direct message to exactly these people."""
         others = set(people).difference(self.own_ids)
-        ask = "SELECT 1 FROM private_readers WHERE feed = ? AND readers = ?"
+        sql = "SELECT 1 FROM private_readers WHERE feed = ? AND readers = ?"
         marks = ((feed_mark(own), readers_mark({own, *others})) for own in self.own_ids)
-        return any(self._tables().read(ask, each) for each in marks)
+        return any(self._tables().read(sql, pair) for pair in marks)
 
     def changes(self) -> int:
         """Return a number that grows when an edit, deletion, reaction or reply may have arrived."""
-        return sum(map(self._tables().changes, _CHANGES))
+        return sum(map(self._tables().changes, _CHANGE_VIEWS))
 
     def _reactions_to(self, key: MsgId) -> dict[str, list[FeedId]]:
         opened = self.get(key)
@@ -207,48 +241,59 @@ class PrivateMessages:
         if opened is None or opened.is_deleted:
             return {}
         readers = readers_of(opened.stored.author, opened.content, opened.group)
-        # Some programs omit the reader.
-        own = set() if opened.group else readers.intersection(self.own_ids) or {context.keyring.id}
-        found: dict[str, list[FeedId]] = {}
+        # Some programs omit the reader from ``recps``, so a vote on a direct message counts with or
+        # without the owner.
+        if opened.group:
+            own = set[str]()
+        else:
+            own = readers.intersection(self.own_ids) or {context.keyring.id}
+        by_expression: dict[str, list[FeedId]] = {}
         for author, expression, _sequence in self._tables().read(
             "SELECT author, expression, max(sequence) FROM private_votes"
             " WHERE target = ? AND readers IN (?, ?) GROUP BY author",
             (message_mark(key), readers_mark(readers | own), readers_mark(readers - own)),
         ):
             feed = context.store.log.feed_of(int(str(author)))
+            # A withdrawn vote has no expression.
             if expression is not None and feed is not None and context.relation(feed) != BLOCK:
-                found.setdefault(str(expression), []).append(feed)
-        return dict(sorted(found.items(), key=lambda item: (-len(item[1]), item[0])))
+                by_expression.setdefault(str(expression), []).append(feed)
+        return dict(sorted(by_expression.items(), key=lambda item: (-len(item[1]), item[0])))
 
     def _last_revision(self, opened: Opened) -> Opened | None:
+        """Return the edit or deletion that counts for a post, or None if there is none."""
         rows = self._tables().read(_LAST_REVISION, (opened.stored.received_no,))
-        found = self._context.store.log.at_numbers([int(str(number)) for (number,) in rows])
-        return self._open(found[0]) if found else None
+        revisions = self._context.store.log.at_numbers([int(str(number)) for (number,) in rows])
+        return self._open(revisions[0]) if revisions else None
 
     def _unseal(self, stored: Stored) -> Unsealed | None:
         """Decrypt through a cache, because an open chat reads its messages at every change."""
-        found = self._unsealed.get(stored.key) or decrypt(self._context.keyring, stored)
-        # A direct box2 message may turn out to be a group's, once that key is known.
-        if found is not None and (found.group or b'.box2"' not in stored.data):
+        unsealed = self._unsealed.get(stored.key) or decrypt(self._context.keyring, stored)
+        # A direct box2 message is not cached: it may turn out to be a group's, once that key is
+        # known.
+        if unsealed is not None and (unsealed.group or b'.box2"' not in stored.data):
             if len(self._unsealed) >= UNSEALED_MAX:
                 self._unsealed = {}
-            self._unsealed[stored.key] = found
-        return found
+            self._unsealed[stored.key] = unsealed
+        return unsealed
 
-    def _reopen(self, stored: Stored) -> Opened | None:
-        """Open through a cache. Whether the message is shown is decided each time."""
+    def _open_cached(self, stored: Stored) -> Opened | None:
+        """Like ``_open``, but share the parsed message between calls.
+
+        Whether it is silenced is decided each time, because that can change.
+        """
         unsealed = self._unseal(stored)
         if unsealed is None or not self._context.keyring.is_shown(stored, unsealed):
             return None
         basis = (stored, unsealed, self.own_ids)
-        kept = self._opened.get(stored.key)
-        if kept is None or kept[0] != basis:
+        cached = self._opened.get(stored.key)
+        if cached is None or cached[0] != basis:
             if len(self._opened) >= UNSEALED_MAX:
                 self._opened = {}
-            kept = self._opened[stored.key] = basis, self._decode(stored, unsealed)
-        return kept[1]
+            cached = self._opened[stored.key] = basis, self._decode(stored, unsealed)
+        return cached[1]
 
     def _open(self, stored: Stored | None) -> Opened | None:
+        """Decrypt and parse a message, without revisions; None if unreadable or silenced."""
         unsealed = None if stored is None else self._unseal(stored)
         if stored is None or unsealed is None:
             return None
@@ -258,7 +303,7 @@ class PrivateMessages:
 
     def _decode(self, stored: Stored, unsealed: Unsealed) -> Opened:
         content = decode_value(unsealed.content.data)
-        named = (each for each in read_recps(named_readers(content)) if is_feed_id(each))
+        named = (reader for reader in read_recps(named_readers(content)) if is_feed_id(reader))
         recps = dict.fromkeys([*named, stored.author, self._context.keyring.id])
         is_earlier = unsealed.is_earlier or not recps.keys().isdisjoint(self.own_ids[1:])
         return Opened(stored, content, tuple(recps), unsealed.group, is_earlier=is_earlier)
@@ -300,14 +345,18 @@ class PrivateMessages:
         return Facts(self._context, self._tables)
 
     def names(self) -> Mapping[str, str]:
-        """Return the owner's private names by subject; empty if the caller may not read them."""
+        """Return the names that the owner has privately given, by the id of what they name.
+
+        The result is empty if the caller may not read them.
+        """
         try:
             tables = self._tables()
         except ApiError as error:
+            # A subclass may refuse for another reason, and its caller gets no names.
             return self._names_in_log() if error.slug == "locked" else {}
         changes = tables.changes(PrivateNamesView.name)
         if self._names[0] != changes:
-            # Public pages must work while private.db is rebuilt.
+            # Public pages must work while private.db is rebuilt, so they get the previous names.
             with suppress(StoreError):
                 rows = tables.read(
                     "SELECT subject, name FROM private_names WHERE feed = ? AND name != ''",
@@ -317,7 +366,10 @@ class PrivateMessages:
         return self._names[1]
 
     def _names_in_log(self) -> Mapping[str, str]:
-        """Read the names from the log when read-only, so that a typed name keeps its meaning."""
+        """Read the private names from the own feed, while another process has the data folder.
+
+        A name that the user types then still means the same person.
+        """
         keyring = self._context.keyring
         log = self._context.store.log
         first = 1
@@ -332,6 +384,7 @@ class PrivateMessages:
         return self._names[1]
 
     def _tables(self) -> Views:
+        """Return all views of private.db. Raises ApiError if another process has the folder."""
         tables = self._context.store.extra_views.get(PRIVATE_FILE)
         if tables is None:
             raise ApiError(

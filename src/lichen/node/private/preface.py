@@ -1,8 +1,13 @@
 """What precedes the owner's next message to a group: a key switch, introductions and ``reads``.
 
-The owner does not know of them. If they could be the newest in the feed, then after a restore the
-owner would recognise their last message although some are missing. So they are signed in one
-transaction with the message that follows, or not at all.
+A *switch* moves the own feed to the group's new key. An *introduction* tells a circle of the
+owner's host or name, and ``reads`` says which formats this peer understands. ``GroupKeys`` decides
+which of them are due, and together they are the *preface*.
+
+The owner does not know of these messages. If one could be the newest in the feed, then after a
+restore the owner would recognise their last message although some are missing, write on, and so
+fork the feed. So the preface is signed in one transaction with the message that follows, or not at
+all.
 """
 
 from collections.abc import Sequence
@@ -20,20 +25,28 @@ async def publish_after(
 ) -> list[Message]:
     """Publish a preface and contents, or nothing. Raises ApiError.
 
-    The result, the contents that depend on earlier ones, and errors all leave the preface out.
+    The caller does not see the preface. It is left out of the returned messages, and out of what a
+    ``Sequel`` gets: a function that makes a content from the messages signed before it.
     """
-    count = len(preface)
-    following = [partial(_after, count, each) if callable(each) else each for each in contents]
+    preface_length = len(preface)
+    following = [
+        partial(_call_without_preface, preface_length, content) if callable(content) else content
+        for content in contents
+    ]
     try:
-        made = await publisher.publish_sealed([*preface, *following])
+        messages = await publisher.publish_sealed([*preface, *following])
     except ApiError as error:
         cause = error.__cause__
-        if isinstance(cause, ContentRefused) and 0 < count <= cause.index:
-            refusal = ContentRefused(cause.index - count, cause.words, cause.excess)
+        # A refusal names a content by its index, which must count from the caller's first. One that
+        # concerns the preface itself is raised unchanged.
+        if isinstance(cause, ContentRefused) and 0 < preface_length <= cause.index:
+            refusal = ContentRefused(cause.index - preface_length, cause.words, cause.excess)
             raise from_store_error(refusal) from refusal
         raise
-    return made[count:]
+    return messages[preface_length:]
 
 
-def _after(count: int, sequel: Sequel[bytes | Letter], made: Sequence[Message]) -> bytes | Letter:
-    return sequel(made[count:])
+def _call_without_preface(
+    preface_length: int, sequel: Sequel[bytes | Letter], signed: Sequence[Message]
+) -> bytes | Letter:
+    return sequel(signed[preface_length:])

@@ -1,7 +1,11 @@
 """The members, names and later keys of groups, as they were known before a feed was removed.
 
-The removed messages may be the only ones that name them. They are saved in local.db, so that they
-outlast a rebuild of the views, and are encrypted with a key from the secret.
+The owner can delete somebody's feed from this computer, and its messages may be the only ones that
+name these things. So ``interface/storage.py`` saves them first, and ``Memberships`` adds them to
+what the remaining messages say. *Later keys* are those that a group has changed to since its first.
+
+They are saved in local.db, so that they outlast a rebuild of the views, and are encrypted with a
+key derived from the owner's secret key.
 """
 
 import asyncio
@@ -23,16 +27,16 @@ _PURPOSE: Final = b"lichen key for saved groups"
 
 
 class SavedGroup(Hidden, frozen=True):
-    """A group's name, and whether each person with its key has left.
-
-    ``secrets`` are those of its later keys. ``has_circle``: it had an own circle, whose minutes
-    decided who has left.
-    """
+    """What was known of a group when a feed was about to be removed."""
 
     name: str
+    """The group's name. It is saved when the creator's feed is removed, and empty before."""
     people: dict[FeedId, bool]
+    """Everybody who has the group's key, and whether each had left."""
     secrets: tuple[bytes, ...] = ()
+    """The secrets of the group's later keys."""
     has_circle: bool = False
+    """The group had its own circle, whose minutes (its record of members) decided who has left."""
 
 
 class SavedGroups:
@@ -41,22 +45,23 @@ class SavedGroups:
     __slots__ = ("_complete", "_context", "_groups")
 
     def __init__(self, context: Context, complete: Callable[[str, SavedGroup], SavedGroup]) -> None:
-        """``complete`` adds the keys to a group that is about to be saved."""
+        """``complete`` fills in ``secrets`` and ``has_circle`` of a group before it is saved."""
         self._complete = complete
         self._context = context
         self._groups: dict[str, SavedGroup] | None = None
+        """The decrypted setting, by group id; None until it has been read or written."""
 
     def get(self, group: str) -> SavedGroup:
-        """Return what is saved of a group, which is usually nothing."""
+        """Return what is saved of a group. Usually nothing is, and the result is empty."""
         return self._all().get(group) or SavedGroup("", {})
 
     async def update(self, groups: Mapping[str, SavedGroup]) -> None:
-        """Save groups durably. Raises StoreError."""
-        whole = {
+        """Save these groups durably, and keep the other saved ones. Raises StoreError."""
+        completed = {
             group: await asyncio.to_thread(self._complete, group, saved)
             for group, saved in groups.items()
         }
-        self._groups = {**self._all(), **whole}
+        self._groups = {**self._all(), **completed}
         key = self._context.keyring.derive_keys(_PURPOSE)[0]
         local = self._context.store.local
         sealed = b64encode(SecretBox(key).encrypt(msgspec.json.encode(self._groups))).decode()
@@ -64,6 +69,8 @@ class SavedGroups:
 
     def _all(self) -> dict[str, SavedGroup]:
         if self._groups is None and (sealed := self._context.store.local.setting(SETTING)):
+            # There is one key for each identity that the owner has had, and an earlier one may have
+            # saved the groups.
             for key in self._context.keyring.derive_keys(_PURPOSE):
                 with suppress(ValueError, CryptoError):  # of another identity, or damaged
                     plain = SecretBox(key).decrypt(b64decode(str(sealed)))

@@ -1,7 +1,15 @@
 """The only way to the store's ``publish``. It collects the facts, and applies ``rules.py``.
 
-Nothing is awaited between the last decision and the call of the store, so no task can change a
-fact in between. The store's writer checks the guard and the pause once more.
+Two different messages with one sequence *fork* a feed, which ends it for good. So a key must not
+sign while it may have signed elsewhere. The *guard* blocks signing after a restore or an import,
+until others confirm that the own feed is complete. The *pause* blocks it in a copied data folder,
+or after a fork. A *duty* is what background work signs on the owner's behalf. Further facts come
+from each registered ``Source``, such as a host that runs this peer for a member.
+
+``Service`` publishes in two steps. ``prepare`` lets the sources catch up, which may wait, and
+``sign`` decides again. Nothing is awaited between that last decision and the call of the store, so
+no task can change a fact in between. The store's writer checks the guard and the pause once more.
+The other methods let pages and background work ask without signing.
 """
 
 import asyncio
@@ -43,6 +51,7 @@ class Gate:
         self._context = context
         self._sources: list[Source] = []
         self._writes: set[asyncio.Future[list[Message]]] = set()
+        """The publications that have passed the gate, and that the store has not finished."""
 
     def register(self, source: Source) -> None:
         """Consult a source from now on. That is possible before the peer opens."""
@@ -56,7 +65,8 @@ class Gate:
         request = Request(
             is_duty=is_automatic(),
             is_requested=self._context.shell.automatic.is_requested(),
-            is_for_group=not all(isinstance(each, bytes) for each in texts),
+            # A letter is encrypted for a group, and a function may make one.
+            is_for_group=not all(isinstance(text, bytes) for text in texts),
         )
         for source in self._sources:
             request = await source.refresh(request)
@@ -69,13 +79,21 @@ class Gate:
     def sign(
         self, texts: Sequence[OwnContent], request: Request, label: ItemLabel | None
     ) -> asyncio.Future[list[Message]]:
-        """Decide, and hand the texts to the store. Raises ApiError; the future, ``StoreError``."""
+        """Decide, and hand the texts to the store. Raises ApiError; the future, ``StoreError``.
+
+        ``label`` identifies the item of a browser's outbox that the texts come from, if any. Its
+        receipt is written with the messages, so that a repeated item is not published twice.
+        """
         self._refuse(why_not_sign(self.facts(), request))
         return self._write(texts, float(int(time.time() * 1000)), label)
 
     def sign_first(self, texts: Sequence[bytes], now_ms: float) -> asyncio.Future[list[Message]]:
-        """Like ``sign``, for the first messages of a new key, before the core has started."""
-        self._refuse(why_not_sign(self._complete(Facts()), Request(is_for_group=False)))
+        """Like ``sign``, for the first messages of a new key, before the core has started.
+
+        The owner has just moved to that key. The core's facts, such as the guard, keep their
+        defaults.
+        """
+        self._refuse(why_not_sign(self._with_other_facts(Facts()), Request(is_for_group=False)))
         return self._write(texts, now_ms, None)
 
     def _write(
@@ -83,7 +101,7 @@ class Gate:
     ) -> asyncio.Future[list[Message]]:
         identity = self._context.keyring.identity
         written = asyncio.wrap_future(self._context.store.publish(texts, identity, now_ms, label))
-        note_signing(written)
+        note_signing(written)  # a background loop that fails is restarted only after this write
         self._writes.add(written)
         written.add_done_callback(self._writes.discard)
         return written
@@ -103,12 +121,13 @@ class Gate:
     def facts(self) -> Facts:
         """Return the facts as they are now, without a refresh."""
         shell = self._context.shell
-        of_core = Facts(is_guarded=shell.is_guarded, awaits_owner=shell.automatic.awaits_owner)
-        return self._complete(of_core)
+        core_facts = Facts(is_guarded=shell.is_guarded, awaits_owner=shell.automatic.awaits_owner)
+        return self._with_other_facts(core_facts)
 
-    def _complete(self, of_core: Facts) -> Facts:
+    def _with_other_facts(self, core_facts: Facts) -> Facts:
+        """Add the facts of the data folder and of the sources to those of the core."""
         facts = replace(
-            of_core,
+            core_facts,
             is_retired=self._context.root_home.is_retired,
             is_paused=self._context.store.pause is not None,
             is_handing_over=self.is_handing_over,
@@ -118,16 +137,24 @@ class Gate:
         return facts
 
     def reason(self) -> Reason | None:
-        """Return why a person could not write to a circle now."""
+        """Return why a person could not write to a circle now, or None if they could."""
         return why_not_sign(self.facts(), Request())
 
     def reason_for_duties(self, *, is_requested: bool = False) -> Reason | None:
-        """Return why background work could not even sign minutes now."""
+        """Return why background work could not sign now, or None if it could.
+
+        It asks about a circle's minutes, which a steward may sign while their other messages wait.
+        ``is_requested`` is that of ``Request``.
+        """
         request = Request(is_duty=True, is_requested=is_requested, is_about_members=True)
         return why_not_sign(self.facts(), request)
 
     def stops_caller(self) -> bool:
-        """Return whether the running task need not try to publish."""
+        """Return whether the running task need not try to publish.
+
+        Background work is stopped by any ``reason_for_duties``, and a person only by a reason that
+        holds for any message.
+        """
         if not is_automatic():
             return self.reason() in rules.CERTAIN
         is_requested = self._context.shell.automatic.is_requested()
@@ -162,7 +189,7 @@ class Gate:
                 return error
             case Reason.PAUSED if pause := context.store.pause:
                 error = from_store_error(pause)
-                if context.settings.hosted:  # the hint is a command
+                if context.settings.hosted:  # the hint is a command, which a member cannot run
                     error.hint = ""
                 return error
             case Reason.GUARDED:

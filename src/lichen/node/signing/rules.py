@@ -1,7 +1,15 @@
 """Whether a key may sign. Refusals, the status and the pages all come from ``why_not_sign``.
 
-Two different messages with one sequence end a feed for good, so most reasons say that the key may
-have signed elsewhere. The others keep a message from a person who was removed from a circle.
+Two different messages with one sequence *fork* a feed, which ends it for good. So most reasons say
+that the key may have signed elsewhere. The others keep a message from reaching a person who was
+removed from a circle. This module does no I/O: ``gate.py`` collects the ``Facts`` for it.
+
+- A *return* is a restore or an import of an identity. The *guard* then blocks signing until two
+  peers have confirmed the newest own message, or the owner has.
+- A *duty* is a message that background work signs on the owner's behalf.
+- A *host* runs the peers of its *members*, and keeps their keys. After a restore or an absence, its
+  owner may be asked a *question*, which stops the host and the members from signing.
+- A circle's *steward* writes its *minutes*, the record of who was admitted and removed.
 """
 
 from enum import Enum, auto
@@ -26,7 +34,10 @@ class Reason(Enum):
     UNCONFIRMED = auto()
     """A member's folder may lack own messages. The member confirms the newest one."""
     LEFT_ALONE = auto()
-    """The host was away, so a member may have used their words. The member says if they did."""
+    """The host was away, so a member may have used their recovery words elsewhere.
+
+    They say if so.
+    """
     PAUSED = auto()
     """The folder is a copy, or the feed has forked. The owner chooses this folder or branch."""
     GUARDED = auto()
@@ -44,12 +55,18 @@ class Reason(Enum):
 
 
 class Facts(msgspec.Struct, frozen=True, kw_only=True):
-    """The state of a peer. The defaults are those of one that may sign anything."""
+    """The state of a peer. The defaults are those of one that may sign anything.
+
+    A flag without an explanation is explained by the ``Reason`` of the same name.
+    """
 
     is_retired: bool = False
+    """The host has moved to another computer, so this data folder must never sign again."""
     is_paused: bool = False
+    """The data folder is a copy, or the own feed has forked."""
     is_guarded: bool = False
     is_handing_over: bool = False
+    """The data folder is about to get another identity."""
     awaits_owner: bool = False
     """The owner has neither published nor confirmed since the guard was lifted."""
     question: Literal["elsewhere", "removals"] | None = None
@@ -57,6 +74,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
     repeats_removal: bool = False
     """The backup does lack a removal, and this key is a steward's, who has to repeat it."""
     is_member: bool = False
+    """This is the peer of a hosted member, not of the host."""
     is_moving_out: bool = False
     is_unconfirmed: bool = False
     was_left_alone: bool = False
@@ -73,7 +91,10 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
 
 
 Minutes = Literal["current", "lacking", "changed"]
-"""The result of a member's wait for the minutes that their host has."""
+"""The result of a member's wait for the minutes that their host has.
+
+"lacking": they did not arrive in time. "changed": they brought a new steward, removal or key.
+"""
 
 
 class Request(msgspec.Struct, frozen=True, kw_only=True):
@@ -82,9 +103,12 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
     is_duty: bool = False
     """Background work asks, not a person or their program."""
     is_requested: bool = False
-    """The duty carries out a link that the owner has made or used since their return."""
+    """The duty carries out an invitation link that the owner has made or used since their return.
+    """
     is_for_group: bool = True
+    """One of the messages is, or may be, for a private group."""
     is_about_members: bool = False
+    """All messages pass ``is_about_members``. It matters only with ``Facts.repeats_removal``."""
     minutes: Minutes = "current"
 
 
@@ -109,15 +133,18 @@ def why_not_sign(facts: Facts, request: Request) -> Reason | None:
 
 def _is_exempt(facts: Facts, request: Request) -> bool:
     """Return whether a message may be signed although the host's question is open."""
+    # If the host also runs elsewhere, any message could fork the feed.
     if facts.question != "removals":
         return False
     if facts.repeats_removal and request.is_about_members:
         return True  # but not the steward's chat, which would reach the removed person
-    # A removal concerns only groups, so the host's scripts go on after ``allow-publishing``.
+    # A removal concerns only groups, so the host's scripts can publish anything else once its owner
+    # has confirmed with ``allow-publishing``.
     return not (request.is_for_group or facts.is_member or facts.awaits_owner)
 
 
 def _duty_waits(facts: Facts, request: Request) -> bool:
+    """Return whether a duty has to wait for the owner's answer or confirmation."""
     # The guard lifts itself without proof, and only the owner knows what they signed last.
     return facts.awaits_answer or (facts.awaits_owner and not request.is_requested)
 
@@ -131,7 +158,10 @@ CERTAIN = OF_MEMBER | {Reason.RETIRED, Reason.PAUSED, Reason.GUARDED}
 
 
 def is_about_members(text: OwnContent) -> bool:
-    """Return whether a content belongs to the minutes or the keys, or only follows another."""
+    """Return whether a content belongs to the minutes or the keys, or only follows another.
+
+    A function makes its content from the messages signed before it, so it cannot be inspected yet.
+    """
     if callable(text):
         return True
     match parse_json(text.content if isinstance(text, Letter) else text):

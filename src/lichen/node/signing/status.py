@@ -1,4 +1,10 @@
-"""Whether the owner can publish, in the words that every page and command uses."""
+"""Whether the owner can publish, in the words that every page and command uses.
+
+After a restore or an import, own messages may be missing here, and signing another would fork the
+feed. So the *guard* blocks publishing until two other peers hold the newest own message and nothing
+newer. That is no proof, so *duties*, the messages that background work signs, then wait until the
+owner has published or confirmed. The gate decides all this, and this module only describes it.
+"""
 
 from typing import Literal
 
@@ -22,16 +28,22 @@ class Publishing(msgspec.Struct, frozen=True):
     """What publishing waits for, and what the owner can do about it."""
 
     state: Literal["allowed", "unconfirmed", "guarded", "paused"]
+    """"unconfirmed": the owner can publish, but background work waits for them.
+
+    "guarded": other peers have yet to confirm the newest own message. "paused": any other obstacle.
+    """
     words: str
+    """The state as a sentence for the owner."""
     remedy: str = ""
+    """What the owner can do; empty if there is no advice."""
 
 
 def publishing_of(context: Context) -> Publishing:
     """Return the state of publishing, as the gate would decide now."""
     reason = context.gate.reason()
     if reason is Reason.GUARDED:
-        both = {"first": GUARD_WAITS, "second": guard_progress(context)}
-        return Publishing("guarded", Phrase("{first} {second}", both), GUARD_REMEDY)
+        sentences = {"first": GUARD_WAITS, "second": guard_progress(context)}
+        return Publishing("guarded", Phrase("{first} {second}", sentences), GUARD_REMEDY)
     if reason is not None:
         error = context.gate.explain(reason)
         return Publishing("paused", error.message, error.hint)
@@ -46,20 +58,28 @@ def awaits_confirmation(context: Context) -> bool:
 
 
 def guard_progress(context: Context) -> Phrase:
-    """Return the sentence that follows ``GUARD_WAITS``."""
+    """Return the sentence that follows ``GUARD_WAITS``: how far the guard has got.
+
+    A peer's *claim* is the last own sequence that it says it has. ``unmet`` are the peers that
+    claim more than is here, and ``holders`` those that claim exactly the newest message.
+    """
     core = context.shell.core
     guard = core.own_feed
     if guard.unmet:
         return N_("One reports messages of yours that have not arrived yet.")
     if len(guard.counted_holders) >= GUARD_PEERS_MIN:
         return N_("Two have confirmed it. Keep Lichen running for a few more seconds.")
+    # A holder that was found only through a circle's site or the local network counts once all
+    # computers of the owner's circles have answered, since any of them may have a newer message. A
+    # host is among those computers itself, and so would wait in vain.
     if guard.holders != guard.counted_holders:
         if context.keyring.id in guard.circle_hosts:
             return N_("On a host, your neighbours' computers do not count, so decide yourself.")
         return N_("The computers of your circle count only once all of them have answered.")
     if guard.holders:
         return N_("One has confirmed it.")
-    if not guard.claims and all(each.address == IN_PROCESS for each in core.snapshot().peers):
+    # A connection within the process joins a host and its member, which is no other computer.
+    if not guard.claims and all(peer.address == IN_PROCESS for peer in core.snapshot().peers):
         return N_("No other computer can be asked yet.")
     if not context.store.log.received(context.keyring.id):
         return N_("None of your messages has arrived yet.")

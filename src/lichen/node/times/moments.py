@@ -1,7 +1,12 @@
 """Parses dates, durations, a date with a time and an optional zone, and times in the past.
 
+The texts are typed by people, into commands and forms, in any of Lichen's languages. An ambiguous
+one is refused with an ApiError rather than guessed. The patterns here match text after ``plain``,
+so in lower case, without accents and with ASCII digits. docs/reference/input.md has examples.
+
 With dots the day comes first, as everywhere that format is used. With slashes or hyphens the order
-differs between countries, so such a date is accepted only if it is unambiguous.
+differs between countries, so such a date is accepted only if it is unambiguous. A ``direction`` of
+1 or -1 says whether a date without a year, or a weekday, means the future or the past.
 """
 
 import datetime as dt
@@ -16,16 +21,20 @@ from lichen.words import N_, moment_at, seconds_at
 from lichen.words.words import DAY_S
 
 DAYS = (dt.date(1970, 1, 2), dt.date(2999, 12, 30))
-"""The first and the last accepted day."""
+"""The first and the last day that ``parse_time`` accepts."""
 RANGE_HOUR_MIN = 3
 """Before this hour, 01:30-05:00 is read as an offset, which disambiguates when clocks go back."""
 LATE_END = [2, 30]
-"""Up to this time, 22:00-02:00 is read as a range: few people live at these offsets."""
+"""Up to this hour and minute, 22:00-02:00 is read as a range: few people live at these offsets."""
 
 _RANGE = (
     r"(?:^| )(\d\d?)(?=[:.h]| ?[apu])(?:[:.h](\d\d))? ?([ap]\.?m\.?|h|uhr)?"
     r" ?- ?(\d\d?)(?:[:.h](\d\d))? ?(?:[ap]\.?m\.?|h|uhr)?$"
 )
+"""Two times around a dash, at the end of a text.
+
+The groups are the start's hour, minute and suffix (such as pm), and the end's hour and minute.
+"""
 _CLOCK = (
     r"(?:(?P<day>.*?)(?:,? (?:at |um |a las? |as |a |- )?|(?<=\d)[t_,]))??"
     r"(?P<hour>\d\d?)(?:[:.h](?P<minute>\d\d)(?::(?P<second>\d\d(?:\.\d+)?))?)?"
@@ -33,6 +42,7 @@ _CLOCK = (
     r"(?(minute)|(?(half)|(?(unit)|(?!))))"  # a bare number is not a time
     r" ?(?P<zone>[a-z(].*|[+-][\d:]+)?"
 )
+"""An optional day, a time of day, and an optional zone. ``half`` is the a or p of am and pm."""
 _COMPACT = r"^([\dw-]+)[t ](\d\d)(\d\d)?(\d\d)?(?=z?$|[+-][\d:]+$)"
 """ISO 8601 without colons, or with the hour alone."""
 
@@ -61,24 +71,32 @@ _NEAR_DAYS = {
     }.items()
     for name in names.split()
 }
+"""The words for yesterday, today and tomorrow, with their distance in days."""
 _SPAN = r"(\d{1,9}(?:\.\d+)?) *([a-z]+) *"
+"""One part of a duration: a number and its unit."""
 _YEAR_FIRST = r"(\d{4}) ?[-/.年] ?(\d\d?) ?[-/.月] ?(\d\d?)[.日]?"
 _DOTTED = r"(\d\d?)\. ?(\d\d?)\. ?(\d{4}|\d\d)?"
 _SLASHED = r"(\d\d?)/(\d\d?)(?:/(\d{4}|\d\d))?"
 _HYPHENATED = r"(\d\d?)-(\d\d?)-(\d{4})"
 _FILLERS = r"(?<=\d)(?:st|nd|rd|th|er|o)\b|\b(?:de|del|of|the|on|le|el|am|den|feira)\b"
+"""Endings of ordinals, and small words, that a date with a month's name may contain."""
 _LEAP_YEARS_APART_MAX = 8
+"""How far to search for a 29 February without a year: 2096 is followed by 2104."""
 DATE_HINT = N_("Write year, month and day like this: 2031-05-17")
 _Parts = tuple[int | None, int, int]
 """Year, month and day; no year if none was typed."""
 
 
-class _Typed(NamedTuple):
+class _TypedTime(NamedTuple):
+    """A parsed time of day. ``day`` and ``zone`` are None if the text names none."""
+
     day: dt.date | None
     clock: dt.timedelta
+    """The time since midnight. It is no ``time``, because 24:00 is allowed."""
     zone: Zone | None
 
     def on(self, day: dt.date) -> dt.datetime:
+        """Return this time on a day, without a zone."""
         return dt.datetime.combine(day, dt.time()) + self.clock
 
 
@@ -107,7 +125,7 @@ def parse_time(
             N_("“{text}” looks like a start and an end.", text=shown(text)),
             N_("Give them separately. Write a time zone like this: UTC-11"),
         )
-    typed = _read(text, now.astimezone(zone.rules).date(), 1)
+    typed = _parse_with_clock(text, now.astimezone(zone.rules).date(), direction=1)
     zone = (typed and typed.zone) or zone
     day = (typed and typed.day) or (after and after.astimezone(zone.rules).date())
     if typed is None or day is None or not DAYS[0] <= day <= DAYS[1]:
@@ -117,10 +135,12 @@ def parse_time(
             N_("Write year, month, day and time like this: 2031-05-17 18:30"),
         )
     earliest_s = after.timestamp() if after else 0
+    # A time alone means the next day if it has passed. ``fold=1`` is its second occurrence, in case
+    # the clocks go back.
     if not typed.day and typed.on(day).replace(tzinfo=zone.rules, fold=1).timestamp() < earliest_s:
         day += dt.timedelta(days=1)
     moments = _occurrences(text, typed.on(day), zone)
-    return next((each for each in moments if each.timestamp() >= earliest_s), moments[0])
+    return next((moment for moment in moments if moment.timestamp() >= earliest_s), moments[0])
 
 
 def parse_past(text: str, now: dt.datetime) -> dt.datetime | None:
@@ -132,55 +152,65 @@ def parse_past(text: str, now: dt.datetime) -> dt.datetime | None:
     typed = plain(text)
     with suppress(ValueError, OverflowError, OSError):
         if (seconds := span_s(re.sub(r"(?i)ago$", "", text.strip()))) is not None:
-            return _like(now, max(0, seconds_at(now) - seconds))
+            return _in_zone_of(now, max(0, seconds_at(now) - seconds))
+        # A Unix time has 10 digits in seconds, and 13 in milliseconds.
         if stamp := re.fullmatch(r"@?((\d{10}|\d{13})(?:\.\d+)?)", typed):
             seconds = float(stamp[1]) / (1 if len(stamp[2]) == 10 else 1000)
-            return _like(now, seconds)
+            return _in_zone_of(now, seconds)
         if month := re.fullmatch(r"((?!9999)\d{4})(?:[-/](\d\d?))?", typed):
             return dt.datetime(int(month[1]), int(month[2] or 1), 1, tzinfo=now.tzinfo)
-        if found := _read(text, now.date(), -1):
-            moment = found.on(found.day or now.date())
-            if found.zone is not None:
-                return _occurrences(text, moment, found.zone)[0]
+        if typed_time := _parse_with_clock(text, now.date(), direction=-1):
+            moment = typed_time.on(typed_time.day or now.date())
+            if typed_time.zone is not None:
+                return _occurrences(text, moment, typed_time.zone)[0]
             return moment.replace(tzinfo=now.tzinfo)
-        if day := find_day(text, now.date(), -1):
+        if day := find_day(text, now.date(), direction=-1):
             return dt.datetime.combine(day, dt.time(), now.tzinfo)
     return None
 
 
 def _is_range(text: str) -> bool:
     """Return whether a text ends like 9:00-11:00, which ISO 8601 reads as a time in UTC-11."""
-    found = re.search(_RANGE, plain(text))
-    if found is None:
+    match = re.search(_RANGE, plain(text))
+    if match is None:
         return False
-    start, end = ([int(found[n]), int(found[n + 1] or 0)] for n in (1, 4))
-    is_like_offset = len(found[4]) == 2 and found[2] and not found[3] and end > LATE_END
+    start_hour, start_minute, start_suffix, end_hour, end_minute = match.groups()
+    start = [int(start_hour), int(start_minute or 0)]
+    end = [int(end_hour), int(end_minute or 0)]
+    is_like_offset = len(end_hour) == 2 and start_minute and not start_suffix and end > LATE_END
+    # Even in the form of an offset, a later second time is taken for an end, as in 09:00-11:00.
     return not is_like_offset or [RANGE_HOUR_MIN] < start < end
 
 
-def _read(text: str, today: dt.date, direction: int) -> _Typed | None:
-    """Parse a text that has a time of day. Raises ApiError."""
+def _parse_with_clock(text: str, today: dt.date, direction: int) -> _TypedTime | None:
+    """Parse a text that has a time of day; return None for any other. Raises ApiError."""
     typed = plain(with_english_march(text))
     typed = re.sub(_COMPACT, lambda iso: "{} {}:{}:{}".format(*iso.groups("00")), typed)
-    found = re.fullmatch(_CLOCK, typed)
-    if found is None:
+    match = re.fullmatch(_CLOCK, typed)
+    if match is None:
         return None
-    day = find_day(found["day"], today, direction) if found["day"] else None
-    if found["day"] and day is None:
+    day = find_day(match["day"], today, direction) if match["day"] else None
+    if match["day"] and day is None:
         return None
-    hour, minute, second = (float(found[part] or 0) for part in ("hour", "minute", "second"))
-    latest = (13,) if found["half"] else (24, 0, 0)
+    hour, minute, second = (float(match[part] or 0) for part in ("hour", "minute", "second"))
+    # With am or pm, everything from 13:00 on compares as greater than ``(13,)``.
+    latest = (13,) if match["half"] else (24, 0, 0)
     if max(minute, second) >= 60 or (hour, minute, second) > latest:
         raise ApiError("usage", N_("In “{text}” the time of day does not exist.", text=shown(text)))
-    if found["half"]:
-        hour = hour % 12 + (12 if found["half"] == "p" else 0)
+    if match["half"]:
+        hour = hour % 12 + (12 if match["half"] == "p" else 0)
     clock = dt.timedelta(hours=hour, minutes=minute, seconds=second)
-    return _Typed(day, clock, parse_zone(found["zone"]) if found["zone"] else None)
+    return _TypedTime(day, clock, parse_zone(match["zone"]) if match["zone"] else None)
 
 
 def _occurrences(text: str, wall: dt.datetime, zone: Zone) -> list[dt.datetime]:
-    """Return the first and the last moment at which the clocks of a zone show a time."""
+    """Return the first and the last moment at which the clocks of a zone show a time.
+
+    They differ only when the clocks go back. A typed abbreviation such as EST keeps those in its
+    season. Raises ApiError if none is left, or the clocks skip the time.
+    """
     moments = [wall.replace(tzinfo=zone.rules, fold=fold) for fold in (0, 1)]
+    # Python gives a skipped time its two readings in reverse order.
     if moments[0].timestamp() > moments[1].timestamp():
         raise ApiError(
             "usage",
@@ -191,7 +221,7 @@ def _occurrences(text: str, wall: dt.datetime, zone: Zone) -> list[dt.datetime]:
             ),
             N_("Choose an earlier or later time."),
         )
-    fitting = [each for each in moments if zone.season in {"", each.tzname()}]
+    fitting = [moment for moment in moments if zone.season in {"", moment.tzname()}]
     if not fitting:
         raise ApiError(
             "usage",
@@ -227,16 +257,17 @@ def parse_day(text: str, today: dt.date) -> dt.date:
 
 
 def find_day(text: str, today: dt.date, direction: int = 1) -> dt.date | None:
-    """Parse a date; return None if the text does not look like one. Raises ApiError.
+    """Parse a date; return None if the text does not look like one.
 
-    A weekday, a duration or a date without a year means the future, or the past if ``direction`` is
-    -1.
+    Raises ApiError if it looks like one, but is ambiguous or impossible. A weekday, a duration or a
+    date without a year means the future, or the past if ``direction`` is -1. That day can be today.
     """
     typed = plain(text)
     if typed in _NEAR_DAYS:
         return today + dt.timedelta(days=_NEAR_DAYS[typed])
     seconds = span_s(typed.removeprefix("in "))
     with suppress(OverflowError):
+        # Only a duration of whole days is a date.
         if seconds is not None and not seconds % DAY_S:
             return today + direction * dt.timedelta(seconds=seconds)
     with suppress(ValueError):
@@ -244,16 +275,17 @@ def find_day(text: str, today: dt.date, direction: int = 1) -> dt.date | None:
             return day
     if word := weekday_or_month(with_english_march(text)):
         raise WeekdayOrMonthError(text, word)
-    if parts := _numeric(typed) or _worded(typed):
-        return _date(text, parts, today, direction)
+    if parts := _numeric_date(typed) or _worded_date(typed):
+        return _resolve_date(text, parts, today, direction)
     return _with_weekday(text, today, direction)
 
 
 def with_english_march(text: str) -> str:
-    """Spell out "Mar" where it is written as English and ``date`` write March: "Mar 13 18:00".
+    """Replace "Mar" by "March" where it is written as in English: "Mar 13 18:00".
 
-    Scripts rely on that reading, so it is not refused. French and Spanish write their Tuesday in
-    lower case, or give it away by the words before the time.
+    The word also abbreviates Tuesday in French and Spanish, and would be refused as ambiguous. But
+    the program ``date`` writes March so, and scripts rely on that reading. French and Spanish write
+    their Tuesday in lower case, or give it away by how they write the time.
     """
     if re.search(r"(?i)\b(?:[àa]|las?|de) \d|\dh", text):
         return text
@@ -269,25 +301,26 @@ def refuse_unless_english(text: str, word: str) -> None:
 def weekday_or_month(date: str) -> str:
     """Return the word of a date that can be its weekday or its month; empty if there is none.
 
-    Only a date of that word and a day's number is open. A year, a second name or an English ordinal
-    settles it, and so does the number before the word. Today's date plays no part.
+    Only a date of that word and then a day's number is ambiguous, such as "mar. 13". A year, a
+    second name or an English ordinal settles it, and so does the number before the word. Today's
+    date plays no part.
     """
     typed = plain(date)
     if re.search(r"\d(?:st|nd|rd|th)\b", typed):
         return ""
-    found = re.fullmatch(r"[ ,./-]*([^\W\d]+)[ ,./-]*\d\d?[ ,./-]*", re.sub(_FILLERS, " ", typed))
-    return found[1] if found and found[1] in months() and found[1] in weekdays() else ""
+    match = re.fullmatch(r"[ ,./-]*([^\W\d]+)[ ,./-]*\d\d?[ ,./-]*", re.sub(_FILLERS, " ", typed))
+    return match[1] if match and match[1] in months() and match[1] in weekdays() else ""
 
 
 def _with_weekday(text: str, today: dt.date, direction: int) -> dt.date | None:
-    """Parse a weekday, alone or before a date."""
-    found = re.fullmatch(r"([^\W\d]+)(?:-feira)?[., ]*(.*)", plain(text))
-    if found is None or (weekday := weekdays().get(found[1])) is None:
+    """Parse a weekday, alone or before a date. Raises ApiError if the two disagree."""
+    match = re.fullmatch(r"([^\W\d]+)(?:-feira)?[., ]*(.*)", plain(text))
+    if match is None or (weekday := weekdays().get(match[1])) is None:
         return None
-    if not found[2]:
+    if not match[2]:
         return today + direction * dt.timedelta(days=direction * (weekday - today.weekday()) % 7)
-    parts = _numeric(found[2]) or _worded(found[2])
-    day = _date(text, parts, today, direction) if parts else None
+    parts = _numeric_date(match[2]) or _worded_date(match[2])
+    day = _resolve_date(text, parts, today, direction) if parts else None
     if day is not None and day.weekday() != weekday:
         raise ApiError(
             "usage", N_("The weekday in “{text}” is not that of {day}.", text=shown(text), day=day)
@@ -295,16 +328,18 @@ def _with_weekday(text: str, today: dt.date, direction: int) -> dt.date | None:
     return day
 
 
-def _numeric(typed: str) -> _Parts | None:
-    if found := re.fullmatch(_YEAR_FIRST, typed):
-        return int(found[1]), int(found[2]), int(found[3])
-    if found := re.fullmatch(_DOTTED, typed):
-        return _year(found[3]), int(found[2]), int(found[1])
-    found = re.fullmatch(_SLASHED, typed) or re.fullmatch(_HYPHENATED, typed)
-    if found is None:
+def _numeric_date(typed: str) -> _Parts | None:
+    """Parse a date in digits, or return None. Raises ApiError if its order is unclear."""
+    if match := re.fullmatch(_YEAR_FIRST, typed):
+        return int(match[1]), int(match[2]), int(match[3])
+    if match := re.fullmatch(_DOTTED, typed):
+        return _year(match[3]), int(match[2]), int(match[1])
+    match = re.fullmatch(_SLASHED, typed) or re.fullmatch(_HYPHENATED, typed)
+    if match is None:
         return None
-    year = _year(found[3])
-    (month, day) = sorted((int(found[1]), int(found[2])))
+    year = _year(match[3])
+    # The smaller number must be the month, unless both could be and they differ.
+    (month, day) = sorted((int(match[1]), int(match[2])))
     if 0 < month < day <= 12:
         raise ApiError(
             "usage",
@@ -314,11 +349,12 @@ def _numeric(typed: str) -> _Parts | None:
     return year, month, day
 
 
-def _worded(typed: str) -> _Parts | None:
-    """Parse a date with the name of its month."""
+def _worded_date(typed: str) -> _Parts | None:
+    """Parse a date with the name of its month, in any order, or return None."""
     pieces = re.findall(r"\d+|[^\W\d]+|[^\w ,./-]", re.sub(_FILLERS, " ", typed))
     names = [piece for piece in pieces if not piece.isdecimal()]
     numbers = sorted((piece for piece in pieces if piece.isdecimal()), key=len)
+    # There must be one number of up to two digits, the day, and perhaps one of four, the year.
     sizes = [max(2, len(number)) for number in numbers]
     if len(names) != 1 or sizes not in ([2], [2, 4]) or names[0] not in months():
         return None
@@ -326,16 +362,26 @@ def _worded(typed: str) -> _Parts | None:
 
 
 def _year(digits: str | None) -> int | None:
-    return int(digits) + (2000 if len(digits) == 2 else 0) if digits else None
+    """Return a typed year, or None if none was typed. Two digits count from 2000."""
+    if not digits:
+        return None
+    return int(digits) + (2000 if len(digits) == 2 else 0)
 
 
-def _date(text: str, parts: _Parts, today: dt.date, direction: int) -> dt.date:
+def _resolve_date(text: str, parts: _Parts, today: dt.date, direction: int) -> dt.date:
+    """Return the date for some parts; without a year, the nearest in ``direction``.
+
+    Raises ApiError, which quotes ``text``, if the calendar has no such day.
+    """
     year, month, day = parts
-    near = (today.year + direction * step for step in range(_LEAP_YEARS_APART_MAX + 1))
-    for each in near if year is None else [year]:
+    if year is None:
+        years = [today.year + direction * step for step in range(_LEAP_YEARS_APART_MAX + 1)]
+    else:
+        years = [year]
+    for candidate in years:
         with suppress(ValueError):
-            date = dt.date(each, month, day)
-            if each <= YEAR_MAX and (year or direction * (date - today).days >= 0):
+            date = dt.date(candidate, month, day)
+            if candidate <= YEAR_MAX and (year or direction * (date - today).days >= 0):
                 return date
     raise ApiError(
         "usage",
@@ -344,6 +390,6 @@ def _date(text: str, parts: _Parts, today: dt.date, direction: int) -> dt.date:
     )
 
 
-def _like(now: dt.datetime, seconds: float) -> dt.datetime:
+def _in_zone_of(now: dt.datetime, seconds: float) -> dt.datetime:
     """Return a Unix time in the zone of ``now``; without a zone if that has none."""
     return moment_at(seconds, now.tzinfo).replace(tzinfo=now.tzinfo)

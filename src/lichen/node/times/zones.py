@@ -1,5 +1,9 @@
 """Time zones: parsing them, finding the local one, and naming them in messages.
 
+A zone can be given by its name in the IANA database (Europe/Lisbon), a city, an abbreviation, an
+offset from UTC, or a POSIX *rule*, which spells out its offsets and the dates of summer time. Each
+becomes a ``Zone``. A typed text that can mean zones with different clocks is refused.
+
 People count offsets eastwards: GMT+2 is two hours ahead of UTC. The variable ``TZ`` and the names
 ``Etc/GMT+2`` of the IANA database count westwards, as POSIX does.
 """
@@ -24,7 +28,7 @@ from lichen.words import N_, moment_at
 from lichen.words.dates import chosen_zone
 
 FILE_BYTES_MAX = 65_536
-"""The largest file of the database has 4 kB."""
+"""How much of a zone's file is read. The largest file of the database has 4 kB."""
 
 _SEASONS = {
     "CET": "CEST",
@@ -42,7 +46,7 @@ _SEASONS = {
     "Australia/Adelaide": "ACST ACDT",
     "Pacific/Auckland": "NZST NZDT",
 }
-"""Abbreviations that apply for part of the year."""
+"""Zones, each with the abbreviations that apply to it for only part of the year."""
 _ALIASES = {
     "CET": "MEZ MESZ",
     "America/New_York": "ET",
@@ -66,12 +70,20 @@ _ALIASES = {
     "Asia/Tokyo": "JST",
     "Australia/Perth": "AWST",
 }
+"""Zones, each with the abbreviations that are accepted for it all year.
+
+One that is listed for several zones, here or in ``_SEASONS``, is ambiguous.
+"""
 _MISLEADING = r"GMT[+-]|^[EM]ST$"
-"""Database names of fixed offsets by which people mean something else."""
+"""Database names of fixed offsets by which people mean something else.
+
+``Etc/GMT+2`` lies west of UTC. The database's EST and MST apply all year, not just in winter.
+"""
 _OFFSET = r"\(?(?:utc|gmt|ut)? ?([+-]) ?(\d\d?)(?:[:h.]?([0-5]\d))?h?\)?"
 _ABBREVIATION = r"(?:[A-Za-z]{3,}|<[\w+-]+>)"
 _POSIX_OFFSET = r"[+-]?\d\d?(?::\d\d){0,2}"
 _RULE = rf"{_ABBREVIATION}{_POSIX_OFFSET}({_ABBREVIATION}(?:{_POSIX_OFFSET})?)?(,.+)?"
+"""A POSIX rule. The groups are its summer time, and the dates on which the clocks change."""
 _DEFAULT_CHANGES = ",M3.2.0,M11.1.0"
 """The C library's default dates of summer time, for a rule that has none."""
 
@@ -93,19 +105,23 @@ def parse_zone(text: str) -> Zone:
     if not re.search(_MISLEADING, text.upper()) and (known := known_zone(text)):
         return known
     typed = plain(text)
-    if found := _offset_zone(typed) or (_rule_zone(text.strip().upper()) if "," in text else None):
-        return found
-    meant = _abbreviated(typed.upper()) or _named(_key(typed))
-    if len({_offsets(zone.rules, time.time()) for zone in meant}) > 1:
+    if offset_zone := _offset_zone(typed):
+        return offset_zone
+    # A typed rule is accepted only with its dates, which follow a comma.
+    if "," in text and (rule_zone := _rule_zone(text.strip().upper())):
+        return rule_zone
+    candidates = _zones_abbreviated(typed.upper()) or _zones_named(_search_key(typed))
+    # Several candidates do no harm if their clocks agree for the coming year.
+    if len({_weekly_offsets(zone.rules, time.time()) for zone in candidates}) > 1:
         raise ApiError(
             "usage",
             N_("{name} can mean several time zones.", name=shown(text)),
-            N_("Choose one of: {choices}", choices=", ".join(zone.name for zone in meant)),
+            N_("Choose one of: {choices}", choices=", ".join(zone.name for zone in candidates)),
         )
-    if not meant:
+    if not candidates:
         hint = N_("Use a name such as {zone}, or an offset such as UTC+2.", zone="Europe/Lisbon")
         raise no_such_zone(text, hint)
-    return meant[0]
+    return candidates[0]
 
 
 def no_such_zone(text: str, hint: str = "") -> ApiError:
@@ -116,45 +132,51 @@ def no_such_zone(text: str, hint: str = "") -> ApiError:
 def local_zone(*, is_needed: bool = False) -> Zone:
     """Return this machine's zone, or the one that a hosted member has chosen.
 
-    An invalid ``TZ`` gives UTC, or ApiError if ``is_needed``.
+    A hosted member is somebody whose peer runs on another person's machine. An invalid ``TZ`` gives
+    UTC, or ApiError if ``is_needed``.
     """
     chosen = chosen_zone()
     return machine_zone(is_needed=is_needed) if chosen is None else Zone(chosen.name, chosen.rules)
 
 
 def machine_zone(*, is_needed: bool = False) -> Zone:
-    """Return this machine's zone, whoever asks."""
+    """Like ``local_zone``, but return this machine's zone even for a hosted member."""
     variable = os.environ.get("TZ")
     if variable is None:
         file = zone_file()
         return (file and _file_zone(file)) or known_zone(zone_name()) or UTC
+    # As in POSIX, a leading colon is allowed, and an empty value means UTC.
     name = variable.lstrip(":") or UTC.name
-    found = known_zone(name) or _rule_zone(name) or _file_zone(Path(name))
-    if found is None and is_needed:
+    zone = known_zone(name) or _rule_zone(name) or _file_zone(Path(name))
+    if zone is None and is_needed:
         raise ApiError(
             "usage",
             N_("The time zone of this computer is unknown: TZ is “{name}”.", name=shown(name)),
             N_("Use a name such as {zone}, or an offset such as UTC+2.", zone="Europe/Lisbon"),
         )
-    return found or UTC
+    return zone or UTC
 
 
 def known_zone(name: str) -> Zone | None:
-    """Return the zone with an IANA name, ignoring case; None if there is none."""
+    """Return the zone with an IANA name, ignoring case; None if there is none.
+
+    A misleading name keeps its meaning in the database, but is renamed: ``Etc/GMT+2`` becomes
+    UTC-2.
+    """
     if name == UTC.name:
         return UTC
-    found = _names().get(name.lower())
-    if found is None:
+    iana_name = _iana_names().get(name.lower())
+    if iana_name is None:
         return None
-    rules = ZoneInfo(found)
-    if re.search(_MISLEADING, found):
-        return _fixed(dt.datetime.now(rules).utcoffset())
-    return Zone(found, rules)
+    rules = ZoneInfo(iana_name)
+    if re.search(_MISLEADING, iana_name):
+        return _fixed_zone(dt.datetime.now(rules).utcoffset())
+    return Zone(iana_name, rules)
 
 
 def zone_names() -> list[str]:
     """Return the IANA names to offer in a list of choices."""
-    return [name for name in _names().values() if not re.search(_MISLEADING, name)]
+    return [name for name in _iana_names().values() if not re.search(_MISLEADING, name)]
 
 
 def database_name(zone: Zone, moment: dt.datetime) -> str:
@@ -163,61 +185,75 @@ def database_name(zone: Zone, moment: dt.datetime) -> str:
     For an offset or a rule it is a zone whose clocks agree for a year from ``moment``; failing
     that, one that agrees at the moment, or UTC.
     """
-    if zone.name.lower() in _names():
+    if zone.name.lower() in _iana_names():
         return zone.name
-    fixed = [name for name in _names().values() if name.startswith("Etc/GMT")]
-    names = [*fixed, *_SEASONS, *_ALIASES, *_names().values()]
+    # The order is that of preference: fixed offsets, well-known zones, and then all others.
+    fixed = [name for name in _iana_names().values() if name.startswith("Etc/GMT")]
+    names = [*fixed, *_SEASONS, *_ALIASES, *_iana_names().values()]
     offset = moment.astimezone(zone.rules).utcoffset()
     at_s = moment.timestamp()
     alike = [name for name in names if moment.astimezone(ZoneInfo(name)).utcoffset() == offset]
-    wanted = _offsets(zone.rules, at_s)
-    same = (name for name in alike if _offsets(ZoneInfo(name), at_s) == wanted)
+    wanted = _weekly_offsets(zone.rules, at_s)
+    same = (name for name in alike if _weekly_offsets(ZoneInfo(name), at_s) == wanted)
     return next(same, alike[0] if alike else UTC.name)
 
 
 @cache
-def _names() -> Mapping[str, str]:
-    """Return the sorted IANA names, keyed by their lower case, which some apps publish."""
+def _iana_names() -> Mapping[str, str]:
+    """Return the sorted IANA names, keyed by their lower case, which some apps publish.
+
+    The database's files ``localtime`` and ``Factory`` are no places.
+    """
     names = {UTC.name, *available_timezones()} - {"localtime", "Factory"}
     return {name.lower(): name for name in sorted(names)}
 
 
-def _abbreviated(typed: str) -> list[Zone]:
-    seasons = [Zone(name, ZoneInfo(name), typed) for name in _having(_SEASONS, typed)]
-    return seasons + [Zone(name, ZoneInfo(name)) for name in _having(_ALIASES, typed)]
+def _zones_abbreviated(typed: str) -> list[Zone]:
+    """Return the zones that an abbreviation in capitals can mean."""
+    seasons = [Zone(name, ZoneInfo(name), typed) for name in _zones_listing(_SEASONS, typed)]
+    return seasons + [Zone(name, ZoneInfo(name)) for name in _zones_listing(_ALIASES, typed)]
 
 
-def _having(table: Mapping[str, str], abbreviation: str) -> list[str]:
+def _zones_listing(table: Mapping[str, str], abbreviation: str) -> list[str]:
     return [name for name, listed in table.items() if abbreviation in listed.split()]
 
 
-def _named(key: str) -> list[Zone]:
-    """Return the zones of this name, or else those of this city."""
+def _zones_named(key: str) -> list[Zone]:
+    """Return the zones whose name has this ``_search_key``, or else those of such a city.
+
+    Cities are looked for in the IANA names first, and then in their translations.
+    """
     if key in {"z", "ut"}:
         return [UTC]
-    names = _names().values()
-    found = (
-        [name for name in names if _key(name) == key]
-        or [name for name in names if _key(name.rpartition("/")[2]) == key]
-        or [name for city, name in cities() if _key(city) == key]
+    names = _iana_names().values()
+    matching = (
+        [name for name in names if _search_key(name) == key]
+        or [name for name in names if _search_key(name.rpartition("/")[2]) == key]
+        or [name for city, name in cities() if _search_key(city) == key]
     )
-    return [zone for zone in map(known_zone, dict.fromkeys(found)) if zone is not None]
+    return [zone for zone in map(known_zone, dict.fromkeys(matching)) if zone is not None]
 
 
-def _key(name: str) -> str:
+def _search_key(name: str) -> str:
     """Return a name without separators; the sign of a number stays."""
     return re.sub(r"[ _.']|-(?!\d)", "", plain(name))
 
 
 def _offset_zone(typed: str) -> Zone | None:
-    found = re.fullmatch(_OFFSET, re.sub(r"[.,]5$", ":30", typed).replace(".75", ":45"))
-    if found is None:
+    """Parse an offset such as ``utc+2``, ``+05:30`` or ``+5.5``, or return None.
+
+    Offsets in use range from -12 to +14 hours.
+    """
+    match = re.fullmatch(_OFFSET, re.sub(r"[.,]5$", ":30", typed).replace(".75", ":45"))
+    if match is None:
         return None
-    offset = int(f"{found[1]}1") * dt.timedelta(hours=int(found[2]), minutes=int(found[3] or 0))
-    return _fixed(offset) if -12 <= offset / dt.timedelta(hours=1) <= 14 else None
+    sign = -1 if match[1] == "-" else 1
+    offset = sign * dt.timedelta(hours=int(match[2]), minutes=int(match[3] or 0))
+    return _fixed_zone(offset) if -12 <= offset / dt.timedelta(hours=1) <= 14 else None
 
 
-def _fixed(offset: dt.timedelta | None) -> Zone:
+def _fixed_zone(offset: dt.timedelta | None) -> Zone:
+    """Return the zone with a constant offset, under a short name such as UTC+2 or UTC+5:30."""
     if not offset:
         return UTC
     rules = dt.timezone(offset)
@@ -225,23 +261,29 @@ def _fixed(offset: dt.timedelta | None) -> Zone:
 
 
 def _rule_zone(rule: str) -> Zone | None:
-    """Parse a POSIX rule such as ``CET-1CEST,M3.5.0,M10.5.0/3``."""
-    found = re.fullmatch(_RULE, rule, re.ASCII)
-    if found is None:
+    """Parse a POSIX rule such as ``CET-1CEST,M3.5.0,M10.5.0/3``, or return None."""
+    match = re.fullmatch(_RULE, rule, re.ASCII)
+    if match is None:
         return None
-    rule += _DEFAULT_CHANGES if found[1] and not found[2] else ""
-    # zoneinfo reads a rule only as the last line of a file, so prepend a minimal header.
+    summer_time, change_dates = match.groups()
+    if summer_time and not change_dates:
+        rule += _DEFAULT_CHANGES
+    # zoneinfo reads a rule only as the last line of a file, so prepend a minimal header. A file of
+    # version 2 has its header and data twice.
     block = struct.pack(">5s15x6l6x4s", b"TZif2", 0, 0, 0, 0, 1, 4, b"UTC")
     try:
         rules = ZoneInfo.from_file(io.BytesIO(block * 2 + f"\n{rule}\n".encode()))
         offset = dt.datetime.now(rules).utcoffset()
     except ValueError:
         return None
-    return Zone(rule, rules) if found[1] else _fixed(offset)
+    return Zone(rule, rules) if summer_time else _fixed_zone(offset)
 
 
 def _file_zone(path: Path) -> Zone | None:
-    """Return the zone of a file: by the name that it links to, or by the rule in its last line."""
+    """Return the zone of a file: by the name that it links to, or by the rule in its last line.
+
+    Return None if the file cannot be read, or has neither.
+    """
     with suppress(OSError):
         target = path.readlink() if path.is_symlink() else path
         if named := known_zone(re.sub(r".*zoneinfo/(?:posix/|right/)?", "", str(target))):
@@ -252,7 +294,7 @@ def _file_zone(path: Path) -> Zone | None:
     return None
 
 
-def _offsets(rules: dt.tzinfo, from_s: float) -> tuple[dt.timedelta | None, ...]:
-    """Return the offset of a zone in each week of a year."""
+def _weekly_offsets(rules: dt.tzinfo, from_s: float) -> tuple[dt.timedelta | None, ...]:
+    """Return the offset of a zone in each week of the year after a Unix time."""
     moments = (moment_at(from_s + week * 604_800, rules) for week in range(53))
     return tuple(moment.utcoffset() for moment in moments)
