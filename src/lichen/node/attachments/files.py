@@ -301,7 +301,7 @@ async def prepare_pages(data: bytes, kind: str = "picture") -> bytes:
     pixels are kept. ``kind`` is "picture", or "face" for a small square. Raises ApiError.
     """
     refuse_unsupported(data)
-    # A host runs the peers of many members. Each gets a memory limit of its own, and they take
+    # A host runs the peers of many members. Their pictures get a lower memory limit, and they take
     # turns, so that one picture is scaled at a time.
     memory_bytes = MEMBER_PICTURE_BYTES_MAX if is_for_member() else MEMORY_BYTES_MAX
     async with turn_at("picture"):

@@ -8,7 +8,7 @@ the picture exceeds a limit, and any other failure that it is unreadable.
 ``files.py`` runs this for each uploaded picture, with limited memory and time, so a malicious file
 ends this process and not the peer. ``previewer`` uses the same functions. A photograph records its
 location and camera, and publishing cannot be undone, so the result has no metadata. The orientation
-and colour profile are therefore applied to the pixels.
+and colour profile of a still picture are therefore applied to its pixels.
 
 ``opened`` is a picture as Pillow has opened it, with its metadata. A ``scale`` is a factor for both
 sides.

@@ -9,7 +9,7 @@ _RELEASED = {
 }
 """The names that a release offered at this path, each with the module that defines it.
 
-They are imported on first use, so that apps written for that release keep working.
+They stay so that apps written for that release keep working, and are imported on first use.
 """
 
 if not TYPE_CHECKING:  # a type checker would accept every name

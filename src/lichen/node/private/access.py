@@ -78,7 +78,7 @@ class GroupAccess:
     def is_shown(self, stored: Stored, unsealed: Unsealed) -> bool:
         """Return whether a decrypted message is neither silenced nor under a wrong key.
 
-        A key is wrong if its author had not switched to it yet, or had already switched to another.
+        A key is wrong if the author had not switched to it yet, or had already switched to another.
         A direct message, which is in no group, is always shown.
         """
         if unsealed.group is None:

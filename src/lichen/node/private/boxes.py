@@ -1,8 +1,8 @@
 """Decrypts stored messages.
 
 The content of a private message is a base64 text that ends in ``.box`` (box1, for a few people) or
-``.box2`` (for a group and its invitations). ``Stored.data`` is the whole message as compact JSON,
-which these functions search and splice as bytes.
+``.box2`` (for a group, for people, or for both). ``Stored.data`` is the whole message as compact
+JSON, which these functions search and splice as bytes.
 
 ``decrypt`` returns whatever the owner's keys open, as the views of private.db need it. ``unseal``
 also applies a group's rules, which hide messages such as those of a person who was removed for

@@ -96,8 +96,8 @@ class PrivateContacts:
         # that is still being searched. After a truncation, the searched sequences may hold other
         # messages, so none is saved until the next start.
         first, last = self._searched[0]
-        has_no_gap = first <= 1 and self._cuts == self._log.cuts
-        if has_no_gap and last >= self._saved_to + CHECKPOINT_EVERY:
+        is_searched_from_start = first <= 1 and self._cuts == self._log.cuts
+        if is_searched_from_start and last >= self._saved_to + CHECKPOINT_EVERY:
             # A failure only slows the next start. The write is tracked separately, so that no call
             # in progress reports that failure as its own.
             with suppress(StoreError), track_writes():

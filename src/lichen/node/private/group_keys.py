@@ -11,8 +11,10 @@ these steps:
 
 A switch normally waits for the owner's next message to the group. It is part of that message's
 *preface* (``preface.py``), like the *introductions* that tell a circle of the owner's host or name.
-``Groups`` calls ``_prepare`` before it seals a message, to get the key and the preface, or a
-refusal if members could not read the message or a removed person could.
+``Groups`` calls ``_prepare`` before it seals a message, to get the key and the preface. That
+refuses if the members would not get the message, or if there are signs of a new key that has not
+arrived (``ahead``). During step 1, members go on writing under the old key, which the removed
+person has.
 
 The rules are in ``feed/group_access.py``. What is due follows from the log alone, as far as it is
 *folded* (indexed), and each step is one transaction, so a crash leaves nothing half done.
@@ -298,11 +300,11 @@ class GroupKeys:
         that a browser's outbox tries again.
         """
         await self._memberships.folded()
-        # A part of a circle's messages could name an outdated key.
+        # While only a part of the circle's messages is here, the newest known key may be outdated.
         await self._context.catch_up.require()
         access, own_key, held = await asyncio.to_thread(self._key_state, group)
         newest = access.newest_key
-        # The owner lacks the members' key, or their new messages would be silenced.
+        # The owner lacks the newest key, or is silenced.
         is_outside = newest not in held or access.rules.limit_of(self._context.keyring.id) < inf
         is_for_members = any(kind not in _TYPES_FOR_OUTSIDERS for kind in kinds)
         # Without the key that the own feed has switched to, no message would count.
@@ -322,11 +324,12 @@ class GroupKeys:
         if ahead and is_for_members:
             if not await asyncio.to_thread(self._is_read, group.id):
                 raise _still_indexing()
-            # An expected key ends the refusal when it arrives. A mere switch may be forged.
+            # An expected key ends the refusal when it arrives. But any member can write a switch,
+            # also to a key that never comes.
             refusal = NotYetError if expected else ApiError
             raise refusal("refused", _OTHERS_AHEAD, _OTHERS_AHEAD_HINT)
         # The own feed is ahead of the minutes if a steward's feed was removed from this computer.
-        # Their newest key is then an old one, and a feed never returns to a key.
+        # The newest key in the minutes is then an old one, and a feed never returns to a key.
         is_ahead_of_minutes = own_key not in (FIRST_KEY, *access.keys)
         if newest not in held or own_key == newest or is_ahead_of_minutes:
             return held[own_key], []

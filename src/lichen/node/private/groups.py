@@ -616,6 +616,7 @@ class Groups:
             is_exposed=self.memberships.is_exposed(group.id)
             and not self._has_shut_out_earlier(group.id),
             former=former,
+            # Former members keep the key and can pass it on, but are not replicated as members.
             may_have_more=bool(former) or self._lacks_feeds(membership, members),
             saved_name=self.memberships.saved.get(group.id).name,
             keyless=tuple(sorted(self.memberships.access.restrictions(group.id).keyless())),

@@ -1,9 +1,9 @@
 """Finds a member of a group among the connected peers, when only the own feed has come back.
 
 After a restore from the recovery words, the own feed gives the owner a group's key, and names the
-group's creator and the owner's inviter. Only the feeds of those two say who else is a member, and
-the members' feeds are hidden from strangers. So another member who dials counts as a stranger, and
-would never be asked for them.
+group's creator and the owner's inviter. The other members are learnt from the feeds of those two,
+which are hidden from strangers like all members' feeds. So while those feeds are missing, another
+member who dials counts as a stranger, and would never be asked for them.
 
 Asking a peer for its own feed reveals nobody, and a message to the group in that feed proves that
 the peer has the key. ``Memberships`` calls ``look`` while a creator's or inviter's feed is missing,

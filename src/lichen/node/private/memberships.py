@@ -11,9 +11,9 @@ somebody *for good*, which *silences* (hides) that person's later messages, and 
 which replace the first. ``saved`` has what was known before a feed was removed from this computer.
 
 Reading uses the views of private.db, into which messages are *folded* (indexed) in the background.
-After a change there, ``refresh`` starts two tasks. "catch up" tells the replication core whose
-feeds to fetch. "read" gives the keyring the keys, and has the old messages that a new key opens
-folded again, which is called a *refold*.
+After a change there, ``refresh`` starts the task "catch up", which tells the replication core whose
+feeds to fetch, and starts the task "read". That gives the keyring the keys, and has the old
+messages that a new key opens folded again, which is called a *refold*.
 
 ``Groups`` is the interface for apps, and publishes. A ``number`` here is a ``received_no``: a
 message's position in the log.
@@ -134,7 +134,8 @@ class Memberships:
         self._waited_at = -1
         """The views' changes when ``wait_for_keys`` last found nothing to wait for."""
         self._waited_rewinds = 0
-        """How many refolds had begun when ``wait_for_keys`` last waited."""
+        """The view's ``rewinds``, which grow with each refold, when ``wait_for_keys`` last waited.
+        """
         self._caught_up_marker: object = None
         """The ``_change_marker`` of the last catch-up; None if any change needs another."""
         self._due: set[str] = set()
@@ -478,16 +479,16 @@ class Memberships:
     def refresh_if_changed(self) -> None:
         """Like ``refresh``, but do nothing after messages that cannot affect a membership.
 
-        Chat messages are such, and this is called whenever private.db was written.
+        It is called after decrypted messages were folded, which are mostly just chat.
         """
         if self._change_marker() != self._caught_up_marker:
             self.refresh()
 
     def _change_marker(self) -> object:
-        """Return a value that differs after anything that can affect memberships or keys.
+        """Return a value that differs after private messages that can affect memberships or keys.
 
         Facts count because one of them holds the keys of earlier identities. ``cuts`` counts
-        truncated feeds.
+        truncated feeds. The value is not enough while a feed is missing; see ``_awaits_feeds``.
         """
         views = self.private.views
         cuts = self._context.store.log.cuts
@@ -513,7 +514,7 @@ class Memberships:
         while (changes := views.changes("groups") + views.changes(ACCESS)) != self._waited_at:
             untried = {*chain(*await asyncio.to_thread(self._untried))}
             # A key counts as tried from the moment that its refold begins, so also wait if one has
-            # begun since the last wait. ``rewinds`` counts them.
+            # begun since the last wait. ``rewinds`` has grown then.
             rewinds = views.rewinds("groups")
             if untried <= self._waited_for and rewinds == self._waited_rewinds:
                 self._waited_at = changes
@@ -569,7 +570,7 @@ class Memberships:
         """Tell the core whose feeds to fetch for the groups, and start the refold for new keys."""
         self._caught_up_marker = None
         # Taken before reading, so that a change in the meantime leads to another catch-up.
-        basis = self._change_marker()
+        marker = self._change_marker()
         await self._earlier_keys.catch_up()
 
         def read() -> tuple[bool, tuple[FeedId, ...], set[FeedId], list[GroupId]]:
@@ -584,7 +585,7 @@ class Memberships:
             )
 
         is_waiting, members, sought, lacking_feeds = await asyncio.to_thread(read)
-        self._caught_up_marker = None if is_waiting else basis
+        self._caught_up_marker = None if is_waiting else marker
         if members != self.fetched:
             self.fetched = members
             self._context.shell.deliver(events.MembersChanged(members))

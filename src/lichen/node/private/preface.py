@@ -1,8 +1,8 @@
 """What precedes the owner's next message to a group: a key switch, introductions and ``reads``.
 
 A *switch* moves the own feed to the group's new key. An *introduction* tells a circle of the
-owner's host or name, and ``reads`` says which formats this peer understands. ``GroupKeys`` decides
-which of them are due, and together they are the *preface*.
+owner's host or name, and ``reads`` says which formats this peer understands. ``GroupKeys`` collects
+those that are due, and together they are the *preface*.
 
 The owner does not know of these messages. If one could be the newest in the feed, then after a
 restore the owner would recognise their last message although some are missing, write on, and so

@@ -32,7 +32,7 @@ class SavedGroup(Hidden, frozen=True):
     name: str
     """The group's name. It is saved when the creator's feed is removed, and empty before."""
     people: dict[FeedId, bool]
-    """Everybody who has the group's key, and whether each had left."""
+    """Everybody who was known to have the group's key, and whether each had left."""
     secrets: tuple[bytes, ...] = ()
     """The secrets of the group's later keys."""
     has_circle: bool = False

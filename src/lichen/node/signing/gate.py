@@ -2,9 +2,9 @@
 
 Two different messages with one sequence *fork* a feed, which ends it for good. So a key must not
 sign while it may have signed elsewhere. The *guard* blocks signing after a restore or an import,
-until others confirm that the own feed is complete. The *pause* blocks it in a copied data folder,
-or after a fork. A *duty* is what background work signs on the owner's behalf. Further facts come
-from each registered ``Source``, such as a host that runs this peer for a member.
+until two peers or the owner confirm the newest own message. The *pause* blocks it in a copied data
+folder, or after a fork. A *duty* is what background work signs on the owner's behalf. Further facts
+come from each registered ``Source``, such as a host that runs this peer for a member.
 
 ``Service`` publishes in two steps. ``prepare`` lets the sources catch up, which may wait, and
 ``sign`` decides again. Nothing is awaited between that last decision and the call of the store, so

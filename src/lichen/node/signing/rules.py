@@ -36,7 +36,7 @@ class Reason(Enum):
     LEFT_ALONE = auto()
     """The host was away, so a member may have used their recovery words elsewhere.
 
-    They say if so.
+    The member's answer to whether they did ends it.
     """
     PAUSED = auto()
     """The folder is a copy, or the feed has forked. The owner chooses this folder or branch."""

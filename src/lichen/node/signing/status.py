@@ -28,9 +28,10 @@ class Publishing(msgspec.Struct, frozen=True):
     """What publishing waits for, and what the owner can do about it."""
 
     state: Literal["allowed", "unconfirmed", "guarded", "paused"]
-    """"unconfirmed": the owner can publish, but background work waits for them.
+    """With "unconfirmed" the owner can publish, but background work waits for them.
 
-    "guarded": other peers have yet to confirm the newest own message. "paused": any other obstacle.
+    With "guarded", other peers have yet to confirm the newest own message. Any other obstacle is
+    "paused".
     """
     words: str
     """The state as a sentence for the owner."""

@@ -1,7 +1,7 @@
 """Parses dates, durations, a date with a time and an optional zone, and times in the past.
 
 The texts are typed by people, into commands and forms, in any of Lichen's languages. An ambiguous
-one is refused with an ApiError rather than guessed. The patterns here match text after ``plain``,
+one is refused with an ApiError rather than guessed. The named patterns match text after ``plain``,
 so in lower case, without accents and with ASCII digits. docs/reference/input.md has examples.
 
 With dots the day comes first, as everywhere that format is used. With slashes or hyphens the order

@@ -145,7 +145,7 @@ def machine_zone(*, is_needed: bool = False) -> Zone:
     if variable is None:
         file = zone_file()
         return (file and _file_zone(file)) or known_zone(zone_name()) or UTC
-    # As in POSIX, a leading colon is allowed, and an empty value means UTC.
+    # As in the C library, a leading colon is allowed, and an empty value means UTC.
     name = variable.lstrip(":") or UTC.name
     zone = known_zone(name) or _rule_zone(name) or _file_zone(Path(name))
     if zone is None and is_needed:
