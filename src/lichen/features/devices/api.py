@@ -1,4 +1,15 @@
-"""The requests and results of paired devices. The ``web`` methods need the running web app."""
+"""The requests and results of paired devices, which are browsers that use this peer from afar.
+
+``commands.py`` and ``pages.py`` send the requests. ``service.py`` answers those named ``lichen.*``.
+Those named ``web.*`` need the running web app, whose ``listener/server.py`` answers them.
+
+Devices connect to the *listener*, an HTTPS port of their own, or to a public name with a real
+certificate, the *site*. *Pairing* has three steps: ``PairDevice`` makes a code; the device enters
+it, and shows a number; ``ConfirmDevice`` with that number lets it in.
+
+``POSITIONAL`` names the members that a caller may give as bare arguments. ``READS = "always"``
+marks a method that changes nothing. A ``Hidden`` result stays out of logs and tracebacks.
+"""
 
 from collections.abc import Sequence
 from typing import Self
@@ -29,12 +40,13 @@ class ListenerSettings(Record, frozen=True):
     port: Port = 0
     """0 until one is chosen. It is then kept, since bookmarks contain it."""
     host: str = ""
-    """The interface. Empty: that of the peer."""
+    """The IP address to listen on. Empty: the interface on which the peer listens."""
     url: str = ""
     """The only origin that devices use. Empty: the computer's ``.local`` name and addresses."""
     certificate: str = ""
     """A PEM file. Empty: Lichen's own certificate."""
     key: str = ""
+    """The PEM file with the key of ``certificate``. Empty: the key is in that file."""
     is_proxied: bool = False
     """A reverse proxy provides HTTPS, and the listener speaks plain HTTP on loopback."""
 
@@ -47,11 +59,13 @@ class PairingState(Record, Hidden, frozen=True):
     links: list[str]
     """The link to scan, for each origin."""
     expires_at: Number
+    """When the pairing ends, as a Unix time. The first use of the code extends it."""
     name: str | None
     """What the device calls itself. Like ``number``, it is null until one has used the code."""
     number: str | None
+    """The digits that the device shows, for the owner to compare and confirm."""
     is_contested: bool
-    """A second device has tried the right code."""
+    """A second device has tried the right code, so the first may be somebody else's."""
 
 
 class ListenerStatus(Record, frozen=True):
@@ -60,16 +74,19 @@ class ListenerStatus(Record, frozen=True):
     listener: ListenerSettings
     is_open: bool
     origins: list[str]
+    """The addresses that devices can open, the most lasting first."""
     fingerprint: str | None
-    """The SHA-256 of the certificate."""
+    """The SHA-256 of the listener's certificate; null if none is loaded, as behind a proxy."""
     problem: str | None
-    """Why devices cannot connect."""
+    """Why the listener cannot be used, in English; null if there is no problem."""
     phrase: Json
     """The problem in a form that can be translated."""
     pairing: PairingState | None
+    """Null unless a pairing is in progress."""
     site: SiteStatus = SiteStatus()
     """The public name. While it is open, it is the first of ``origins``."""
     site_address: SiteAddress = SiteAddress()
+    """The saved settings of the public name."""
 
 
 class ListDevices(OwnRequest[list[DeviceRow]]):
@@ -86,7 +103,7 @@ class RevokeDevice(OwnRequest[DeviceRow]):
     POSITIONAL = ("device",)
 
     device: str
-    """Its id or name."""
+    """The device's id or name."""
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
@@ -115,12 +132,15 @@ class SetListener(OwnRequest[ListenerStatus], forbid_unknown_fields=True):
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
-        """Refuse unknown members and null, but take numbers and booleans as texts."""
+        """Refuse unknown members and null, but accept numbers and booleans that come as texts.
+
+        A wrong setting must not silently become its default.
+        """
         try:
             return msgspec.convert(members_in(args, ()), cls, strict=False)
         except ValueError as error:
-            words = N_("An option is not valid: {reason}.", reason=error)
-            raise ApiError("usage", words) from error
+            message = N_("An option is not valid: {reason}.", reason=error)
+            raise ApiError("usage", message) from error
 
 
 class SetDeviceSite(OwnRequest[ListenerStatus]):

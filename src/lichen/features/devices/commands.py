@@ -1,4 +1,12 @@
-"""``devices``: use the web app from a phone or another computer."""
+"""``devices``: use the web app from a phone or another computer.
+
+To *pair* such a device, ``pair`` shows a code. The device enters it and shows a number, which the
+owner confirms here, so that a stranger who saw the code gets nothing. Devices connect to the
+*listener*, an HTTPS port that ``address`` configures, or to a public name that ``site`` sets up.
+
+``list`` and ``remove`` also work while the peer is stopped. The others need the running web app, to
+which ``web_client`` connects. The docstrings of the commands are their translated help.
+"""
 
 import asyncio
 from pathlib import Path
@@ -25,7 +33,9 @@ if TYPE_CHECKING:
     from lichen.api.client import Client
 
 POLL_S = 0.3
+"""The time between two requests for the pairing's state, while ``pair`` waits for the device."""
 WEB_EXITS = (*DATA_EXITS, Exit.UNREACHABLE)
+"""The exit statuses of a command that needs the web app, which may not be running."""
 FILE = click.Path(dir_okay=False, path_type=Path)
 
 
@@ -43,6 +53,8 @@ async def pair_command(session: Session) -> None:
     out = session.out
     async with web_client(session) as client:
         status = await api.PairDevice().call(client)
+        # A script, or anybody without a terminal, cannot be asked. The pairing then stays open for
+        # ``lichen devices confirm``.
         if out.is_json:
             out.line_of_json(status)
             return
@@ -56,6 +68,7 @@ async def pair_command(session: Session) -> None:
             question = _("“{name}” wants to connect. Does your device show {number}?")
             is_confirmed = out.confirm(question.format(name=WORDS.isolate(name), number=number))
         finally:
+            # Also after Ctrl-C or an error, so that the code stops working.
             if not is_confirmed:
                 await api.ConfirmDevice(number=False).call(client)
         if not is_confirmed:
@@ -64,6 +77,7 @@ async def pair_command(session: Session) -> None:
 
 
 def _print_code(out: Output, status: api.ListenerStatus) -> None:
+    """Print the QR code for the first address, all addresses, and the code to type."""
     from lichen.features.invites.qr import qr_lines  # noqa: PLC0415 (slow, and not for --help)
 
     assert status.pairing is not None, "a pairing has just begun"
@@ -71,7 +85,9 @@ def _print_code(out: Output, status: api.ListenerStatus) -> None:
     out.text(_("Scan this with your phone. Or open an address below, and type the code."))
     _print_listener(out, status)
     out.text(f"{_('Code'):<14} {status.pairing.code}")
-    if not (status.site.is_open or status.listener.is_proxied or status.listener.certificate):
+    listener = status.listener
+    is_self_signed = not (status.site.is_open or listener.is_proxied or listener.certificate)
+    if is_self_signed:
         out.info(
             _(
                 "The browser will warn, because this computer made its own certificate. "
@@ -81,12 +97,14 @@ def _print_code(out: Output, status: api.ListenerStatus) -> None:
 
 
 def _print_listener(out: Output, status: api.ListenerStatus) -> None:
+    """Print where devices connect, the certificate's fingerprint, and any problem."""
     for origin in status.origins:
         out.text(f"{_('Address'):<14} {origin}")
     if status.listener.is_proxied:
         out.text(f"{_('Proxy to'):<14} http://127.0.0.1:{status.listener.port}")
     if status.fingerprint:
         out.text(f"{'SHA-256':<14} {status.fingerprint}")
+    # ``phrase`` is ``status.problem`` in a form that can be translated.
     if problem := parse_phrase(status.phrase):
         out.warning(WORDS.translate(problem))
     if status.site.error is not None:
@@ -94,7 +112,10 @@ def _print_listener(out: Output, status: api.ListenerStatus) -> None:
 
 
 async def _wait_for_device(client: "Client", out: Output) -> tuple[str, str]:
-    """Return the number and printable name of the device that uses the code. Raises ApiError."""
+    """Return the number and printable name of the device that uses the code.
+
+    Raises ApiError if the pairing expires or is cancelled first.
+    """
     out.info(_("Waiting for the device…"))
     while pairing := (await api.GetListener().call(client)).pairing:
         if pairing.number:
@@ -190,6 +211,7 @@ async def address_command(
         is_proxied=behind_proxy,
     )
     has_options = settings != api.SetListener()
+    # Without options the command only shows the settings, so the defaults need ``--reset``.
     request = settings if has_options or reset else api.GetListener()
     async with web_client(session) as client:
         status = await request.call(client)
@@ -226,7 +248,8 @@ async def site_command(session: Session, *, address: SiteAddress, off: bool) -> 
         if address.uses_authority and address.agrees_to_terms:
             out.info(_("Getting the certificate can take a minute."))
         change = api.SetDeviceSite(None if off else address)
-        status = await (change if off or has_options else api.GetListener()).call(client)
+        request = change if off or has_options else api.GetListener()
+        status = await request.call(client)
     if out.is_json:
         out.line_of_json(status.site)
     elif status.site.origin or status.site.problem:
@@ -236,6 +259,7 @@ async def site_command(session: Session, *, address: SiteAddress, off: bool) -> 
 
 
 def _absolute(file: Path | None) -> str:
+    """Return a path for the peer, which may have another working directory; "" for none."""
     return str(file.absolute()) if file else ""
 
 

@@ -1,4 +1,13 @@
-"""Settings → Devices: pairing, the paired devices, and where they connect. Closed to devices."""
+"""Settings → Devices: pairing, the paired devices, and where they connect.
+
+A *paired device* is a browser elsewhere, such as the owner's phone, that may use the web app. To
+pair one, this page shows a code, and then the number that the device shows, for the owner to
+confirm. Devices connect to the *listener*, an HTTPS port of their own, or to a public name, the
+*site*.
+
+No route here is marked ``everyday``, so devices cannot open them, and cannot pair further devices.
+The page calls the same methods as the commands; ``OfflineClient`` runs them in this process.
+"""
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import form_page
@@ -21,18 +30,25 @@ async def _status(visit: OwnVisit) -> api.ListenerStatus:
 
 
 def _version(visit: OwnVisit, status: api.ListenerStatus) -> str:
-    # With a path that is not UTF-8, the digest is that of the repr, which would hide the pairing.
-    return digest_of((to_json(status), [each.id for each in visit.service.devices.all()]))
+    """Return a digest of the state that the page shows, by which it notices a change."""
+    # The status goes in as JSON. If a path in it is not UTF-8, ``digest_of`` hashes the repr, and
+    # that of the struct would hide the pairing.
+    return digest_of((to_json(status), [device.id for device in visit.service.devices.all()]))
 
 
 async def show_devices(visit: OwnVisit, error: ApiError | None) -> Answer:
-    """Show the pairing in progress, the devices and the settings of their listener."""
+    """Show the pairing in progress, the devices and the settings of their listener.
+
+    ``error`` is why a form of this page has failed, or None. What was typed into it is then shown
+    again.
+    """
     status = await _status(visit)
     data = {
         "status": status,
         "version": _version(visit, status),
         "problem": parse_phrase(status.phrase),
         "devices": visit.service.devices.all(),
+        # Set after the button for pairing, so that the page can say when the code has expired.
         "has_begun": "pairing" in visit.query,
         "is_saved": "saved" in visit.query,
         "fault": error,
@@ -40,6 +56,7 @@ async def show_devices(visit: OwnVisit, error: ApiError | None) -> Answer:
         "typed_site": visit.form.get("act") == "site"
         and read_site_form(visit, status.site_address),
     }
+    # The browsers that are signed in on this computer, which are not devices.
     browsers = {"session_count": count_sessions(visit.service.store.local)}
     return Shown("web/devices/all.html", data, 400 if error else 200, template_only=browsers)
 
@@ -50,7 +67,7 @@ async def watch_devices(visit: OwnVisit) -> JsonValue:
 
 
 async def act_on_devices(visit: OwnVisit) -> Answer:
-    """Do what the form's button says."""
+    """Do what the pressed button names in ``act``. An ApiError shows the page with that error."""
     client = OfflineClient(visit.service)
     match visit.form.get("act"):
         case "pair":
@@ -60,6 +77,7 @@ async def act_on_devices(visit: OwnVisit) -> Answer:
             await _listener_in(visit).call(client)
             return Moved(f"{PATH}?saved")
         case "site":
+            # The form lacks the settings that only commands can set, so the saved ones are kept.
             address = read_site_form(visit, (await _status(visit)).site_address)
             await api.SetDeviceSite(address).call(client)
             return Moved(f"{PATH}?saved")
@@ -75,10 +93,11 @@ async def act_on_devices(visit: OwnVisit) -> Answer:
 
 
 def _listener_in(visit: OwnVisit) -> api.SetListener:
+    """Return the request for the listener's settings in the form. An empty port keeps the port."""
     form = visit.form
     port = number_in(form, "port") if form.get("port", "").strip() else 0
     return api.SetListener(
-        port=-1 if port is None else port,  # the method refuses -1
+        port=-1 if port is None else port,  # not a number; the method refuses -1
         host=form.get("host", "").strip(),
         url=form.get("url", "").strip(),
         certificate=form.get("certificate", "").strip(),
@@ -88,11 +107,16 @@ def _listener_in(visit: OwnVisit) -> api.SetListener:
 
 
 async def send_code(visit: OwnVisit) -> Answer:
-    """Send a link of the pairing as a QR code."""
-    pairing, number = (await _status(visit)).pairing, number_in(visit.query, "link") or 0
-    if pairing is None or number >= len(pairing.links):
+    """Send a link of the pairing as a QR code.
+
+    There is a link for each address of the listener, and the parameter ``link`` is its index. The
+    link contains the secret code, so browsers must not store the picture.
+    """
+    pairing = (await _status(visit)).pairing
+    index = number_in(visit.query, "link") or 0
+    if pairing is None or index >= len(pairing.links):
         raise ApiError("not-found", N_("This page does not exist."))
-    svg = qr_svg(pairing.links[number]).encode()
+    svg = qr_svg(pairing.links[index]).encode()
     return Sent(svg, "image/svg+xml", {"cache-control": "no-store"})
 
 
@@ -101,4 +125,6 @@ PAGES = (
     Page("/settings/devices/code.svg", send_code),
 )
 PRIVATE_PAGES = tuple(page.path for page in PAGES)
+"""The paths that browsers must not cache."""
 WATCHES = (Watch("web.devices", watch_devices, is_polled=True),)
+"""The query that the open page repeats. It is polled, since pairing adds no message to the log."""

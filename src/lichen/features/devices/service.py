@@ -1,4 +1,9 @@
-"""The methods that list and revoke paired devices. Pairing needs the web app."""
+"""The methods that list and revoke paired devices, such as the owner's phone.
+
+They use only the files of ``service.devices``, so they also work without the web app. The methods
+for pairing need it, and are in ``listener/server.py``. ``own_methods`` names each method by the
+type of its request.
+"""
 
 from lichen.api.call import own_methods
 from lichen.features.devices import api
@@ -12,7 +17,10 @@ async def list_devices(service: Service, _request: api.ListDevices) -> list[api.
 
 
 async def revoke_device(service: Service, request: api.RevokeDevice) -> api.DeviceRow:
-    """Revoke a device. Raises ApiError."""
+    """Revoke a device by its id or name, and return it.
+
+    Raises ApiError if no device or several match, or if its file cannot be removed.
+    """
     device = service.devices.named(request.device)
     service.devices.revoke(device)
     return device_row(device)

@@ -1,4 +1,12 @@
-"""Watches whether this computer reaches the sites and the other computers of its circles."""
+"""Watches whether this computer reaches the sites and the other computers of its circles.
+
+A *circle* is a group of people who act together. A *site* is a web address that a member offers, at
+which the other members' computers connect. ``contacts.py`` records when each was last reached,
+``isolation.py`` warns if this computer is cut off, and the page and the method list the sites.
+
+This file only declares the feature; ``later`` imports each part when it is first needed. It has no
+commands of its own, since hosting adds ``commands.py`` as ``lichen host sites``.
+"""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Check, Feature

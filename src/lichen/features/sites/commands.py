@@ -1,4 +1,9 @@
-"""``host sites``."""
+"""``lichen host sites``; ``features/hosting/commands/host.py`` adds it to that group.
+
+A *site* is a web address that a member of a circle offers, at which the other members' computers
+connect. The texts come from ``wording.py``, which the page shares. The command's docstring is its
+translated help.
+"""
 
 import click
 

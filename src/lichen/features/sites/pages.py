@@ -1,4 +1,11 @@
-"""The page with the sites of a circle."""
+"""The page with the sites of a circle.
+
+A *site* is a web address that a member offers, at which the other members' computers connect. The
+notice that this computer is cut off from a circle links to this page.
+
+``everyday`` opens the page to phones. ``needing_circles`` shows a progress bar in its place while
+many messages of the owner's circles are still arriving.
+"""
 
 from lichen.appkit.catch_up import needing_circles
 from lichen.features.invites.pages.network import circle_at, circle_path
@@ -15,8 +22,10 @@ async def show_sites(visit: OwnVisit) -> Answer:
         "title": circle.name,
         "path": circle_path(circle.id),
         "sites": sites,
-        "faces": await visit.peer.faces(each.feed for each in sites),
+        # The name and picture of each member who offers a site.
+        "faces": await visit.peer.faces(site.feed for site in sites),
     }
+    # The template calls the functions of ``wording``. The page's JSON form gets only ``data``.
     return Shown("web/sites/sites.html", data, template_only={"wording": wording})
 
 

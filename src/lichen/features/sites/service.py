@@ -1,4 +1,13 @@
-"""The method that lists the sites of a circle."""
+"""The method that lists the sites of a circle, for the page and for ``lichen host sites``.
+
+A *site* is a web address that a member offers, at which the other members' computers connect. A
+*contact* says when this computer last reached one, and why it has failed since. ``contacts.py``
+saves those now and then; here they are brought up to date from the *core*, which makes the
+connections.
+
+The peer of a *hosted member* runs on the computer of their host, and dials no site itself. So such
+a member sees the host's contacts.
+"""
 
 import asyncio
 import time
@@ -15,13 +24,17 @@ from lichen.node.runtime.shell import Shell
 
 
 async def list_sites(service: Service, request: api.ListSites) -> list[api.SiteRow]:
-    """Return the sites of a circle. For a hosted member, this computer is the host's."""
-    peer = service.peer_for("")
+    """Return the sites of a circle, one for each member who offers one. Raises ApiError."""
+    peer = service.peer_for("")  # the peer of no particular app
     circle = await peer.circles.find(request.circle)
-    later = await asyncio.to_thread(peer.circles.continuation, circle)
-    # A member dials the sites of a deputy's continuation even before following the deputy.
-    circles = filter(None, (circle, later))
-    offers = {feed: (each, origin) for each in circles for feed, origin in each.sites().items()}
+    # A continuation is the new circle with which a deputy carries on this one. A member dials its
+    # sites even before following the deputy there. If both have an offer of a member, it wins.
+    continuation = await asyncio.to_thread(peer.circles.continuation, circle)
+    offers = {
+        feed: (named_by, origin)
+        for named_by in filter(None, (circle, continuation))
+        for feed, origin in named_by.sites().items()
+    }
     shell = service.shell.host or service.shell
     contacts = _contacts(shell)
     rows = []
@@ -33,17 +46,24 @@ async def list_sites(service: Service, request: api.ListSites) -> list[api.SiteR
 
 
 def _contacts(shell: Shell) -> dict[str, Contact]:
-    """Return the saved contacts, with what the core knows of its dials and connections."""
-    found = saved_contacts(shell.store.local)
+    """Return the saved contacts by address, updated with the core's dials and connections."""
+    contacts = saved_contacts(shell.store.local)
     status = shell.core.snapshot()
-    connected = {each.peer for each in status.peers}
-    for each in status.addresses:
-        if each.last_error and each.peer not in connected:
-            found[each.address] = Contact(found.get(each.address, Contact()).at_s, each.last_error)
-    return found | {each.address: Contact(time.time()) for each in status.peers}
+    connected = {link.peer for link in status.peers}
+    for dial in status.addresses:
+        # The core does not dial a connected peer, so the error of its last dial may be outdated.
+        if dial.last_error and dial.peer not in connected:
+            reached_at_s = contacts.get(dial.address, Contact()).at_s
+            contacts[dial.address] = Contact(reached_at_s, dial.last_error)
+    return contacts | {link.address: Contact(time.time()) for link in status.peers}
 
 
 def _state(circle: Circle, owner: FeedId, origin: str, computer: FeedId) -> str:
+    """Return whether the peer ``computer`` dials the site of ``owner``, or why it does not.
+
+    A "local" site has a private IP address, and serves only phones on its Wi-Fi. An "unused" one is
+    not among the few sites of a circle that members dial.
+    """
     if local_host(origin):
         return "local"
     if owner == computer:

@@ -1,4 +1,12 @@
-"""What the page and the command say about the sites of a circle."""
+"""What the page and the command say about the sites of a circle.
+
+A *site* is a web address that a member offers, at which the other members' computers connect.
+Usually the *host* has one, who runs the peers of members who have only a phone. The *standby* is
+the member who could take over from the host.
+
+``N_`` marks an English text that is translated later, and ``Words`` is the translator for the
+reader's language.
+"""
 
 from collections.abc import Sequence
 
@@ -12,6 +20,7 @@ _NOT_DIALLED = {
     "local": N_("Only for phones on that Wi-Fi."),
     "unused": N_("Members' computers do not use it."),
 }
+"""The text for each ``SiteRow.state`` other than "dialled"."""
 
 
 def describe(site: SiteRow, words: Words) -> str:
@@ -29,8 +38,12 @@ def describe(site: SiteRow, words: Words) -> str:
 
 
 def advice(sites: Sequence[SiteRow]) -> str:
-    """Return what a circle with too few sites can do, or an empty text."""
-    if not sites or sum(each.state in ("own", "dialled") for each in sites) > 1:
+    """Return untranslated advice if members' computers have at most one site to meet at.
+
+    It is empty if they have more, and if nobody offers a site, which ``NO_SITE`` says. The sites
+    that are "local" or "unused" do not count, since computers do not dial them.
+    """
+    if not sites or sum(site.state in ("own", "dialled") for site in sites) > 1:
         return ""
     return N_(
         "While the host is off, members' computers have no site at which to meet. A second member "

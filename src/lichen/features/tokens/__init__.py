@@ -1,4 +1,9 @@
-"""Tokens with which scripts use the HTTP interface."""
+"""Tokens: the secrets with which scripts use the HTTP interface.
+
+This feature has the methods and the command that create, list and revoke them. ``api/tokens.py``
+stores them, and defines their scopes. This file only declares the feature; ``later`` imports the
+methods when they are first needed, and "commands" is the module that has the command.
+"""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Feature

@@ -1,6 +1,11 @@
-"""The requests and results of tokens.
+"""The requests and results of tokens, the secrets with which scripts use the HTTP interface.
 
-The requests refuse unknown members: a misspelt ``seconds`` would make a token that never expires.
+``commands.py`` sends the requests, and ``service.py`` answers them. A token's *scopes* say what it
+allows. Only a digest of its secret is stored, so the secret is returned just once, in a ``Hidden``
+result, which stays out of logs and tracebacks.
+
+The requests with members refuse unknown ones: a misspelt ``seconds`` would make a token that never
+expires. ``READS = "always"`` marks a method that changes nothing.
 """
 
 from lichen.api.requests import Number, OwnRequest, Record
@@ -14,6 +19,7 @@ class TokenRow(Record, frozen=True):
     scopes: tuple[str, ...]
     created_at: Number
     expires_at: Number | None
+    """Null for a token that never expires."""
     is_expired: bool
 
 
@@ -21,7 +27,7 @@ class NewToken(TokenRow, Hidden, frozen=True):
     """A token that was just created."""
 
     token: str
-    """Its secret, which is not shown again."""
+    """The token's secret, which is not shown again."""
 
 
 class CreateToken(OwnRequest[NewToken], forbid_unknown_fields=True):
@@ -30,11 +36,12 @@ class CreateToken(OwnRequest[NewToken], forbid_unknown_fields=True):
     METHOD = "lichen.createToken"
 
     name: str
+    """A name that no other token has, by which the token is listed and revoked."""
     scopes: tuple[str, ...] = ()
     """``read`` (the default), ``read-private``, ``publish``, ``publish:TYPE``, ``admin``, or
     ``call:METHOD`` for a method that is marked with this scope."""
     seconds: float | None = None
-    """Its lifetime; null for a token that never expires."""
+    """The token's lifetime; null for a token that never expires."""
 
 
 class ListTokens(OwnRequest[list[TokenRow]]):

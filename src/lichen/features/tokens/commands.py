@@ -1,4 +1,10 @@
-"""``token``: create, list and revoke tokens for the HTTP interface."""
+"""``token``: create, list and revoke tokens for the HTTP interface.
+
+A *token* is a secret with which a script reads pages as JSON or calls methods, and its *scopes* say
+what it allows. The peer stores only a digest of the secret, so it cannot be shown twice. The
+commands send the requests of ``api.py``; the peer checks names and scopes. Their docstrings are
+their translated help.
+"""
 
 import click
 
@@ -14,10 +20,11 @@ from lichen.node.times import span_s
 
 
 def _parse_lifetime(text: str) -> float | None:
+    """Return the seconds of a duration such as ``30d``; None for ``never``."""
     seconds = span_s(text.strip())
     if seconds is None and text.lower() != "never":
-        words = _("{value} is not a time. Examples: {examples}")
-        raise click.BadParameter(words.format(value=text, examples="12h, 30d, 6mo, 1y, never"))
+        message = _("{value} is not a time. Examples: {examples}")
+        raise click.BadParameter(message.format(value=text, examples="12h, 30d, 6mo, 1y, never"))
     return seconds
 
 
@@ -55,9 +62,11 @@ async def create_command(
     git.issues.list, git.issues.read, git.pulls.diff, git.issues.comment. Add read-private for
     private results. The scope admin can export your secret key.
     """
-    listed = tuple(scope for each in scopes for scope in each.split(","))
-    made = await session.ask(api.CreateToken(name, listed, expires))
-    session.out.value(made, made.token)
+    # ``--scope a,b`` means the same as ``--scope a --scope b``.
+    single_scopes = tuple(scope for option in scopes for scope in option.split(","))
+    created = await session.ask(api.CreateToken(name, single_scopes, expires))
+    # Without ``--json``, standard output has only the secret, so that a script can capture it.
+    session.out.value(created, created.token)
     session.out.info(_("Copy the token now. It is not shown again."))
 
 
@@ -76,6 +85,7 @@ async def list_command(session: Session, since: Since) -> None:
 
 
 def _cells(token: api.TokenRow, _names: Names) -> tuple[str, str, str]:
+    """Return a token's row. A dash stands for a token that never expires."""
     until = WORDS.moment(token.expires_at) if token.expires_at else "-"
     return token.name, ", ".join(token.scopes), _("Expired") if token.is_expired else until
 

@@ -1,1 +1,1 @@
-"""Open data: feeds and JSON that are served without a session, and downloads."""
+"""Answers for programs (Atom, JSON, method calls, git, health checks), and downloads."""

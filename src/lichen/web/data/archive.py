@@ -1,8 +1,19 @@
 """Streamed downloads: the owner's feed as a ZIP file, and the log as JSON lines.
 
-Memory holds one batch of messages or one blob, and the names in the ZIP file. Nothing private is
-decrypted. Posts have their current text; the JSON has the signed messages, so that it can be
-verified.
+``program/pages/data.py`` offers both. The *log* has all stored messages, also those of other
+people. The ZIP file has only the owner's, and can be read without Lichen:
+
+    index.html          the profile, posts and articles
+    messages.json       every message of the feed
+    posts/*.md          each post and article as Markdown
+    files/              the *blobs*: the pictures and other files that the messages link
+    missing-files.txt   the linked blobs that could not be read, if there are any
+
+No private message is decrypted. An encrypted blob is, if a public text links it with its key, which
+is called ``unbox``. Posts have their current text, and deleted ones are left out. The JSON has the
+messages as they were signed, so that it can be verified.
+
+Memory holds one batch of messages or one blob, and the names in the ZIP file.
 """
 
 import io
@@ -39,6 +50,7 @@ RUN_MESSAGES = 200
 PIECE_BYTES_MIN = 1 << 16
 """The least that is sent at once, since each piece costs two thread switches."""
 GZIP = 16 + zlib.MAX_WBITS
+"""The ``wbits`` with which zlib writes the gzip format."""
 ENDINGS = {
     "application/octet-stream": "bin",
     "audio/3gpp": "3gp",
@@ -50,7 +62,10 @@ ENDINGS = {
     "video/ogg": "ogv",
     "video/quicktime": "mov",
 }
-"""The endings that differ from the subtype. ``mimetypes`` has other answers on each computer."""
+"""The file endings that differ from the subtype of their media type.
+
+``mimetypes`` is not used, because it has other answers on each computer.
+"""
 STYLE = """:root { color-scheme: light dark; font: 1.1rem/1.5 system-ui, sans-serif; }
 body { max-width: 42rem; margin: auto; padding: 1rem; overflow-wrap: anywhere; }
 article { border-top: 1px solid gray; padding-block: 0.5rem; }
@@ -65,46 +80,53 @@ summary::after { content: ""; display: inline-block; padding: 0.2rem; margin-inl
 """
 
 _BLOB = re.compile(r"&[A-Za-z0-9+/]{43}=\.sha256(?!\?unbox)")
+"""A blob id in a message's JSON, unless a key for decrypting it follows."""
 _DESTINATION = re.compile(r"(\]\(\s*<?|\]:[ \t]*<?)((?:[&@%]|ssb:)[^\s)>]+)")
-"""The destination of a Markdown link, inline or in a reference definition."""
+"""The opening of a Markdown link's destination, and the SSB reference that follows it.
+
+It matches inline links and reference definitions.
+"""
 _MEDIA = re.compile(r'<img src="([^"]+)" alt="([^"]*)"[^>]*>')
+"""An embedded file in rendered HTML, with its path and its description."""
 
 
 def log_pieces(log: Log) -> Iterator[bytes]:
-    """Yield the log as ``lichen export FILE.gz`` writes it."""
+    """Yield the log as gzipped JSON lines, as ``lichen export FILE.gz`` writes it."""
     packer = zlib.compressobj(wbits=GZIP)
-    after = 0
-    end = log.last_no
-    while after < end and (run := log.since(after, RUN_MESSAGES)):
+    after_no = 0
+    # Fixed now, so that the download ends even while messages keep arriving.
+    last_no = log.last_no
+    while after_no < last_no and (run := log.since(after_no, RUN_MESSAGES)):
         yield packer.compress(b"".join(encode_key_value(stored.signed) + b"\n" for stored in run))
-        after = run[-1].received_no
+        after_no = run[-1].received_no
     yield packer.flush()
 
 
 def feed_pieces(visit: OwnVisit) -> Iterator[bytes]:
     """Yield the owner's feed as a ZIP file: HTML, Markdown, JSON and the linked files."""
-    written = _Written()
-    with zipfile.ZipFile(written, "w") as archive:
+    unsent = _Buffer()
+    with zipfile.ZipFile(unsent, "w") as archive:
         for name, parts in _Archive(visit).members():
-            info = zipfile.ZipInfo(
-                name, max(moment_at(visit.now).timetuple()[:6], (1980, 1, 1, 0, 0, 0))
-            )
+            # The ZIP format has no dates before 1980.
+            modified = max(moment_at(visit.now).timetuple()[:6], (1980, 1, 1, 0, 0, 0))
+            info = zipfile.ZipInfo(name, modified)
             info.compress_type = zipfile.ZIP_DEFLATED
             with archive.open(info, "w") as member:
                 for part in parts:
                     member.write(part if isinstance(part, bytes) else part.encode())
-                    if len(written.data) >= PIECE_BYTES_MIN:
-                        yield bytes(written.data)
-                        written.data.clear()
-    yield bytes(written.data)
+                    if len(unsent.data) >= PIECE_BYTES_MIN:
+                        yield bytes(unsent.data)
+                        unsent.data.clear()
+    yield bytes(unsent.data)
 
 
 def _is_shown(entry: Entry) -> bool:
+    """Return whether a message is a post or an article ("blog") that is not deleted."""
     return entry.type in {"post", "blog"} and entry.change != "deleted"
 
 
-class _Written(io.RawIOBase):
-    """Buffers bytes that are written but not yet sent."""
+class _Buffer(io.RawIOBase):
+    """The file that ``zipfile`` writes to. It holds the bytes that are not yet sent."""
 
     def __init__(self) -> None:
         self.data = bytearray()
@@ -115,12 +137,18 @@ class _Written(io.RawIOBase):
 
 
 class _Links:
-    """Maps links to paths in the archive, and records the files to include."""
+    """Gives the renderer the targets of links in the archive, and records the blobs to include.
+
+    People and messages get ``ssb:`` addresses. The Markdown files keep these. In HTML, the
+    sanitiser allows no such address, and so leaves only the link's label.
+    """
 
     def __init__(self, blobs: Blobs) -> None:
         self._blobs = blobs
         self.files: dict[tuple[BlobId, str], str] = {}
+        """The path in the archive for each blob and its key, which is "" if it is not encrypted."""
         self.pictures: set[str] = set()
+        """The paths of the files that are images."""
 
     def feed(self, feed: FeedId, /) -> str:
         return to_uri(feed)
@@ -129,20 +157,23 @@ class _Links:
         return to_uri(key)
 
     def channel(self, name: str, /) -> str:
-        return "ssb:"  # like the two above, the sanitiser reduces this to text
+        return "ssb:"  # a channel has no address outside Lichen
 
     def blob(self, blob: BlobId, unbox: str = "", /) -> str:
+        """Return a blob's path in the archive, and record that the blob is to be included."""
         if (blob, unbox) not in self.files:
+            # The first bytes tell the type, but an encrypted blob has to be decrypted first.
             data = self.read(blob, unbox) if unbox else self._blobs.beginning(blob, FIRST_BYTES)
-            kind = media_type(data or b"")
-            ending = ENDINGS.get(kind) or kind.partition("/")[2]
-            name = f"files/{len(self.files) + 1}-{blob_key_bytes(blob)[:8].hex()}.{ending}"
-            self.files[blob, unbox] = name
-            if kind.startswith("image/"):
-                self.pictures.add(name)
+            file_type = media_type(data or b"")
+            ending = ENDINGS.get(file_type) or file_type.partition("/")[2]
+            path = f"files/{len(self.files) + 1}-{blob_key_bytes(blob)[:8].hex()}.{ending}"
+            self.files[blob, unbox] = path
+            if file_type.startswith("image/"):
+                self.pictures.add(path)
         return self.files[blob, unbox]
 
     def read(self, blob: BlobId, unbox: str) -> bytes | None:
+        """Return a blob's bytes, decrypted if there is a key; None if they are not available."""
         with suppress(BlobMissing):
             data = self._blobs.read(blob)
             return open_file(data, blob, unbox) if unbox else data
@@ -155,10 +186,15 @@ class _Archive:
     def __init__(self, visit: OwnVisit) -> None:
         self._peer = visit.peer
         self._words = visit.words
-        self._last = self._peer.log.received(self._peer.id)
+        self._last_sequence = self._peer.log.received(self._peer.id)
         self._links = _Links(visit.service.store.blobs)
 
     def members(self) -> Iterator[tuple[str, Iterable[str | bytes]]]:
+        """Yield the path and the pieces of each file.
+
+        The caller must use up each file's pieces before it asks for the next file. Producing the
+        texts records the linked blobs, which is why those come last.
+        """
         yield "index.html", self._html()
         yield "messages.json", self._json()
         for post in self._posts():
@@ -174,16 +210,18 @@ class _Archive:
             yield "missing-files.txt", missing
 
     def _messages(self) -> Iterator[Stored]:
-        for sequence in range(1, self._last + 1):
+        for sequence in range(1, self._last_sequence + 1):
             if stored := self._peer.log.at(self._peer.id, sequence):
                 yield stored
 
     def _posts(self) -> Iterator[Entry]:
+        """Yield the posts and articles that are not deleted, oldest first."""
         for entry in filter(_is_shown, map(read_entry, self._messages())):
-            yield self._with_text(entry) if entry.type == "blog" else entry
+            yield self._article_as_post(entry) if entry.type == "blog" else entry
 
-    def _with_text(self, article: Entry) -> Entry:
+    def _article_as_post(self, article: Entry) -> Entry:
         """Return an article as a post: its title, then its text or else its summary."""
+        # The field "blog" names the blob that has the article's text.
         title, text, blob = map(article.content.get, ("title", "summary", "blog"))
         if is_blob_id(blob) and (data := self._links.read(blob, "")):
             with suppress(TextError):
@@ -193,18 +231,18 @@ class _Archive:
 
     def _json(self) -> Iterator[bytes]:
         yield b"["
-        for number, stored in enumerate(self._messages()):
+        for index, stored in enumerate(self._messages()):
             # Include the files of other types too: earlier portraits, articles, gatherings.
             for blob in filter(is_blob_id, _BLOB.findall(stored.data.decode())):
                 self._links.blob(blob)
-            yield (b",\n" if number else b"\n") + encode_key_value(stored.signed)
+            yield (b",\n" if index else b"\n") + encode_key_value(stored.signed)
         yield b"\n]\n"
 
     def _html(self) -> Iterator[str]:
-        own = self._peer.id
+        own_id = self._peer.id
         words = self._words
-        profile = own_fields_for(self._peer, own, own)
-        name = escape(profile.get("name") or own)
+        profile = own_fields_for(self._peer, own_id, own_id)
+        name = escape(profile.get("name") or own_id)
         yield (
             f'<!doctype html>\n<html lang="{words.tag}" dir="{words.direction}">'
             '<meta charset="utf-8"><meta name="viewport" content="width=device-width">'
@@ -212,43 +250,55 @@ class _Archive:
         )
         if is_blob_id(image := profile.get("image")):
             yield f'<img src="{self._links.blob(image)}" alt="" width="96">'
-        yield f'<h1 dir="auto">{name}</h1><p>{own}</p>'
-        yield f"{self._text(profile.get('description') or '')}</header><main>\n"
-        yield from map(self._article, self._posts())
+        yield f'<h1 dir="auto">{name}</h1><p>{own_id}</p>'
+        yield f"{self._text_html(profile.get('description') or '')}</header><main>\n"
+        yield from map(self._post_html, self._posts())
         yield "</main></html>\n"
 
-    def _article(self, post: Entry) -> str:
-        head = [escape(self._words.moment(post.shown_ms / 1000))]
+    def _post_html(self, post: Entry) -> str:
+        """Return a post as HTML, under a heading with its date, channel and thread."""
+        heading_parts = [escape(self._words.moment(post.shown_ms / 1000))]
         if post.change:
-            head.append(escape(self._words.gettext("edited")))
+            heading_parts.append(escape(self._words.gettext("edited")))
         if post.channel:
-            head.append(f"<bdi>#{escape(post.channel)}</bdi>")
+            heading_parts.append(f"<bdi>#{escape(post.channel)}</bdi>")
         if post.place.root:
             root = self._peer.log.get(post.place.root)
-            is_here = root and root.author == post.author and _is_shown(read_entry(root))
-            to = f"#post-{root.sequence}" if root and is_here else to_uri(post.place.root)
-            head.append(f'<a href="{to}">{escape(self._words.gettext("Reply in a thread"))}</a>')
-        text = self._text(post.text)
+            is_in_archive = root and root.author == post.author and _is_shown(read_entry(root))
+            href = f"#post-{root.sequence}" if root and is_in_archive else to_uri(post.place.root)
+            heading_parts.append(
+                f'<a href="{href}">{escape(self._words.gettext("Reply in a thread"))}</a>'
+            )
+        text = self._text_html(post.text)
         warning = post.content.get("contentWarning")
         if isinstance(warning, str) and warning:
             text = f"<details><summary>{escape(warning)}</summary>{text}</details>"
-        return f'<article id="post-{post.sequence}"><h2>{" · ".join(head)}</h2>{text}</article>\n'
+        heading = " · ".join(heading_parts)
+        return f'<article id="post-{post.sequence}"><h2>{heading}</h2>{text}</article>\n'
 
-    def _text(self, text: str) -> str:
-        def show(found: re.Match[str]) -> str:
-            if found[1] in self._links.pictures:
-                return found[0]
-            return f'<a href="{found[1]}">{found[2].replace("<", "&lt;") or found[1]}</a>'
+    def _text_html(self, text: str) -> str:
+        """Render a Markdown text. Embedded files other than images become links."""
+
+        def image_or_link(embedded: re.Match[str]) -> str:
+            path, description = embedded.groups()
+            if path in self._links.pictures:
+                return embedded[0]
+            # The description moves from an attribute, where "<" is harmless, into the text.
+            return f'<a href="{path}">{description.replace("<", "&lt;") or path}</a>'
 
         html = "".join(render(piece, self._links) for piece in readable_pieces(text))
-        return f'<div dir="auto">{_MEDIA.sub(show, html)}</div>'
+        return f'<div dir="auto">{_MEDIA.sub(image_or_link, html)}</div>'
 
     def _markdown(self, post: Entry) -> str:
-        def lead(found: re.Match[str]) -> str:
-            target = parse_target(found[2])
+        """Return a post as Markdown with front matter, and with links that work outside Lichen."""
+
+        def redirect(link: re.Match[str]) -> str:
+            opening, reference = link.groups()
+            target = parse_target(reference)
             if target is None:
-                return found[0]
-            return found[1] + ("../" if target.kind == "blob" else "") + target.path(self._links)
+                return link[0]
+            to_root = "../" if target.kind == "blob" else ""  # the post is in posts/
+            return f"{opening}{to_root}{target.path(self._links)}"
 
         facts = {
             "id": post.key,
@@ -257,9 +307,9 @@ class _Archive:
             "root": post.place.root,
             "content_warning": post.content.get("contentWarning"),
         }
-        head = "".join(
+        front_matter = "".join(
             f"{name}: {json.dumps(value, ensure_ascii=False)}\n"
             for name, value in facts.items()
             if value
         )
-        return f"---\n{head}---\n\n{_DESTINATION.sub(lead, post.text)}\n"
+        return f"---\n{front_matter}---\n\n{_DESTINATION.sub(redirect, post.text)}\n"

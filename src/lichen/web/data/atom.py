@@ -1,7 +1,13 @@
 """Atom (RFC 4287) for a person, a channel or a thread, and the page that gives its address.
 
-Readers store what they fetch, so a post is withheld until its signature is checked. For a post with
-a content warning, only the warning is sent, since readers cannot collapse a text.
+``program/web_app.py`` routes ``/atom/PAGE`` and ``/subscribe/PAGE`` here, where ``PAGE`` is the
+path of the *subject*: that person, channel or thread. A news reader has no session. Instead,
+``visit.feed_url`` adds a token to an address, which opens that one path. So an Atom feed has only
+public data. A ``FeedId`` is unrelated to Atom, and names a person.
+
+Readers store what they fetch, so a post is withheld until its signature is checked, which the peer
+may do in the background after receiving it. For a post with a content warning, only the warning is
+sent, since readers cannot collapse a text.
 """
 
 import asyncio
@@ -29,15 +35,16 @@ from lichen.web.text.markdown import PATHS, plain, render
 from lichen.words import N_
 
 ENTRIES_MAX = 50
-"""Posts in a feed: usually more than arrive between two polls."""
+"""The posts that each app is asked for: usually more than arrive between two polls."""
 TITLE_CHARACTERS_MAX = 200
-"""More than a reader shows in its list."""
+"""The longest title, name or channel: more than a reader shows in its list."""
 
 _NOT_XML = re.compile("[\0-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+"""The characters that XML forbids. One of them in a post would make the whole feed invalid."""
 
 
 class _Subject(msgspec.Struct, frozen=True):
-    """What a feed is about: the path of its page, its title, its posts."""
+    """What an Atom feed is about: the path of its page, its title, and its newest posts."""
 
     path: str
     title: str
@@ -45,10 +52,11 @@ class _Subject(msgspec.Struct, frozen=True):
 
 
 class _ReaderLinks(msgspec.Struct, frozen=True):
-    """Absolute addresses for the text of one author."""
+    """Gives the renderer absolute addresses for the links in the text of one author."""
 
     visit: Visit
     is_kept: bool
+    """This peer replicates the author's feed, so their missing files may be requested."""
 
     def feed(self, feed: FeedId, /) -> str:
         return self.visit.origin + PATHS.feed(feed)
@@ -60,7 +68,9 @@ class _ReaderLinks(msgspec.Struct, frozen=True):
         return self.visit.origin + PATHS.channel(name)
 
     def blob(self, blob: BlobId, unbox: str = "", /) -> str:
-        # Opening a missing file requests it from peers, which a stranger must not trigger.
+        """Return a file's address, with a token if the reader may load it without a session."""
+        # The address with a token ignores ``unbox``, the key of an encrypted file. And opening a
+        # missing file requests it from peers, which a stranger's post must not trigger.
         if unbox or not (self.is_kept or self.visit.peer.blobs.size(blob) is not None):
             return self.visit.origin + PATHS.blob(blob, unbox)
         return self.visit.feed_url(f"/atom{PATHS.blob(blob)}")
@@ -75,39 +85,45 @@ async def show_subscription(visit: OwnVisit) -> Answer:
 
 
 async def send_atom(visit: OwnVisit) -> Answer:
-    """Send the newest posts."""
+    """Send the Atom feed with the subject's newest posts."""
     subject = await _find_subject(visit)
-    kept = set(filter(visit.peer.is_kept, {stored.author for stored in subject.posts}))
-    body = await asyncio.to_thread(_encode_feed, visit, subject, kept)
+    replicated_authors = set(
+        filter(visit.peer.is_kept, {stored.author for stored in subject.posts})
+    )
+    body = await asyncio.to_thread(_encode_feed, visit, subject, replicated_authors)
     return Sent(body, "application/atom+xml; charset=utf-8")
 
 
 async def _find_subject(visit: OwnVisit) -> _Subject:
+    """Wait briefly until the indexes have the newest messages, and read the subject."""
     await visit.peer.folded()
     return await asyncio.to_thread(_read_subject, visit)
 
 
 def _read_subject(visit: OwnVisit) -> _Subject:
+    """Return the subject that the request's path names. Raises ApiError. Blocks."""
     peer = visit.peer
     network = network_of(peer, peer.id)
     if "feed" in visit.path:
         feed = feed_at(visit)
-        posts = _newest(visit, feed)
-        return _Subject(PATHS.feed(feed), _names(visit, [feed])[feed], posts)
+        posts = _newest_posts(visit, feed)
+        return _Subject(PATHS.feed(feed), _public_names(visit, [feed])[feed], posts)
     if "message" in visit.path:
         key = message_at(visit)
         root = peer.log.get(key)
+        # The words of a blocked or muted author do not become the title.
         title = title_of(read_entry(root)) if root and root.author not in network.hidden else ""
-        posts = _newest(visit, key)
+        posts = _newest_posts(visit, key)
         return _Subject(PATHS.message(key), title or short_id(key), posts)
     name = channel_meant(visit.path["channel"])
     if name is None:
         raise ApiError("not-found", N_("This address is incomplete or mistyped."))
-    posts = _newest(visit, f"#{name}")
+    posts = _newest_posts(visit, f"#{name}")
     return _Subject(PATHS.channel(name), f"#{name}", posts)
 
 
-def _newest(visit: OwnVisit, subject: str) -> list[Stored]:
+def _newest_posts(visit: OwnVisit, subject: str) -> list[Stored]:
+    """Return the posts that the apps have for a feed id, a message id or a ``#channel``."""
     return [
         stored
         for app in visit.service.apps
@@ -117,30 +133,35 @@ def _newest(visit: OwnVisit, subject: str) -> list[Stored]:
 
 
 def _last_change(entry: Entry) -> Entry:
+    """Return the message that last edited or deleted a post, or else the post itself."""
     return read_entry(entry.stored.by) if isinstance(entry.stored, Revised) else entry
 
 
-def _names(visit: Visit, feeds: Iterable[FeedId]) -> dict[FeedId, str]:
-    found = faces(visit.peer, visit.peer.id, set(feeds), is_public=True)
-    return {feed: face.name or short_id(feed) for feed, face in found.items()}
+def _public_names(visit: Visit, feeds: Iterable[FeedId]) -> dict[FeedId, str]:
+    """Return each person's name, or a short id. Names that the owner gave in private are unused."""
+    public_faces = faces(visit.peer, visit.peer.id, set(feeds), is_public=True)
+    return {feed: face.name or short_id(feed) for feed, face in public_faces.items()}
 
 
-def _encode_feed(visit: Visit, subject: _Subject, kept: set[FeedId]) -> bytes:
-    entries = [read_entry(each) for each in subject.posts if visit.peer.log.is_checked(each)]
+def _encode_feed(visit: Visit, subject: _Subject, replicated_authors: set[FeedId]) -> bytes:
+    entries = [read_entry(stored) for stored in subject.posts if visit.peer.log.is_checked(stored)]
     entries.sort(key=lambda entry: entry.shown_ms, reverse=True)
-    names = _names(visit, (entry.author for entry in entries))
+    names = _public_names(visit, (entry.author for entry in entries))
+    # By the time of receipt, so that an old post that arrives late also counts as an update.
     updated_ms = max((_last_change(entry).received_ms for entry in entries), default=0)
     lines = [
         '<?xml version="1.0" encoding="utf-8"?>',
         '<feed xmlns="http://www.w3.org/2005/Atom">',
         f"<id>{uuid5(NAMESPACE_URL, visit.peer.id + subject.path).urn}</id>",
-        f"<title>{_line(subject.title)}</title>",
+        f"<title>{_escaped_line(subject.title)}</title>",
         f"<updated>{visit.words.iso(updated_ms / 1000)}</updated>",
         f'<link href="{visit.origin}{subject.path}"/>',
         f'<link rel="self" href="{visit.feed_url(f"/atom{subject.path}")}"/>',
         "<generator>Lichen</generator>",
         *(
-            _encode_entry(entry, names[entry.author], _ReaderLinks(visit, entry.feed in kept))
+            _encode_entry(
+                entry, names[entry.author], _ReaderLinks(visit, entry.feed in replicated_authors)
+            )
             for entry in entries
         ),
         "</feed>\n",
@@ -158,17 +179,19 @@ def _encode_entry(entry: Entry, author: str, links: _ReaderLinks) -> str:
         content = plain(warning) + plain(hint)
     else:
         content = render(entry.text, links)
-    time = words.iso(entry.shown_ms / 1000)
+    published = words.iso(entry.shown_ms / 1000)
     updated = words.iso(max(entry.shown_ms, _last_change(entry).shown_ms) / 1000)
-    category = f'<category term="{_line(entry.channel)}"/>' if entry.channel else ""
+    category = f'<category term="{_escaped_line(entry.channel)}"/>' if entry.channel else ""
     return (
-        f"<entry><id>{to_uri(entry.key)}</id><title>{_line(title_of(entry) or author)}</title>"
-        f"<author><name>{_line(author)}</name><uri>{links.feed(entry.author)}</uri></author>"
-        f"<published>{time}</published><updated>{updated}</updated>"
+        f"<entry><id>{to_uri(entry.key)}</id>"
+        f"<title>{_escaped_line(title_of(entry) or author)}</title>"
+        f"<author><name>{_escaped_line(author)}</name><uri>{links.feed(entry.author)}</uri></author>"
+        f"<published>{published}</published><updated>{updated}</updated>"
         f'<link href="{links.message(entry.key)}"/>{category}'
         f'<content type="html">{escape(content, quote=False)}</content></entry>'
     )
 
 
-def _line(text: str) -> str:
+def _escaped_line(text: str) -> str:
+    """Return an untrusted text as one short line, escaped for XML."""
     return escape(clean_line(text, TITLE_CHARACTERS_MAX))

@@ -1,7 +1,15 @@
-"""HTTP requests from plain git. The URL's password is a token, and sessions are ignored.
+"""HTTP requests from plain git, as for ``git clone http://…``.
 
-A public repository's token grants the paths below its ``….git``. A token for scripts grants the
-same as for JSON twins.
+``web/application.py`` sends the pages with ``is_fetch`` here, and the git app's pages speak the
+protocol. Sessions are ignored. The URL's password is a token, which stays out of the path so that
+git never writes it into a merge commit. It is one of two kinds:
+
+- The token in the clone address of a public repository opens the paths below its ``….git``.
+- A token for scripts with the scope ``read`` opens all public repositories, and with
+  ``read-private`` also the private ones.
+
+The page then runs with a restricted peer from ``readonly.py``. ``read_body`` also serves
+``api.py``.
 """
 
 import base64
@@ -28,7 +36,11 @@ REQUEST_BYTES_MAX = 10 << 20
 
 
 class _Cloner(PublicScriptPeer):
-    """The peer for a git client. It applies private blocks, so a clone has the owner's branches."""
+    """The peer for a repository's own token.
+
+    It reads nothing private, except that it applies the owner's private blocks. So a clone has the
+    branches that the owner sees, without the pushes of a blocked person.
+    """
 
     __slots__ = ()
 
@@ -39,29 +51,31 @@ class _Cloner(PublicScriptPeer):
 async def answer_fetch(
     page: Page, app: App, visit: OwnVisit, request: Request
 ) -> Answer | Response:
-    """Run a page for git. Errors are plain text, which git prints."""
+    """Check the token, and run a page for git. Errors are plain text, which git prints."""
     local = visit.service.store.local
-    given = _password(request)
-    if (token := find_token(local, given, visit.now)) and token.allows(READ):
-        peer: Peer = (ScriptPeer if token.allows(READ_PRIVATE) else PublicScriptPeer)(
-            visit.service, app
-        )
-    elif opens_feed(local, f"{request.scope['path'].rpartition('.git/')[0]}.git", given):
+    password = _password(request)
+    if (token := find_token(local, password, visit.now)) and token.allows(READ):
+        peer_class = ScriptPeer if token.allows(READ_PRIVATE) else PublicScriptPeer
+        peer: Peer = peer_class(visit.service, app)
+    # A repository's token is made like that of an Atom feed, for the path that ends in ".git".
+    elif opens_feed(local, f"{request.scope['path'].rpartition('.git/')[0]}.git", password):
         peer = _Cloner(visit.service, app)
     else:
         refusal = visit.words.gettext("The token is missing, wrong or revoked.")
+        # Git sends the password in answer to this challenge.
         headers = {"www-authenticate": 'Basic realm="Lichen"'}
         return PlainTextResponse(f"{refusal}\n", HTTPStatus.UNAUTHORIZED, headers)
     try:
         uploads = {"body": Upload("", await read_body(request))}
-        seen = msgspec.structs.replace(visit.for_app(app.name), peer=peer, uploads=uploads)
-        return await page.function(seen)
+        git_visit = msgspec.structs.replace(visit.for_app(app.name), peer=peer, uploads=uploads)
+        return await page.function(git_visit)
     except ApiError as error:
         text = " ".join(filter(None, error.translate(visit.words)))
         return PlainTextResponse(f"{text}\n", STATUSES.get(error.slug, 500))
 
 
 def _password(request: Request) -> str:
+    """Return the password of Basic authentication; "" if it is missing or malformed."""
     try:
         pair = base64.b64decode(request.headers.get("authorization", "").partition(" ")[2])
         return pair.decode().partition(":")[2]
@@ -70,7 +84,11 @@ def _password(request: Request) -> str:
 
 
 async def read_body(request: Request) -> bytes:
-    """Return the body of a request, unpacked. Raises ApiError."""
+    """Return a request's body, unpacked if it is gzipped.
+
+    Raises ApiError if it is damaged, or larger than ``REQUEST_BYTES_MAX`` before or after
+    unpacking.
+    """
     invalid = ApiError("usage", N_("This request is damaged or too large."))
     body = bytearray()
     async for piece in request.stream():
@@ -79,11 +97,12 @@ async def read_body(request: Request) -> bytes:
             raise invalid
     if request.headers.get("content-encoding") != "gzip":
         return bytes(body)
-    unpacker = zlib.decompressobj(16 + zlib.MAX_WBITS)
+    unpacker = zlib.decompressobj(16 + zlib.MAX_WBITS)  # 16 selects the gzip format
     try:
         data = unpacker.decompress(body, REQUEST_BYTES_MAX)
     except zlib.error as error:
         raise invalid from error
+    # The data is cut off, or unpacking has stopped at the limit.
     if not unpacker.eof:
         raise invalid
     return data

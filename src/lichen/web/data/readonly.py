@@ -1,9 +1,16 @@
-"""Read-only views of the peer, for pages that answer a script.
+"""Restricted forms of ``Peer``, the object through which an app sees the running peer.
 
-The page runs as it does for a person, but read marks and notes are not changed, and there are no
-drafts. Private messages, groups and private blocks are visible only to a token that may read them.
-So no page needs to know about scripts. Neither does a method that has a scope of its own, which
-gets such a peer too, and can still publish through it.
+A script with a token can ask for the data of a page (``twins.py``), for a repository (``git.py``),
+or call a method (``api.py``). The app's code then runs as it does for a person, but with one of
+these peers, so it need not know about scripts:
+
+    ScriptPeer         for a token with the scope ``read-private``, or a signed-in browser
+    PublicScriptPeer   for any other; it also hides private messages, groups and private blocks
+
+Both have no drafts, and change neither read marks nor *notes*, the small values that apps store on
+this computer. So a script's request marks nothing as read for the *owner*, whose key the peer
+holds. Publishing is not restricted here: a method whose scope allows that publishes through such a
+peer.
 """
 
 from collections.abc import Collection, Mapping
@@ -35,7 +42,7 @@ def refuse_private() -> NoReturn:
 
 
 class _NoDrafts(Drafts):
-    """An empty set of drafts that ignores changes."""
+    """An empty set of drafts that ignores changes. It has no database, unlike its base class."""
 
     __slots__ = ()
 
@@ -47,6 +54,8 @@ class _NoDrafts(Drafts):
 
 
 class _WithoutDrafts(PrivateMessages):
+    """The owner's private messages, without the drafts of private messages."""
+
     __slots__ = ()
 
     @property
@@ -55,6 +64,12 @@ class _WithoutDrafts(PrivateMessages):
 
 
 class _Sealed(_WithoutDrafts):
+    """Private messages as a public token gets them.
+
+    Looking up one gives None, as for a message that the owner cannot decrypt, so a public page that
+    meets one still works. Whatever needs the index of private messages raises ApiError.
+    """
+
     __slots__ = ()
 
     def get(self, key: MsgId) -> Opened | None:
@@ -73,14 +88,18 @@ class ScriptPeer(Peer):
     __slots__ = ()
 
     def __init__(self, service: Service, app: App) -> None:
-        views, private_views = ([v.name for v in each] for each in (app.views, app.private_views))
+        views = [view.name for view in app.views]
+        private_views = [view.name for view in app.private_views]
         super().__init__(service, app.name, views, private_views)
 
     def _open_private(self, views: Collection[str]) -> PrivateMessages:
         return _WithoutDrafts(self._service.context, views, self._service.private_path)
 
     def apps(self) -> list[tuple[App, Peer]]:
-        """Return each app with a peer that is restricted like this one."""
+        """Return each app with a peer that is restricted like this one.
+
+        Pages call the hooks of other apps with these peers, which must not see more.
+        """
         return [(app, type(self)(self._service, app)) for app in self._service.apps]
 
     @property
@@ -89,7 +108,7 @@ class ScriptPeer(Peer):
         return _NoDrafts()
 
     def has_public_network(self) -> bool:
-        """Return True: the setting changes nothing for scripts."""
+        """Return True: the setting that hides public pages from the owner is not for scripts."""
         return True
 
     def mark_read(self, thread: MsgId, received_no: int) -> Future[None]:
@@ -101,7 +120,7 @@ class ScriptPeer(Peer):
 
 
 class PublicScriptPeer(ScriptPeer):
-    """The peer of an app for any other token."""
+    """The peer of an app for a token that may read only public data."""
 
     __slots__ = ()
 
@@ -112,7 +131,7 @@ class PublicScriptPeer(ScriptPeer):
 
     @property
     def groups(self) -> Groups:
-        """Raise ApiError."""
+        """Raise ApiError, since all groups are private."""
         refuse_private()
 
     def relations(self) -> Mapping[FeedId, int]:
@@ -121,14 +140,17 @@ class PublicScriptPeer(ScriptPeer):
         return dict.fromkeys(network.follows, FOLLOWS) | dict.fromkeys(network.blocks, BLOCKS)
 
     def relation(self, feed: FeedId) -> int | None:
-        """Return the owner's public relation to one feed."""
+        """Return the owner's public relation to a feed: ``FOLLOWS``, ``BLOCKS`` or None."""
         return self.relations().get(feed)
 
     def _fellows(self) -> tuple[Collection[FeedId], ...]:
-        return ()  # some are members of private groups
+        # ``Peer.known`` adds these members of the owner's circles and groups to the followed
+        # people. That would reveal who is in a private group.
+        return ()
 
 
 def _done() -> Future[None]:
+    """Return a finished future, for a write that is skipped."""
     done: Future[None] = Future()
     done.set_result(None)
     return done

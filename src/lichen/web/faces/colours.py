@@ -1,4 +1,12 @@
-"""Colours in OKLCH (CSS Color 4): lightness 0 to 1, chroma, hue in degrees."""
+"""The palettes of generated avatars, and arithmetic on their colours.
+
+A colour is a tuple in OKLCH (CSS Color 4): lightness from 0 to 1, chroma, and hue in degrees.
+``faces/__init__.py`` selects a palette by a byte of a person's key, and derives further colours
+with ``mix`` and ``shade``. ``hex_of`` converts them for the SVG.
+
+A key must have the same avatar in every version. So the palettes, their order and their number must
+not change.
+"""
 
 import math
 
@@ -8,16 +16,20 @@ Colour = tuple[float, float, float]
 
 
 class Palette(msgspec.Struct, frozen=True):
-    """The colours of one kind of lichen: its body, its interior and its marks."""
+    """The colours of one kind of lichen."""
 
     name: str
+    """A label for readers of this file. It does not affect the drawing."""
     thallus: Colour
+    """The colour of the lichen's body."""
     inner: Colour
+    """The colour of its interior."""
     mark: Colour
+    """The colour of dots and other details."""
 
     @property
     def rim(self) -> Colour:
-        """Return the colour of the body's edge."""
+        """Return the colour of the body's edge: darker, unless the body itself is dark."""
         return shade(self.thallus, -0.17 if self.thallus[0] > 0.4 else 0.14)
 
 
@@ -44,31 +56,40 @@ PALETTES: tuple[Palette, ...] = (
 def hex_of(colour: Colour) -> str:
     """Return ``#rrggbb``, with chroma reduced until the colour fits into sRGB."""
     light, chroma, hue = colour
-    channels = _linear(light, chroma, hue)
+    channels = _linear_rgb(light, chroma, hue)
+    # Less chroma keeps the lightness and the hue, which clipping the channels would change.
     while chroma >= 0.002 and not all(-0.001 <= channel <= 1.001 for channel in channels):
         chroma -= 0.004
-        channels = _linear(light, chroma, hue)
-    return "#" + "".join(f"{round(_encoded(channel) * 255):02x}" for channel in channels)
+        channels = _linear_rgb(light, chroma, hue)
+    return "#" + "".join(f"{round(_gamma_encoded(channel) * 255):02x}" for channel in channels)
 
 
-def mix(one: Colour, two: Colour, share: float) -> Colour:
-    """Return a colour ``share`` of the way from one to two, the hue by the shorter way round."""
-    turn = (two[2] - one[2] + 180) % 360 - 180
+def mix(start: Colour, end: Colour, share: float) -> Colour:
+    """Return the colour ``share`` (0 to 1) of the way from ``start`` to ``end``.
+
+    The hue takes the shorter way round the circle.
+    """
+    hue_change = (end[2] - start[2] + 180) % 360 - 180
     return (
-        one[0] + (two[0] - one[0]) * share,
-        one[1] + (two[1] - one[1]) * share,
-        (one[2] + turn * share) % 360,
+        start[0] + (end[0] - start[0]) * share,
+        start[1] + (end[1] - start[1]) * share,
+        (start[2] + hue_change * share) % 360,
     )
 
 
 def shade(colour: Colour, by: float) -> Colour:
-    """Return a lighter colour, or a darker one if ``by`` is negative."""
+    """Add ``by`` to a colour's lightness, but stop short of black and white."""
     return (min(0.98, max(0.14, colour[0] + by)), colour[1], colour[2])
 
 
-def _linear(light: float, chroma: float, hue: float) -> tuple[float, float, float]:
+def _linear_rgb(light: float, chroma: float, hue: float) -> tuple[float, float, float]:
+    """Convert OKLCH to linear sRGB, with the matrices of Oklab.
+
+    A channel outside 0 to 1 means that sRGB cannot show the colour.
+    """
     a = chroma * math.cos(math.radians(hue))
     b = chroma * math.sin(math.radians(hue))
+    # The responses of the eye's cones for long, medium and short waves.
     long = (light + 0.3963377774 * a + 0.2158037573 * b) ** 3
     medium = (light - 0.1055613458 * a - 0.0638541728 * b) ** 3
     short = (light - 0.0894841775 * a - 1.2914855480 * b) ** 3
@@ -79,6 +100,7 @@ def _linear(light: float, chroma: float, hue: float) -> tuple[float, float, floa
     )
 
 
-def _encoded(channel: float) -> float:
+def _gamma_encoded(channel: float) -> float:
+    """Clip a linear channel to the range 0 to 1, and apply the transfer function of sRGB."""
     channel = min(1.0, max(0.0, channel))
     return 12.92 * channel if channel <= 0.0031308 else 1.055 * channel ** (1 / 2.4) - 0.055

@@ -1,4 +1,12 @@
-"""The shapes of faces as SVG paths in a box of 100 x 100 units, and a canvas for them."""
+"""The shapes of generated avatars as SVG paths, and a canvas that collects them.
+
+``faces/__init__.py`` draws a lichen from each person's key with these. The maps of the network also
+use ``Wobble``, ``closed`` and ``between``.
+
+Lengths are units of a box of 100 x 100, whose centre is (50, 50). Angles are radians. A key must
+have the same avatar in every version, so no number here may change, nor the order in which a
+``Wobble`` is called.
+"""
 
 import hashlib
 import math
@@ -9,32 +17,36 @@ from lichen.web.faces.colours import Colour, hex_of
 Point = tuple[float, float]
 
 ROUNDING_EDGE_MIN = 5
-"""Longer edges of a patch keep a straight part; shorter ones become round altogether."""
+"""Longer edges of a cell keep a straight part; shorter ones become round altogether."""
 
 
 class Wobble:
-    """An endless sequence of numbers in -1..1, derived from a hash of the key."""
+    """An endless sequence of numbers from -1 to 1, which makes shapes slightly irregular.
 
-    __slots__ = ("_at", "_pool")
+    It looks random, but is derived from a hash of the key, and so is the same each time.
+    """
+
+    __slots__ = ("_digest", "_position")
 
     def __init__(self, key: bytes) -> None:
-        self._pool = hashlib.blake2b(b"lichen avatar 1" + key, digest_size=64).digest()
-        self._at = 0
+        self._digest = hashlib.blake2b(b"lichen avatar 1" + key, digest_size=64).digest()
+        self._position = 0
 
     def __call__(self) -> float:
         """Return the next number."""
-        value = self._pool[self._at % 64] ^ (self._at // 64 * 37 & 255)
-        self._at += 1
+        # After its 64 bytes the digest is used again, in each round with another mask.
+        value = self._digest[self._position % 64] ^ (self._position // 64 * 37 & 255)
+        self._position += 1
         return value / 127.5 - 1
 
 
 def polar(radius: float, angle: float) -> Point:
-    """Return the point at this distance and direction from the middle."""
+    """Return the point at this distance and direction from the centre of the box."""
     return 50 + radius * math.cos(angle), 50 + radius * math.sin(angle)
 
 
 def closed(points: Sequence[Point]) -> str:
-    """Return a smooth closed path through the points (Catmull-Rom as cubics)."""
+    """Return a smooth closed path through the points: a Catmull-Rom spline as Bézier curves."""
     count = len(points)
     path = f"M{points[0][0]:.1f} {points[0][1]:.1f}"
     for i in range(count):
@@ -46,9 +58,14 @@ def closed(points: Sequence[Point]) -> str:
 
 
 def lobe(angle: float, reach: float, width: float, notch: float) -> str:
-    """Return one rounded lobe from near the middle; a notch makes its tip heart-shaped."""
+    """Return the path of a rounded lobe that points from near the centre towards ``angle``.
+
+    ``reach`` is its length. ``notch`` is the share of that by which its tip is indented, like a
+    heart; 0 for none.
+    """
     half = width / 2
-    local = [
+    # The lobe as it lies along the x axis. The last line rotates it into place.
+    outline = [
         (4, -half * 0.30),
         (reach * 0.55, -half * 0.72),
         (reach * 0.84, -half),
@@ -61,11 +78,14 @@ def lobe(angle: float, reach: float, width: float, notch: float) -> str:
     ]
     cos = math.cos(angle)
     sin = math.sin(angle)
-    return closed([(50 + x * cos - y * sin, 50 + x * sin + y * cos) for x, y in local])
+    return closed([(50 + x * cos - y * sin, 50 + x * sin + y * cos) for x, y in outline])
 
 
 def patch(radius: float, wobble: Wobble, bumps: int, depth: float, turn: float) -> str:
-    """Return a round patch with a bumpy edge."""
+    """Return the path of a round patch with a bumpy edge, rotated by ``turn``.
+
+    ``depth`` is the share of the radius by which the edge recedes between two bumps.
+    """
     points = []
     for i in range(bumps * 2):
         bump = 1.0 if i % 2 == 0 else 1 - depth
@@ -74,8 +94,12 @@ def patch(radius: float, wobble: Wobble, bumps: int, depth: float, turn: float) 
 
 
 def cell(seed: Point, seeds: Sequence[Point], radius: float, gap: float) -> list[Point]:
-    """Return the part of a disc nearer to ``seed`` than to any other, shrunk by ``gap``."""
-    shape = [polar(radius, i * math.tau / 24) for i in range(24)]
+    """Return the outline of the part of a disc that is nearer to ``seed`` than to other seeds.
+
+    That is a Voronoi cell. It keeps the distance ``gap`` from its borders with other cells.
+    ``seed`` must be the very object that is in ``seeds``.
+    """
+    shape = [polar(radius, i * math.tau / 24) for i in range(24)]  # the disc, as a polygon
     for other in seeds:
         if other is not seed:
             shape = _cut(shape, seed, other, gap)
@@ -83,39 +107,41 @@ def cell(seed: Point, seeds: Sequence[Point], radius: float, gap: float) -> list
 
 
 def _cut(shape: Sequence[Point], seed: Point, other: Point, gap: float) -> list[Point]:
-    """Return what lies on the seed's side of the line between two seeds."""
+    """Return the part of a polygon on ``seed``'s side of the line halfway to ``other``."""
+    # (nx, ny) becomes the unit vector from ``seed`` towards ``other``.
     nx = other[0] - seed[0]
     ny = other[1] - seed[1]
     length = math.hypot(nx, ny)
     nx, ny = nx / length, ny / length
     limit = length / 2 - gap
-    kept: list[Point] = []
+    clipped: list[Point] = []
     for i, point in enumerate(shape):
-        before = shape[i - 1]
-        d0 = (before[0] - seed[0]) * nx + (before[1] - seed[1]) * ny - limit
-        d1 = (point[0] - seed[0]) * nx + (point[1] - seed[1]) * ny - limit
-        if (d0 > 0) != (d1 > 0):
-            kept.append(between(before, point, d0 / (d0 - d1)))
-        if d1 <= 0:
-            kept.append(point)
-    return kept
+        previous = shape[i - 1]
+        # How far each end of this edge lies beyond the cut. If only one does, the edge is cut.
+        previous_excess = (previous[0] - seed[0]) * nx + (previous[1] - seed[1]) * ny - limit
+        excess = (point[0] - seed[0]) * nx + (point[1] - seed[1]) * ny - limit
+        if (previous_excess > 0) != (excess > 0):
+            clipped.append(between(previous, point, previous_excess / (previous_excess - excess)))
+        if excess <= 0:
+            clipped.append(point)
+    return clipped
 
 
 def _rounded(shape: Sequence[Point]) -> list[Point]:
-    """Replace every edge by its middle, a long one by its two quarter points."""
+    """Cut off a polygon's corners: each edge gives its middle, a long one its quarter points."""
     rounded: list[Point] = []
     for i, point in enumerate(shape):
-        after = shape[(i + 1) % len(shape)]
-        if math.dist(point, after) > ROUNDING_EDGE_MIN:
-            rounded += [between(point, after, share) for share in (0.25, 0.75)]
+        following = shape[(i + 1) % len(shape)]
+        if math.dist(point, following) > ROUNDING_EDGE_MIN:
+            rounded += [between(point, following, share) for share in (0.25, 0.75)]
         else:
-            rounded.append(((point[0] + after[0]) / 2, (point[1] + after[1]) / 2))
+            rounded.append(((point[0] + following[0]) / 2, (point[1] + following[1]) / 2))
     return rounded
 
 
-def between(one: Point, two: Point, share: float) -> Point:
-    """Return the point ``share`` of the way from one to two."""
-    return one[0] + (two[0] - one[0]) * share, one[1] + (two[1] - one[1]) * share
+def between(start: Point, end: Point, share: float) -> Point:
+    """Return the point ``share`` (0 to 1) of the way from ``start`` to ``end``."""
+    return start[0] + (end[0] - start[0]) * share, start[1] + (end[1] - start[1]) * share
 
 
 class Canvas:
@@ -124,6 +150,7 @@ class Canvas:
     __slots__ = ("_drawn", "_fullness", "_notch", "wobble")
 
     def __init__(self, wobble: Wobble, notch: float, fullness: float) -> None:
+        """``notch`` is that of ``lobe``. A ``fullness`` above 1 widens lobes, so they overlap."""
         self.wobble = wobble
         self._notch = notch
         self._fullness = fullness
@@ -137,7 +164,7 @@ class Canvas:
         self, path: str, colour: Colour, edge: Colour | None = None, width: float = 1.6
     ) -> None:
         """Draw a filled path with an optional outline."""
-        self._drawn.append(f'<path d="{path}" fill="{hex_of(colour)}"{_line(edge, width)}/>')
+        self._drawn.append(f'<path d="{path}" fill="{hex_of(colour)}"{_outline(edge, width)}/>')
 
     def disc(
         self,
@@ -152,7 +179,7 @@ class Canvas:
         """Draw a disc with an optional outline."""
         self._drawn.append(
             f'<circle cx="{x:.1f}" cy="{y:.1f}" r="{radius:.1f}" fill="{hex_of(colour)}"'
-            f"{_line(edge, width)}/>"
+            f"{_outline(edge, width)}/>"
         )
 
     def stroke(self, path: str, colour: Colour, width: float) -> None:
@@ -165,19 +192,27 @@ class Canvas:
     def storey(
         self, count: int, reach: float, start: float, *, fill: Colour, edge: Colour, width: float
     ) -> None:
-        """Draw a whorl of overlapping lobes, and a disc that closes the middle."""
+        """Draw a whorl of ``count`` overlapping lobes, and a disc that closes the centre.
+
+        ``reach`` is the length of the lobes, ``start`` the angle of the first, and ``width`` that
+        of the outline.
+        """
         step = math.tau / count
         wobble = self.wobble
         paths = ""
         for i in range(count):
-            far = reach * (1 + wobble() * 0.05)
-            wide = 2 * far * 0.84 * math.tan(step / 2) * self._fullness * (1 + wobble() * 0.07)
+            length = reach * (1 + wobble() * 0.05)
+            # A lobe is widest at 0.84 of its length. There it fills its share of the circle.
+            lobe_width = (
+                2 * length * 0.84 * math.tan(step / 2) * self._fullness * (1 + wobble() * 0.07)
+            )
             angle = start + i * step + wobble() * step * 0.07
-            paths += lobe(angle, far, min(wide, far * 1.05), self._notch)
+            paths += lobe(angle, length, min(lobe_width, length * 1.05), self._notch)
         # One path for all lobes: the fill joins them, the line shows each.
         self.fill(paths, fill, edge, width)
         self.disc(50, 50, reach * 0.52, fill)
 
 
-def _line(edge: Colour | None, width: float) -> str:
+def _outline(edge: Colour | None, width: float) -> str:
+    """Return the attributes of an outline; "" if ``edge`` is None."""
     return f' stroke="{hex_of(edge)}" stroke-width="{width}"' if edge else ""

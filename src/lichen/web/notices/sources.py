@@ -1,4 +1,13 @@
-"""Asks the peer, its features and its apps for the notices of a page."""
+"""Asks the peer, its features and its apps for the notices of a page.
+
+A *notice* is something that the owner should attend to. ``web/frame.py`` calls ``arrange`` for the
+frame around a page, and ``rules.py`` decides which notice is the *banner*, and which share the
+*line* that leads to the checklist. The checklist (``pages.py``) lists the notices of Home.
+
+*Home* is the first page. While the setting "Public network" is off, a circle's main page counts as
+Home too. *Features* are parts of the peer itself, and are asked for every page; apps are asked only
+for Home.
+"""
 
 from contextlib import suppress
 
@@ -12,12 +21,14 @@ from lichen.web.notices.peer import home_notices, urgent_notices
 
 
 async def notices_at(visit: OwnVisit, path: str) -> list[Notice]:
-    """Return the notices of the page at a path, which has no query. Home has all of them."""
+    """Return the notices of the page at a path, which has no query. They are not yet sorted."""
     is_on_home = is_home(visit, path)
     # Among equally urgent notices, the peer's own come first: the others often wait for them.
     notices = [*urgent_notices(visit)]
     if is_on_home:
         notices += await home_notices(visit)
+    # Set only for a hosted member, whose peer runs on somebody else's computer, and is used at its
+    # site.
     if visit.site_notices is not None:
         notices += await visit.site_notices(visit, path)
     for feature in visit.service.features:
@@ -25,13 +36,16 @@ async def notices_at(visit: OwnVisit, path: str) -> list[Notice]:
             notices += feature.notices(visit, path)
     if is_on_home:
         with suppress(StoreError):  # the page says that the views are being rebuilt
-            for of_app in await collect(visit, lambda app: app.notices):
-                notices += of_app
+            for app_notices in await collect(visit, lambda app: app.notices):
+                notices += app_notices
     return notices
 
 
 async def arrange(visit: OwnVisit, path: str) -> rules.Arrangement:
-    """Return the banner and the line of the page at a path."""
+    """Return the banner and the line of the page at a path, which may have a query.
+
+    For Home, this also forgets that notices were put off if they have ended since.
+    """
     path = path.partition("?")[0]
     if path == rules.CHECKLIST:  # it lists them itself
         return rules.Arrangement()
@@ -39,7 +53,9 @@ async def arrange(visit: OwnVisit, path: str) -> rules.Arrangement:
     if not is_home(visit, path):
         return rules.arrange_page(notices, path)
     local = visit.service.store.local
+    # The owner's paired device gets only some of the notices, so one that it lacks may not have
+    # ended. A hosted member (``peer.host``) has only devices, so theirs do count.
     is_paired_device = visit.device and not visit.peer.host
-    if not is_paired_device:  # it gets only some of the notices
+    if not is_paired_device:
         put_off.forget_ended(local, set(map(rules.key_of, notices)), visit.now)
     return rules.arrange_home(notices, put_off.current_keys(local, visit.now))

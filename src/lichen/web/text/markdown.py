@@ -1,8 +1,17 @@
-"""The text of a post as safe HTML.
+"""The untrusted Markdown of a post or chat message as safe HTML.
 
-``lichen.text`` parses it, and this module points its links at the peer's pages. Headings start at
-the third level, below those of the page, and skip none. External images are never loaded: they
-become links. Finally, an allowlist of tags and attributes filters the result, whatever was parsed.
+``lichen.text`` parses it with markdown-it, and this module adds rules that adapt the tokens to a
+page. A ``Links`` object says where references to people, messages, channels and *blobs* (files)
+lead: ``PATHS`` for this peer's pages, others for Atom feeds, the archive and a room's website.
+Headings start at the third level, below those of the page, and skip none. External images are never
+loaded: they become links. Finally, an allowlist of tags and attributes filters the result, so that
+it is safe even if the parser has a bug.
+
+The parser takes at most ``TEXT_CHARACTERS_MAX``, the size of a message, which bounds the time that
+a hostile text costs. A longer text, such as an article, is rendered in *pieces* by ``render_long``.
+
+``web/rendering.py`` keeps the results in a ``RenderCache``, and adapts them to each page
+afterwards.
 """
 
 import html
@@ -44,16 +53,20 @@ TAGS = frozenset(
 )
 ATTRIBUTES = {"a": {"href"}, "img": {"src", "alt", "loading"}, "ol": {"start"}}
 MENTION_CLASS = "at"
+"""The class of a link to a person."""
 SIDED = frozenset({"blockquote", "ol", "table", "ul"})
-"""Blocks whose layout follows their script. The style sheet does that for paragraphs."""
+"""Blocks whose layout has a side, and so follows the direction of their script.
+
+For paragraphs, the style sheet does that.
+"""
 LINES_MAX = 15
 """The most lines shown in full. A collapsed text shows 12, so expanding always adds a few."""
 LINE_CHARACTERS = {"wide": 70, "narrow": 34}
-"""Latin letters in a line of a post, in a wide window and on a phone."""
+"""Latin letters in a line of a post, in a wide window and on a phone. The wider comes first."""
 PICTURE_LINES = 8
 """The lines that each picture after the first counts as. A single one never collapses a text."""
 GRID_PICTURES = 6
-"""So many pictures of a grid count as one."""
+"""So many pictures count as one if ``web/files.py`` has put them into a grid."""
 
 
 _cleaner = nh3.Cleaner(
@@ -78,16 +91,25 @@ _RIGHT_TO_LEFT = re.compile("[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\U0001e800-
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _HEADING = re.compile(r"<(/?)h([3-6])>")
 _TAG = re.compile(r"<(?:/t[dh]>\n|[^>]*>)")
+"""Any tag. The end of a table cell includes its line break, so that a row counts as one line."""
 _GRID = re.compile(r'<div class="photos">.*?</div>', re.DOTALL)
 _BROAD = re.compile("[\u2e80-\ud7a3\uff01-\uff60\U0001f300-\U0001faff]+")
+"""East Asian characters and emoji, which are as wide as two Latin letters."""
 
 
 def render(text: str, links: Links, *, is_piece: bool = False, is_chat: bool = False) -> str:
-    """Render a text as safe HTML. With ``is_piece``, pass the results to ``join_pieces``."""
+    """Render a text as safe HTML. One that is too long to parse stays plain.
+
+    With ``is_piece``, the text is a part of a longer one. Its headings may then skip levels, so
+    pass the results to ``join_pieces``. ``is_chat`` selects the dialect of chats, which also links
+    phone numbers and e-mail addresses.
+    """
     text = _readable(text)
     if len(text) > TEXT_CHARACTERS_MAX:
         return plain(text)
+    # Huge tables would cost too much time, so they stay text.
     parser = _PARSERS[is_chat, tables_fit(text)]
+    # Each picture that is shown uses up one element of "pictures".
     env = {"links": links, "pictures": iter(range(PICTURES_MAX)), "is_piece": is_piece}
     return _cleaner.clean(parser.render(text, env))
 
@@ -103,13 +125,15 @@ def render_long(text: str, render_piece: Callable[[str], str]) -> str:
 
 def join_pieces(pieces: Iterable[str]) -> str:
     """Join the rendered pieces of a long text, so that its headings skip no level."""
-    above: list[str] = []
+    # The levels, as written, of the current heading and of those whose sections contain it.
+    open_levels: list[str] = []
 
-    def place(found: re.Match[str]) -> str:
-        above[:] = [level for level in above if level < found[2]] + [found[2]]
-        return f"<{found[1]}h{len(above) + 2}>"
+    def renumber(tag: re.Match[str]) -> str:
+        slash, level = tag.groups()
+        open_levels[:] = [outer for outer in open_levels if outer < level] + [level]
+        return f"<{slash}h{len(open_levels) + 2}>"
 
-    return _HEADING.sub(place, "".join(pieces))
+    return _HEADING.sub(renumber, "".join(pieces))
 
 
 def plain(text: str) -> str:
@@ -119,24 +143,27 @@ def plain(text: str) -> str:
 
 
 def folded_at(markup: str) -> str:
-    """Return the widest layout in which a text is collapsed: ``wide``, ``narrow`` or "".
+    """Return the widest layout in which rendered HTML is long enough to be collapsed.
 
-    Lines are estimated here, so that a page needs no script and does not shift after loading.
+    That is ``wide`` for all windows, ``narrow`` for phones only, or "" for none. Lines are
+    estimated here, so that a page needs no script and does not shift after loading.
     """
     text = _TAG.sub("", markup)
-    lines = [
+    line_widths = [
         len(line) if line.isascii() else 2 * len(line) - len(_BROAD.sub("", line))
         for line in text.split("\n")
         if line
     ]
-    in_grids = [grid.count("<img ") for grid in _GRID.findall(markup)]
+    grid_sizes = [grid.count("<img ") for grid in _GRID.findall(markup)]
     pictures = markup.count("<img ") - sum(
-        count - ceil(count / GRID_PICTURES) for count in in_grids
+        count - ceil(count / GRID_PICTURES) for count in grid_sizes
     )
-    others = PICTURE_LINES * max(0, pictures - 1) + markup.count("<p>") // 3
-    for page, characters in LINE_CHARACTERS.items():
-        if others + sum(-(-length // characters) for length in lines) > LINES_MAX:
-            return page
+    # The space between paragraphs counts as a third of a line.
+    other_lines = PICTURE_LINES * max(0, pictures - 1) + markup.count("<p>") // 3
+    for layout, characters in LINE_CHARACTERS.items():
+        text_lines = sum(-(-width // characters) for width in line_widths)  # each rounded up
+        if other_lines + text_lines > LINES_MAX:
+            return layout
     return ""
 
 
@@ -150,7 +177,9 @@ def _lower_headings(state: StateCore) -> None:
     level = 2
     for token in state.tokens:
         if token.type == "heading_open":
-            level = min(int(token.tag[1:]) + 2, 6 if state.env.get("is_piece") else level + 1, 6)
+            # A piece does not know the headings before it, so ``join_pieces`` closes its gaps.
+            deepest = 6 if state.env.get("is_piece") else level + 1
+            level = min(int(token.tag[1:]) + 2, deepest, 6)
         if token.type in {"heading_open", "heading_close"}:
             token.tag = f"h{level}"
 
@@ -159,6 +188,7 @@ def _direct_blocks(state: StateCore) -> None:
     """Give each list, quote and table its own direction, if the text has right-to-left parts."""
     if _RIGHT_TO_LEFT.search(state.src):
         for token in state.tokens:
+            # The opening tag of a block that is not inside another.
             if token.level == 0 and token.nesting == 1 and token.tag in SIDED:
                 token.attrSet("dir", "auto")
 
@@ -173,22 +203,25 @@ def _rewrite_links(state: StateCore) -> None:
 
 def _rewritten(tokens: Sequence[Token], links: Links, pictures: Iterator[int]) -> list[Token]:
     rewritten: list[Token] = []
-    depth = 0
+    link_depth = 0
     for token in tokens:
         if token.type == "link_open":
-            depth += 1
+            link_depth += 1
             rewritten.append(_link_open(str(token.attrGet("href") or ""), links))
         elif token.type == "image":
-            rewritten += _image(token, links, pictures, is_in_link=depth > 0)
+            rewritten += _image(token, links, pictures, is_in_link=link_depth > 0)
         else:
-            depth -= token.type == "link_close"
+            link_depth -= token.type == "link_close"
             rewritten.append(token)
     return rewritten
 
 
 def _link_open(href: str, links: Links) -> Token:
+    """Return the opening token of a link. Without a valid target, it has no ``href``."""
     target = parse_target(href)
     token = Token("link_open", "a", 1)
+    # Only this peer's own pages lead invites and circles to its paths. Elsewhere, as on a room's
+    # website, they are ordinary links.
     if links is PATHS and (path := local_path(href)):
         token.attrSet("href", path)
     elif target is not None:
@@ -199,52 +232,65 @@ def _link_open(href: str, links: Links) -> Token:
 
 
 def _image(token: Token, links: Links, pictures: Iterator[int], *, is_in_link: bool) -> list[Token]:
+    """Return the tokens for an image: a picture if it is a blob and ``pictures`` is not used up.
+
+    Any other becomes a link, or only its label if it is inside a link already.
+    """
     source = str(token.attrGet("src") or "")
     target = parse_target(source)
     if target is not None and target.kind == "blob" and next(pictures, None) is not None:
+        # markdown-it fills in ``alt`` from the token's children.
         token.attrs = {"src": target.path(links), "alt": "", "loading": "lazy"}
         return [token]
-    words = token.content.strip() or (target.short() if target is not None else source)
+    label = token.content.strip() or (target.short() if target is not None else source)
     if is_in_link:
-        return [make_text(words)]
-    return [_link_open(source, links), make_text(words), Token("link_close", "a", -1)]
+        return [make_text(label)]
+    return [_link_open(source, links), make_text(label), Token("link_close", "a", -1)]
 
 
 def _link_contact_details(state: StateCore) -> None:
     """Link phone numbers and e-mail addresses, outside code and other links."""
-    unlinked = _with_ordered_numbers if _RIGHT_TO_LEFT.search(state.src) else _as_text
+    unlinked_tokens = _with_ordered_numbers if _RIGHT_TO_LEFT.search(state.src) else _as_text
     for block in state.tokens:
         if block.children:
             linked: list[Token] = []
-            depth = 0
+            link_depth = 0
             for token in block.children:
-                depth += token.nesting if token.tag == "a" else 0
-                is_text = token.type == "text" and depth == 0
-                linked += _with_contact_details(token.content, unlinked) if is_text else [token]
+                link_depth += token.nesting if token.tag == "a" else 0
+                is_text = token.type == "text" and link_depth == 0
+                linked += (
+                    _with_contact_details(token.content, unlinked_tokens) if is_text else [token]
+                )
             block.children = linked
 
 
-def _with_contact_details(text: str, unlinked: Callable[[str], Iterator[Token]]) -> Iterator[Token]:
-    done = 0
+def _with_contact_details(
+    text: str, unlinked_tokens: Callable[[str], Iterator[Token]]
+) -> Iterator[Token]:
+    """Yield links for the contact details in a text, and ``unlinked_tokens`` for the rest."""
+    position = 0
     for start, end, href in contact_details(text):
-        yield from unlinked(text[done:start])
+        yield from unlinked_tokens(text[position:start])
         yield Token("link_open", "a", 1, attrs={"href": href})
         yield make_text(text[start:end])
         yield Token("link_close", "a", -1)
-        done = end
-    yield from unlinked(text[done:])
+        position = end
+    yield from unlinked_tokens(text[position:])
 
 
 def _with_ordered_numbers(text: str) -> Iterator[Token]:
-    """Keep the groups of phone numbers in typed order, as ``contact_links.py`` explains."""
-    done = 0
+    """Yield a text with its phone numbers forced to run from left to right.
+
+    Right-to-left text would otherwise show their groups of digits backwards.
+    """
+    position = 0
     for start, end in phone_like_spans(text):
-        yield make_text(text[done:start])
+        yield make_text(text[position:start])
         yield Token("bdo_open", "bdo", 1)
         yield make_text(text[start:end])
         yield Token("bdo_close", "bdo", -1)
-        done = end
-    yield make_text(text[done:])
+        position = end
+    yield make_text(text[position:])
 
 
 def _as_text(text: str) -> Iterator[Token]:
@@ -252,7 +298,7 @@ def _as_text(text: str) -> Iterator[Token]:
 
 
 class _PageParser(Parser):
-    """Parses posts for this peer's pages."""
+    """Parses posts, with the rules of this module."""
 
     def __init__(self, *, has_tables: bool) -> None:
         super().__init__(has_tables=has_tables)
@@ -262,12 +308,12 @@ class _PageParser(Parser):
         self.inline.ruler.before("ssb_uri", "invite", read_invite)
 
     def validateLink(self, url: str) -> bool:  # noqa: N802 (the parser's name)
-        """Accept invites too."""
+        """Accept invites too, which the base class does not take for links."""
         return super().validateLink(url) or local_path(url) is not None
 
 
 class _ChatPageParser(_PageParser, ChatParser):
-    """Parses chat messages for this peer's pages."""
+    """Parses chat messages, with the rules of this module."""
 
     def __init__(self, *, has_tables: bool) -> None:
         super().__init__(has_tables=has_tables)
@@ -295,7 +341,7 @@ class PathLinks:
         return f"/thread/{segment_of(key)}"
 
     def blob(self, blob: BlobId, unbox: str = "", /) -> str:
-        """Return the path of a blob, with its decryption key if it is boxed."""
+        """Return the path of a blob. ``unbox`` is its key if it is encrypted."""
         query = f"?unbox={quote(unbox, safe='')}.boxs" if unbox else ""
         return f"/blob/{segment_of(blob)}{query}"
 
@@ -308,13 +354,16 @@ PATHS: Links = PathLinks()
 
 
 CACHED_TEXTS_MAX = 4000
-"""A few hundred pages."""
+"""Enough for a few hundred pages."""
 CACHED_CHARACTERS_MAX = 8_000_000
 """Some 16 MB at most; a typical page of 30 messages needs 40,000."""
 
 
 class RenderCache:
-    """An LRU cache of messages' HTML, by key and text."""
+    """A cache of messages' HTML by their id and text, which drops the least recently used.
+
+    Threads may share it.
+    """
 
     __slots__ = ("_cached", "_characters", "_characters_max", "_entries_max", "_lock", "_render")
 
@@ -335,19 +384,19 @@ class RenderCache:
         """Return the HTML of a message's text, rendering it if it is not cached."""
         version = (key, hash(text))  # an edit changes the text and keeps the key
         with self._lock:
-            known = self._cached.get(version)
-            if known is not None:
+            cached = self._cached.get(version)
+            if cached is not None:
                 self._cached.move_to_end(version)
-                return known
+                return cached
         # Render outside the lock: two threads may repeat the work, but neither waits.
-        made = self._render(text)
+        markup = self._render(text)
         with self._lock:
-            self._store(version, made)
-        return made
+            self._store(version, markup)
+        return markup
 
-    def _store(self, key: tuple[str, int], made: str) -> None:
-        self._characters += len(made) - len(self._cached.pop(key, ""))
-        self._cached[key] = made
+    def _store(self, version: tuple[str, int], markup: str) -> None:
+        self._characters += len(markup) - len(self._cached.pop(version, ""))
+        self._cached[version] = markup
         while len(self._cached) > self._entries_max or self._characters > self._characters_max:
-            _key, dropped = self._cached.popitem(last=False)
+            _version, dropped = self._cached.popitem(last=False)
             self._characters -= len(dropped)
