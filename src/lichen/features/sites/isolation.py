@@ -3,7 +3,8 @@
 Such a circle is a *street*. Its *host* runs the peers of members who have only a phone. A *site* is
 the web address of a host or another member, which the members' computers dial. This computer is cut
 off if a site refuses it, or if it has heard from no other computer of the street for a day.
-``contacts.py`` records when it last reached one. A site's refusal is the error of the last dial:
+``contacts.py`` records when it last reached one. A site's refusal is the error of the last dial.
+The last two count only while no other computer of the street is connected:
 
     site-hosted-here        that host still runs this key, so the owner must move out first
     site-hosted-elsewhere   the circle lists the owner at another host

@@ -28,7 +28,8 @@ async def list_sites(service: Service, request: api.ListSites) -> list[api.SiteR
     peer = service.peer_for("")  # the peer of no particular app
     circle = await peer.circles.find(request.circle)
     # A continuation is the new circle with which a deputy carries on this one. A member dials its
-    # sites even before following the deputy there. If both have an offer of a member, it wins.
+    # sites even before following the deputy there. If a member has an offer in both circles, that
+    # in the continuation wins.
     continuation = await asyncio.to_thread(peer.circles.continuation, circle)
     offers = {
         feed: (named_by, origin)

@@ -80,7 +80,10 @@ def api_routes(visit_of: VisitOf) -> list[Route]:
 
 
 async def _answer_health(visit_of: VisitOf, request: Request, *, needs_views: bool) -> Response:
-    """Answer 200 if the peer works, else 503. With ``needs_views``, also 503 while indexing."""
+    """Answer 200, or 503 if the peer is failing or its publishing is paused.
+
+    With ``needs_views``, it is also 503 while the *views*, the indexes of the log, are far behind.
+    """
     status = (await get_health(visit_of(request).service, GetHealth(needs_views))).status
     code = HTTPStatus.OK if status == "ok" else HTTPStatus.SERVICE_UNAVAILABLE
     return JSONResponse({"status": status}, code)
@@ -158,7 +161,7 @@ async def _answer_call(visit_of: VisitOf, request: Request) -> Response:
         args = _parse_arguments(await read_body(request))
         method = _find_method(visit, name)
         call = _allowed_call(visit.service, token, name, args)
-        # The query gives no arguments. It is passed on so that ``api/ignored.py`` can refuse a call
+        # The query gives no arguments. It is passed on so that ``api/wishes.py`` can refuse a call
         # that would ignore a request such as ``?private``, and so publish in public.
         call.query = [(key, _parse_value(text)) for key, text in request.query_params.multi_items()]
         items = method.run(call)

@@ -9,9 +9,9 @@ people. The ZIP file has only the owner's, and can be read without Lichen:
     files/              the *blobs*: the pictures and other files that the messages link
     missing-files.txt   the linked blobs that could not be read, if there are any
 
-No private message is decrypted. An encrypted blob is, if a public text links it with its key, which
-is called ``unbox``. Posts have their current text, and deleted ones are left out. The JSON has the
-messages as they were signed, so that it can be verified.
+No private message is decrypted. An encrypted blob is decrypted if a public text links it together
+with its key, which is called ``unbox``. Posts have their current text, and deleted ones are left
+out. The JSON has the messages as they were signed, so that it can be verified.
 
 Memory holds one batch of messages or one blob, and the names in the ZIP file.
 """

@@ -108,7 +108,7 @@ class ScriptPeer(Peer):
         return _NoDrafts()
 
     def has_public_network(self) -> bool:
-        """Return True: the setting that hides public pages from the owner is not for scripts."""
+        """Return True: turning off the setting "Public network" changes nothing for scripts."""
         return True
 
     def mark_read(self, thread: MsgId, received_no: int) -> Future[None]:

@@ -5,7 +5,7 @@ features and apps, and ``rules.py`` decides by their urgency which one interrupt
 urgent ones, the first wins, so the order here matters.
 
 Two different messages at one position *fork* the owner's feed for good. So the ``gate`` refuses to
-sign while the key may have signed elsewhere, and gives a ``Reason``:
+sign while the key may have signed elsewhere, and gives a ``Reason``. Two have notices here:
 
     PAUSED    the data folder is a copy, or the feed has forked; the owner must choose
     GUARDED   own messages may be missing; two peers or the owner must confirm the newest
@@ -43,8 +43,8 @@ def urgent_notices(visit: OwnVisit) -> Iterator[Notice]:
     if service.gate.reason() is Reason.PAUSED and (pause := service.store.pause):
         title = N_("Publishing is paused")
         yield Notice("pause", Urgency.STOPS_SENDING, title, pause.message, _ABOUT_PUBLISHING)
-    # The identity was imported from another SSB app, which would fork the feed if it were used
-    # again.
+    # Another SSB app has used this identity, and would fork the feed if it were used again. The
+    # warning ends with the first message that is published here.
     if warning := service.predecessors.fork_warning():
         yield Notice("fork-warning", Urgency.LOSES_DATA, N_("Use only Lichen from now on"), warning)
 
@@ -98,7 +98,7 @@ async def _about_duties(visit: OwnVisit) -> list[Notice]:
     if reason is None:
         return []  # duties are signed at once
     # Hosting has its own notices for a hosted member who may not sign, and for a host who must
-    # answer a question first.
+    # first say whether it was set up elsewhere, or its backup lacks a removal.
     if reason in OF_MEMBER or service.gate.facts().awaits_answer:
         return []
     links = []

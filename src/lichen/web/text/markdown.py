@@ -220,8 +220,8 @@ def _link_open(href: str, links: Links) -> Token:
     """Return the opening token of a link. Without a valid target, it has no ``href``."""
     target = parse_target(href)
     token = Token("link_open", "a", 1)
-    # Only this peer's own pages lead invites and circles to its paths. Elsewhere, as on a room's
-    # website, they are ordinary links.
+    # Invites and links to circles get local paths only on this peer's own pages. Elsewhere, as on a
+    # room's website, a web address stays as it is, and an ``ssb:`` invite gets no ``href``.
     if links is PATHS and (path := local_path(href)):
         token.attrSet("href", path)
     elif target is not None:

@@ -58,8 +58,8 @@ def _fill_isolating(words: Words, translated: str, values: dict[str, object]) ->
     """Fill the ``%(fields)s`` of a translated text, and isolate right-to-left values."""
     template = Markup(translated)  # noqa: S704 (our own catalogue)
     filled = template % values
-    # Most results are ASCII, so checking them is cheaper than checking each value. In a
-    # right-to-left language, the translation has its placeholders isolated already.
+    # An ASCII result has nothing to isolate, and checking it is cheaper than checking each value.
+    # In a right-to-left language, the translation has its placeholders isolated already.
     if filled.isascii() or words.direction == "rtl":
         return filled
     return template % isolate_values(values)
@@ -69,8 +69,8 @@ def _fill_isolating(words: Words, translated: str, values: dict[str, object]) ->
 def _fill_cached(translated: str, **values: str) -> Markup:
     """Return a translated text that has no values, or only a formatted number, as markup.
 
-    ``%`` is applied even without values, so that ``%%`` becomes ``%``. A text with ``{fields}`` is
-    an ``IsolatingTemplate``, and its markup must isolate too. Such a text equals a plain string,
+    ``%`` is applied even without values, so that ``%%`` becomes ``%``. A text with ``{fields}`` can
+    be an ``IsolatingTemplate``, whose markup must isolate too. Such a text equals a plain string,
     which is why the cache tells types apart.
     """
     markup_class = _IsolatingMarkup if isinstance(translated, IsolatingTemplate) else Markup

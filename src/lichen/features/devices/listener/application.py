@@ -12,8 +12,8 @@ their form for pairing is read. Pairing takes these steps:
 1. The device posts the code that the computer shows to ``/pair``. It gets a *claim*: a number to
    show, and a cookie whose secret opens nothing yet.
 2. It waits at ``/pair?waited``, while the owner compares the number on the computer.
-3. The owner confirms, and ``server.py`` saves the secret in ``Devices``. The same cookie is then
-   valid.
+3. The owner confirms, and ``server.py`` saves the secret's digest in ``Devices``. The same cookie
+   is then valid.
 """
 
 import re
@@ -57,7 +57,8 @@ COOKIE_AGE_S = 400 * DAY_S
 COOKIES_MAX = 20
 """How many cookies of a request are looked up, each of which costs reading a file.
 
-Cookies ignore ports, so a browser also sends those of other peers on this host, and old ones.
+A browser may send several: old ones, and those of other peers on this host, as cookies ignore
+ports.
 """
 
 _LINKS = (LinkShape("/pair", 22, parameter="code", is_base64=True),)

@@ -1,6 +1,6 @@
 """Makes Lichen's own TLS certificate, and reads the fingerprint and expiry of any certificate.
 
-``server.py`` uses its own certificate for the listener of paired devices, such as the owner's
+``server.py`` uses Lichen's certificate for the listener of paired devices, such as the owner's
 phone, unless the owner gives another. A host's site on a Wi-Fi uses one too. Both import this
 module on first use, so that other peers need not load the X.509 library.
 
