@@ -1,7 +1,14 @@
 """The route for addresses from untrusted sources, which leads only to public hosts.
 
+Somebody who announces a pub, sends their address or names a site could otherwise make this peer
+contact something on its own machine or network. A ``PublicRoute`` wraps the peer's ``Route``, which
+opens the sockets and applies the proxy.
+
 A name can resolve differently later. So it is checked at every dial, and exactly the checked IP
 addresses are dialled.
+
+A peer that listens only on loopback is *confined*: it dials no outside host through this route.
+Loopback itself is refused too, unless it was allowed for trials (``allows_loopback``).
 """
 
 from functools import lru_cache
@@ -26,12 +33,16 @@ def is_loopback(host: str) -> bool:
 
 @lru_cache(HOSTS_KEPT_MAX)
 def _may_try(host: str, *, is_confined: bool, allows_loopback: bool, has_proxy: bool) -> bool:
+    """Return whether a host is allowed, as far as that can be told without resolving it."""
     if is_loopback(host):
         return allows_loopback
-    if is_confined or "%" in host or f".{host.lower().rstrip('.')}".endswith(_RESERVED):
+    has_ipv6_zone = "%" in host  # names an interface of this machine
+    if is_confined or has_ipv6_zone or f".{host.lower().rstrip('.')}".endswith(_RESERVED):
         return False
-    # A proxy resolves names itself and does not report the result.
+    # A proxy resolves names itself and does not report the result. So with one, the only names
+    # allowed are onions, which exist only within Tor. Without one, onions cannot be dialled.
     can_be_checked = is_ip(host) or is_onion_host(host) == has_proxy
+    # This machine's own addresses can change, so ``find`` checks those, outside the cache.
     return can_be_checked and is_public(host, set(), allows_loopback=allows_loopback)
 
 
@@ -66,8 +77,10 @@ class PublicRoute(Route):
         """Return the sockets of a host if all are public. Raises OSError or ValueError."""
         if not self._admits(host, port):
             raise ValueError(NOT_PUBLIC)
-        sockets, own = await self._route.find(host, port), interface_addresses()
-        for each in sockets:
-            if not is_public(each.target.sockaddr[0], own, allows_loopback=self._allows_loopback):
+        sockets = await self._route.find(host, port)
+        own_addresses = interface_addresses()
+        for sock in sockets:
+            target = sock.target.sockaddr[0]
+            if not is_public(target, own_addresses, allows_loopback=self._allows_loopback):
                 raise ValueError(NOT_PUBLIC)
         return sockets

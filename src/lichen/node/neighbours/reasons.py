@@ -1,4 +1,15 @@
-"""Explains the core's choice of neighbours, for both pages and the terminal."""
+"""Explains the core's choice of neighbours, for both pages and the terminal.
+
+The core (``gossip.Node``) chooses which peers to connect to, and reports that as ``Choices``: its
+*links* (the connected peers, or neighbours), and its *candidates* (peers that it could dial). Each
+is a ``Choice`` with a slug ``why``. This module turns those into sentences for the Network page and
+``lichen peers --why``, and picks one piece of advice. ``N_`` marks a text that is translated when
+it is shown.
+
+A *friend* is somebody whom the owner follows. A peer *carries* the feeds that it stores and passes
+on. A *room* only relays connections, and carries nothing. A *site* is the web address of a host,
+who runs the peers of some members of a private circle.
+"""
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
@@ -46,6 +57,7 @@ REASONS: Mapping[Why, str] = {
 STRANGER = N_(
     "It is a stranger's computer, so Lichen does not rely on it, and might not know its name."
 )
+"""Said of a peer that dialled in, and whose feed is not wanted. It counts in no other figures."""
 _SOURCES = {
     "lan": N_("on this Wi-Fi"),
     "called-us": N_("incoming"),
@@ -59,18 +71,22 @@ _SOURCES = {
 
 
 def describe_source(source: str) -> str:
-    """Describe where the address of a peer came from."""
+    """Describe where the address of a peer came from. Any source not listed is "by address"."""
     return _SOURCES.get(source, N_("by address"))
 
 
 def describe_feeds(choice: Choice) -> list[str]:
-    """Return sentences about the feeds that a peer has."""
+    """Return sentences about the feeds that a peer carries; none for a room or a blocked peer."""
     if choice.why in {"room", "blocked"}:
         return []
     return _describe_counts(choice) + ([STRANGER] if choice.is_stranger else [])
 
 
 def _describe_counts(choice: Choice) -> list[str]:
+    """Say how many of the wanted feeds a peer carries, and how many of those are scarce.
+
+    The count is an estimate from the follow graph until the peer has said what it has.
+    """
     count = choice.carries
     if choice.is_estimate and not count:
         return []
@@ -105,12 +121,12 @@ def describe_slots(choices: Choices) -> str:
 
 
 def count_hosted(service: "Service") -> int:
-    """Return how many neighbours' accounts run on this computer. None of them is a connection."""
+    """Return how many other people's peers run on this computer. None of them is a connection."""
     return len(service.shell.core.hosting.running - {service.keyring.id})
 
 
 def advice_for(service: "Service", choices: Choices) -> str:
-    """Return the advice for a peer as it is now."""
+    """Return the one piece of advice for the running peer; that about circles comes first."""
     core = service.shell.core
     about_circles = circle_advice(
         choices,
@@ -120,10 +136,15 @@ def advice_for(service: "Service", choices: Choices) -> str:
     )
     if about_circles is not None:
         return about_circles
+    # The general advice would tell a busy host that they are on their own.
     if not choices.links and count_hosted(service):
         return N_("Your neighbours' accounts are on this computer. No other computer is connected.")
-    is_heard = any(each.wants_own or not each.has_begun for each in core.exchanges())
-    return advice(choices, has_nearby=bool(core.snapshot().staged), is_heard=is_heard)
+    # A peer with which replication has not begun yet may still turn out to want the own feed.
+    is_own_feed_wanted = any(
+        exchange.wants_own or not exchange.has_begun for exchange in core.exchanges()
+    )
+    has_nearby = bool(core.snapshot().staged)
+    return advice(choices, has_nearby=has_nearby, is_heard=is_own_feed_wanted)
 
 
 def circle_advice(
@@ -132,6 +153,7 @@ def circle_advice(
     """Return how the ``computers`` of the owner's private circles are reached, or could be.
 
     Return None if there are none, or if friends are connected: the general advice then fits.
+    ``is_beeping`` says that this computer sends the broadcasts by which they find it on a Wi-Fi.
     """
     if not computers or any(link.is_friend for link in choices.links):
         return None
@@ -165,11 +187,15 @@ def circle_advice(
 
 
 def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:
-    """Return the advice that would help this peer most, or a sentence that all is well."""
-    links = [each for each in choices.links if each.why != "room"]
+    """Return the advice that would help this peer most, or a sentence that all is well.
+
+    ``has_nearby`` says that an unconnected peer was seen on the local network. ``is_heard`` is
+    False if no connected peer wants the owner's feed.
+    """
+    links = [link for link in choices.links if link.why != "room"]
     if not links:
         return _advice_unconnected(choices, has_nearby=has_nearby)
-    if not any(each.is_friend or each.why == "site" for each in links):
+    if not any(link.is_friend or link.why == "site" for link in links):
         return N_("Nobody you follow is connected. Follow someone you know, or invite a friend.")
     if not is_heard:
         return N_("No connected computer keeps your messages. Ask one of them to follow you.")
@@ -193,12 +219,12 @@ def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:
 def _advice_unconnected(choices: Choices, *, has_nearby: bool) -> str:
     if has_nearby:
         return N_("Somebody is nearby. Connect to them, or use an invite.")
-    if choices.links:
+    if choices.links:  # only rooms are connected
         return N_(
             "What you write is sent with your next connection. Connect to somebody in your room, "
             "or invite a friend."
         )
-    if any(each.why == "failed" for each in choices.candidates):
+    if any(candidate.why == "failed" for candidate in choices.candidates):
         return N_("No known computer answers. Check your network connection, or use a new invite.")
     return N_(
         "What you write is sent with your next connection. Invite a friend, or use an invite."

@@ -1,8 +1,14 @@
 """How this computer dials the site of a circle, and what it tells the site about itself.
 
-A circle lists somebody as hosted until they write from their own computer. Only their host knows
-sooner that they have moved out, so any other site goes by what the caller says. That protects the
-caller from a mistake; it is no access control, since the caller has the key anyway.
+A *host* runs the peers, and keeps the keys, of some members of a private circle. Its *site* is its
+web address, which also accepts the circle's other computers as peers, over WebSocket. Members name
+their sites in messages, so such an address may lead only to a public server.
+
+A site refuses a caller whose key a host still runs, since two computers that sign with one key can
+fork its feed. But a circle lists somebody as hosted until they write from their own computer. Only
+their host knows sooner that they have *moved out*, so any other site goes by what the caller says
+in a header. That protects the caller from a mistake; it is no access control, since the caller has
+the key anyway.
 """
 
 from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, parse_net_address
@@ -18,13 +24,16 @@ from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 
 SETTING = "moved-out"
-"""The feed that has moved out of its host. A folder can get another identity."""
+"""The setting with the id of the feed that has moved out of its host.
+
+It is an id and not a flag, because a data folder can get another identity.
+"""
 BEHIND_PROXY = "site-behind-proxy"
 """The failure reason for a name that only the proxy could resolve."""
 
 
 class SiteRoute(PublicRoute):
-    """The route to a site that another member has named."""
+    """The route to a site that another member has named. It leads only to public servers."""
 
     def __init__(self, context: Context) -> None:
         super().__init__(context.route, context.settings, may_confine=False)
@@ -36,6 +45,7 @@ class SiteRoute(PublicRoute):
     async def find(self, host: str, port: int) -> list[Socket]:
         """Return the sockets of a host if all are public. Raises OSError or ValueError."""
         if self._route.proxy is not None and not (is_ip(host) or is_onion_host(host)):
+            # The proxy would resolve the name, and we could not check where it leads.
             raise ValueError(BEHIND_PROXY)
         return await super().find(host, port)
 
@@ -48,7 +58,11 @@ def site_transports(context: Context, address: str) -> list[Transport]:
 
 
 async def try_site(context: Context, address: str) -> str:
-    """Open a site's WebSocket and hang up. Return why that has failed, or "" if it works."""
+    """Open a site's WebSocket and hang up. Return why that has failed, or "" if it works.
+
+    There is no handshake, so this shows only that the site is up. ``features/sites`` watches sites
+    with it.
+    """
     [transport] = site_transports(context, address)
     failure = ""
     try:
@@ -58,7 +72,7 @@ async def try_site(context: Context, address: str) -> str:
         return dial_reason(error)
     for endpoint in endpoints[: limits.ENDPOINTS_MAX]:
         try:
-            await endpoint.connect(lambda: None)
+            await endpoint.connect(lambda: None)  # without a protocol, it hangs up at once
         except (OSError, ValueError) as error:
             failure = dial_reason(error)
         else:
@@ -72,7 +86,11 @@ def caller_headers(context: Context) -> dict[str, str]:
 
 
 def has_moved_out(context: Context) -> bool:
-    """Return whether a move was noted, or the owner has confirmed that they publish only here."""
+    """Return whether this computer may claim that no host runs the owner's key.
+
+    It may if a move was noted, or if nothing suggests that own messages are missing here. After a
+    restore, that is so once the owner has published, or confirmed that they publish only here.
+    """
     is_noted = context.store.local.setting(SETTING) == context.keyring.id
     return is_noted or not context.gate.facts().is_in_doubt
 

@@ -1,7 +1,13 @@
 """Broadcasts this computer's beeps on each local network, and reports answers to the core.
 
-``wire.beeps`` has the protocol. Nothing is sent while there is no other computer to beep for, so a
-peer that has no private circle and waits for none is silent.
+A *beep* is a UDP broadcast that only the computers of the sender's private circles, its *fellows*,
+can recognise. It has a slot for each of them, under keys that only those two computers share. A
+beep *answers* this computer if it covers the nonce of one of our last beeps. That proves that its
+sender is on this network now, so the core (``gossip.Node``) may dial it.
+
+``wire.beeps`` has the protocol, and ``lan.py`` runs this module if the owner's choice allows beeps.
+Nothing is sent while there is no other computer to beep for, so a peer that has no private circle
+and waits for none is silent.
 """
 
 import asyncio
@@ -36,15 +42,20 @@ class Beeps:
         self._networks = networks
         self._computers = computers
         self.stewards: Callable[[], Collection[FeedId]] = tuple
-        """Returns whom the owner has asked to join. These may recognise this computer too."""
+        """Returns the stewards whom the owner has asked for admission by open invitation.
+
+        They may recognise this computer too, so that a newcomer finds them at a new address.
+        """
         self._fellows: set[FeedId] = set()
         """The last result of ``computers``."""
         self._answers: dict[FeedId, tuple[str, float]] = {}
         """The address from which each computer last answered, and until when that counts."""
         self._keys: dict[FeedId, PairKeys] = {}
+        """The keys shared with each fellow and steward for whom this computer beeps."""
         self._unusable: set[FeedId] = set()
-        """Ids that are no valid keys. A steward can admit any id."""
+        """Ids that are no valid keys, so they are not tried again. A steward can admit any id."""
         self._beepers: dict[Network, Beeper] = {}
+        """The protocol's state on each network, such as the nonces of our last beeps there."""
         port.receivers.append(self._hear)
 
     async def run(self, tcp_port: int) -> None:
@@ -59,7 +70,10 @@ class Beeps:
             self.start_anew()
 
     def start_anew(self) -> None:
-        """Void all answers to earlier beeps. Call it when the network may be another one."""
+        """Void all answers to earlier beeps. Call it when the network may be another one.
+
+        A recorded answer could otherwise make this computer dial there, which shows whom it knows.
+        """
         self._beepers = {}
         self._answers = {}
 
@@ -69,19 +83,21 @@ class Beeps:
         return address if time.monotonic() < until_s else None
 
     async def _update_keys(self) -> None:
+        """Derive the keys for new fellows and stewards, and drop those of former ones."""
         self._fellows = set(self._computers())
         computers = self._fellows.union(self.stewards())
         self._unusable &= computers
         self._keys = {peer: keys for peer, keys in self._keys.items() if peer in computers}
-        new = computers - self._keys.keys() - self._unusable
-        if not new:
+        new_computers = computers - self._keys.keys() - self._unusable
+        if not new_computers:
             return
         derive = self._context.keyring.beep_keys
-        derived = await asyncio.to_thread(lambda: {peer: derive(peer) for peer in new})
+        derived = await asyncio.to_thread(lambda: {peer: derive(peer) for peer in new_computers})
         self._keys |= {peer: keys for peer, keys in derived.items() if keys is not None}
-        self._unusable |= new - self._keys.keys()
+        self._unusable |= new_computers - self._keys.keys()
 
     def _update_networks(self) -> None:
+        """Keep one ``Beeper`` for each present network, or none if there is nobody to beep for."""
         networks = self._networks() if self._keys else []
         self._beepers = {
             network: self._beepers.get(network) or Beeper(network.host, os.urandom)
@@ -96,6 +112,8 @@ class Beeps:
             if beeper.due_at <= now:
                 beep = beeper.next_beep(self._keys, tcp_port, now)
                 self._port.broadcast(beep, network)
+                # Many phones send broadcasts on a Wi-Fi but receive none, so recent senders of
+                # beeps also get a copy directly.
                 for host in beeper.take_copy_receivers():
                     with suppress(OSError):  # a sender may have left, or never have existed
                         self._port.send(beep, host)
@@ -103,7 +121,9 @@ class Beeps:
         return wait_s
 
     def _hear(self, data: bytes, sender: str) -> None:
-        # Wi-Fi and a cable may both lead to the sender's network. The answer covers a nonce of one.
+        """Read a datagram from the IP address ``sender``, and record it if it is an answer."""
+        # Wi-Fi and a cable may both lead to the sender's network, and the answer may cover a nonce
+        # that was sent on either. So every matching beeper gets the datagram.
         for network, beeper in self._beepers.items():
             if not network.contains(sender):
                 continue

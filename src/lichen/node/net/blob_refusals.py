@@ -1,9 +1,12 @@
-"""The blobs that the operator of a pub has deleted, and that must not come back.
+"""The blobs (files) that the operator of a pub has deleted, and that must not come back.
 
 A peer fetches what its friends want or push, so removing a file is not enough. A *refused* blob is
 neither sought nor downloaded. The refusal is a setting of the peer, and so is in effect before its
-first connection. It is tied to the block of a feed, or lasts until the owner adds or wants the
-blob.
+first connection.
+
+``rooms/deletion.py`` adds refusals. The files of a deleted feed are refused while the owner blocks
+that feed, and a file that was deleted by itself is refused *permanently*. Either refusal ends when
+the owner adds the blob, or asks for it through the local API.
 """
 
 from collections.abc import Callable
@@ -24,7 +27,8 @@ class BlobRefusals:
 
     def add(self, blob: BlobId, *, while_blocked: FeedId | None) -> None:
         """Refuse a blob while the owner blocks a feed, or regardless of blocks if that is None."""
-        if not self.is_permanent(blob):  # that one must outlast any block
+        # A permanent refusal must not be replaced by one that ends with a block.
+        if not self.is_permanent(blob):
             self._local.set_setting(REFUSED + blob, while_blocked or True)
 
     def lift(self, blob: BlobId) -> None:

@@ -1,6 +1,12 @@
 """Reports to the core which blobs strangers may fetch (``gossip/exchange/blob_peer.py``).
 
-These are the blobs that own messages name, that programs added, or that apps hold. The own feed is
+A *stranger* is a peer that the owner has not chosen by a follow, a group or an address. Strangers
+should not learn which files (blobs) this peer has, so by default they get only these:
+
+- *named* ones, whose id is in an own message; if that is private, only its readers get them;
+- *offered* ones, which a program has added (the mark ``ADDED``), or which an app holds.
+
+The core (``gossip.Node``) enforces the rule, and this module gives it the lists. The own feed is
 scanned at each start, so imported and restored messages count as well. While the own feed is
 fetched from peers, so are the blobs that it names, within the core's limit on wants.
 """
@@ -44,24 +50,27 @@ class BlobSharing:
     async def start(self) -> None:
         """Report the existing blobs, and then those of each new own message."""
         self._shell.on_own_messages = self._on_own_messages
-        self._offer()
+        self._report_offered()
         last = self._context.store.log.received(self._context.keyring.id)
-        tasks = [self._spawn(partial(self._read, 1, last))]
+        tasks = [self._spawn(partial(self._scan, 1, last))]
         if self._context.shell.blobs.earlier:
-            tasks.append(self._spawn(self._offer_earlier))
+            tasks.append(self._spawn(self._sort_earlier_and_report))
         await asyncio.wait(tasks, timeout=START_S_MAX)
 
     async def close(self) -> None:
-        """Stop."""
+        """Stop reporting, and cancel the scans that are still running."""
         self._shell.on_own_messages = lambda _first, _last: None
         await self._loops.close()
 
     def _spawn(self, work: Function) -> asyncio.Task[None]:
         return self._loops.start("blob-sharing", N_("Pictures"), work)
 
-    def _offer(self) -> None:
+    def _report_offered(self) -> None:
+        """Report the blobs that apps hold or programs have added, as the settings record them."""
         offered: dict[str, list[BlobId]] = defaultdict(list)
         for name, value in self._context.store.local.settings().items():
+            # The settings are named "held HOLDER BLOB_ID" and "blob BLOB_ID". An earlier release
+            # marked private files as added too, so its blobs wait until they have been sorted.
             holder, _, blob = name.removeprefix(HELD).rpartition(" ")
             if name.startswith(HELD):
                 offered[holder].append(BlobId(blob))
@@ -70,29 +79,36 @@ class BlobSharing:
         for holder, blobs in offered.items():
             self._shell.deliver(events.BlobsOffered(holder, tuple(blobs)))
 
-    async def _offer_earlier(self) -> None:
+    async def _sort_earlier_and_report(self) -> None:
+        """Separate an earlier release's private files from its added ones; then report again."""
         try:
             while not await self._quota.sort_earlier():
                 pass  # each attempt waits for the views
         except StoreError as error:
             log.warning("earlier-blobs", reason=str(error))
-        self._offer()
+        self._report_offered()
 
     def _on_own_messages(self, first: int, last: int) -> None:
-        """Read a few new messages at once: a peer may ask for their blobs right away."""
+        """Report the blobs of the new own messages with the sequences ``first`` to ``last``.
+
+        A few are read at once, without a thread: a peer may ask for their blobs right away.
+        """
         if last - first < OWN_AT_ONCE:
             first, named = self._read_run(first, last)
-            self._report(named)
+            self._report_named(named)
         if first <= last:
-            self._spawn(partial(self._read, first, last))
+            self._spawn(partial(self._scan, first, last))
 
-    async def _read(self, first: int, last: int) -> None:
+    async def _scan(self, first: int, last: int) -> None:
         while first <= last:
             first, named = await asyncio.to_thread(self._read_run, first, last)
-            self._report(named)
+            self._report_named(named)
 
     def _read_run(self, first: int, last: int) -> tuple[int, events.BlobsNamed]:
-        """Read a run of own messages; return the next sequence and the blobs that they name."""
+        """Read own messages up to a size limit; return the next sequence and the blobs they name.
+
+        If nothing can be read, the next sequence is after ``last``, which ends the scan.
+        """
         keyring = self._context.keyring
         run = []
         try:
@@ -101,28 +117,34 @@ class BlobSharing:
             log.warning("own-feed-unreadable", reason=str(error))
         return (run[-1].sequence if run else last) + 1, named_in(keyring, run)
 
-    def _report(self, named: events.BlobsNamed) -> None:
+    def _report_named(self, named: events.BlobsNamed) -> None:
         if named.public or named.private:
             self._shell.deliver(named)
-        if self._context.settings.hosted:  # the host takes over no file that counts as a draft's
+        # A file counts as a draft's while its mark is ``UNSENT``, and a host takes over no such
+        # file from a member.
+        if self._context.settings.hosted:
             for blob in (*named.public, *named.private):
                 if self._shell.blobs.mark(blob) == UNSENT:
                     self._shell.blobs.set_mark(blob, SENT)
+        # The guard is up while the own feed is fetched from peers, as after a restore.
         if self._shell.is_guarded:
             for blob in (*named.public, *named.private):
                 self._shell.blobs.want(blob)
 
 
 def named_in(keyring: Keyring, messages: Iterable[Stored]) -> events.BlobsNamed:
-    """Return the blobs that own messages name, the private ones with their readers."""
+    """Return the blobs that own messages name, the private ones with their readers' ids.
+
+    A group is no feed, so it adds no reader. Its members are not strangers anyway.
+    """
     public: list[BlobId] = []
     private: dict[BlobId, tuple[FeedId, ...]] = {}
     for stored in messages:
-        opened = unseal(keyring, stored)
-        if opened is None:
+        unsealed = unseal(keyring, stored)
+        if unsealed is None:  # public, or else encrypted content in which no id can be found
             public += blobs_in(stored.data)
             continue
-        for blob in blobs_in(opened.content.data):
-            readers = filter(is_feed_id, read_recps(named_readers(opened.content.value)))
+        for blob in blobs_in(unsealed.content.data):
+            readers = filter(is_feed_id, read_recps(named_readers(unsealed.content.value)))
             private[blob] = (*private.get(blob, ()), *readers)
     return events.BlobsNamed(tuple(public), private)

@@ -1,7 +1,16 @@
 """The blobs of a running peer: access for apps and programs, and downloads from other peers.
 
-Files are accessed only in threads. One thread writes incoming data in order of arrival; the core
-limits how much can be queued for it.
+A *blob* is a file that is named by its hash. The *core* (``gossip.Node``) decides what to fetch
+from whom, and does no I/O. ``PeerBlobs`` delivers events to it, such as "this blob is wanted", and
+performs its effects on the disk for the shell (``runtime/shell.py``). To *push* a blob is to ask
+other peers to fetch it, so that it stays available when this peer is offline.
+
+What is known about a blob is saved in settings whose names are a prefix and its id. The most
+important is its *mark* (see ``PeerBlobs.mark``), which protects it from *eviction*: the deletion of
+blobs that exceed the quota (``blob_quota.py``).
+
+The event loop does not read or write files itself. One thread writes incoming data in order of
+arrival; the core limits how much can be queued for it.
 """
 
 import asyncio
@@ -37,6 +46,7 @@ RAISE_LIMIT = N_(
 
 MARK = "blob "
 """The prefix of the settings that protect a blob from eviction; its id follows."""
+# The marks, which ``PeerBlobs.mark`` explains.
 ADDED = "added"
 UNSENT = "begun"
 PINNED = "pinned"
@@ -60,13 +70,14 @@ class PeerBlobs:
 
     def __init__(self, store: Store, deliver: Deliver) -> None:
         self._admit: Callable[[int], AbstractAsyncContextManager[object]] = nullcontext
-        """Holds space for an added blob of this size, or raises ApiError."""
+        """Holds space for a hosted member's upload of this size, or raises ApiError."""
         self._is_refused: Callable[[BlobId], bool] = lambda _blob: False
         """Returns whether a blob must not be kept (``blob_refusals.py``). Thread-safe."""
         self._store = store
         self._deliver = deliver
         self._loop = asyncio.get_running_loop()
         self._waiters: dict[BlobId, list[asyncio.Future[None]]] = {}
+        """The futures of the ``wait`` calls for each missing blob."""
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="blob")
         self._incoming = _Incoming(store)
         self.bytes_max = BYTES_MAX
@@ -74,9 +85,13 @@ class PeerBlobs:
         self.on_received: Callable[[], None] = lambda: None
         """Called when a blob has arrived from another peer."""
         self.moved_at: Callable[[Iterable[BlobId]], float] = lambda _blobs: -inf
-        """When bytes of any of some blobs were last transferred, by the event loop's clock."""
+        """Returns when any of these blobs last made progress, on the core's clock, or ``-inf``."""
         self.earlier: frozenset[BlobId] = frozenset()
-        """The blobs stored by an earlier release, until ``BlobQuota.sort_earlier`` is done."""
+        """The blobs stored by an earlier release, until ``BlobQuota.sort_earlier`` is done.
+
+        That release marked own private files like public ones. Until they are sorted, nothing is
+        evicted, and their mark ``ADDED`` does not offer them to strangers.
+        """
         if store.local.setting(SORTED) is None:
             self.earlier = frozenset(store.blobs.sizes())
             if not self.earlier:
@@ -96,13 +111,15 @@ class PeerBlobs:
             raise _too_big(len(data), self.bytes_max)
         if not is_encrypted:
             require_consent(self._store, "file")
+        # Even if the caller is cancelled, the blob must not be left without its mark.
         return await finish(self._add(data, is_shared=is_shared))
 
     async def add_file(self, path: Path) -> BlobId:
         """Like ``add``, for a local file. Raises ApiError, also if it cannot be read."""
+        # One byte more than the limit shows that the file is too large, without reading all of it.
         data = await read_file(path, self.bytes_max + 1)
         if len(data) > self.bytes_max:
-            with suppress(OSError):
+            with suppress(OSError):  # without the true size, ``add`` raises the error
                 size = (await asyncio.to_thread(path.stat)).st_size
                 raise _too_big(max(len(data), size), self.bytes_max)
         return await self.add(data)
@@ -112,29 +129,36 @@ class PeerBlobs:
         with store_errors():
             async with self._admit(len(data)):
                 blob = await self._loop.run_in_executor(None, blobs.add, data, self.bytes_max)
+                # The empty blob has no file to protect. Attaching a blob to a draft does not
+                # replace a mark that it already has.
                 if blob != EMPTY_BLOB and (is_shared or self.mark(blob) is None):
                     self.set_mark(blob, ADDED if is_shared else UNSENT)
-                self._forget(blob, RELEASED, DRAFTED, REFUSED)
+                # The owner wants this blob, so it is neither released nor refused any longer.
+                self._delete_settings(blob, RELEASED, DRAFTED, REFUSED)
         if is_shared:
             self.share(blob)
         return blob
 
     def mark(self, blob: BlobId) -> str | None:
-        """Return the mark that protects a blob from eviction, or None.
+        """Return the mark that protects a blob from eviction, or None if it has none.
 
-        ``added``: by a program, for anybody. ``begun``: for an unpublished message. ``sent``: with
-        a message, for its readers. ``pinned``: by the user. ``hosted``: for a host's members.
+        - ``ADDED``: a program has added it, and any peer may fetch it.
+        - ``UNSENT``: it is attached to a message that is not published yet.
+        - ``SENT``: it was published with a message, for the readers of that message.
+        - ``PINNED``: the user wants to keep it.
+        - ``HOSTED``: a host keeps it for the members whose peers it runs.
         """
         mark = self._store.local.setting(MARK + blob)
         return mark if isinstance(mark, str) else None
 
     def set_mark(self, blob: BlobId, mark: str | None) -> None:
         """Set the mark that protects a blob from eviction; None removes it."""
-        before = self.mark(blob)
+        previous_mark = self.mark(blob)
         self._store.local.set_setting(MARK + blob, mark)
+        # The core must know the added blobs, since it gives those to strangers too.
         if mark == ADDED:
             self._deliver(events.BlobsOffered(ADDED, (blob,)))
-        elif before == ADDED:
+        elif previous_mark == ADDED:
             self._deliver(events.BlobsOffered(ADDED, (), (blob,)))
 
     def is_opened(self, blob: BlobId) -> bool:
@@ -155,7 +179,7 @@ class PeerBlobs:
         if is_released != self.is_released(blob):
             self._store.local.set_setting(RELEASED + blob, True if is_released else None)
 
-    def _forget(self, blob: BlobId, *prefixes: str) -> None:
+    def _delete_settings(self, blob: BlobId, *prefixes: str) -> None:
         for prefix in prefixes:
             if self._store.local.setting(prefix + blob) is not None:
                 self._store.local.set_setting(prefix + blob, None)
@@ -163,7 +187,7 @@ class PeerBlobs:
     def share(self, blob: BlobId) -> None:
         """Announce a blob that was added here, and push it to other peers."""
         size = self.size(blob)
-        if size:
+        if size:  # neither missing nor empty
             if self.mark(blob) == UNSENT:
                 self.set_mark(blob, SENT)
             self.set_released(blob, is_released=False)
@@ -205,12 +229,14 @@ class PeerBlobs:
         """
         with store_errors(), suppress(BlobMissing):
             data = await self._loop.run_in_executor(None, self._store.blobs.read, blob, start, end)
+            # Only a read from the beginning counts as opening the file.
             if not start and await asyncio.to_thread(self._is_private, blob):
                 self.set_opened(blob)
             return data
         return None
 
     def _is_private(self, blob: BlobId) -> bool:
+        """Return whether a private message links a blob; False if that cannot be found out."""
         tables = self._store.extra_views.get(PRIVATE_FILE)
         with suppress(StoreError):  # files stay readable while private.db is rebuilt
             return tables is not None and is_private_file(tables, blob)
@@ -234,25 +260,26 @@ class PeerBlobs:
     async def remove(self, blob: BlobId) -> bool:
         """Delete a blob, and return whether it was stored. Raises ApiError."""
         with store_errors():
-            was_here = await self._loop.run_in_executor(None, self._store.blobs.remove, blob)
+            was_stored = await self._loop.run_in_executor(None, self._store.blobs.remove, blob)
         if self.mark(blob) is not None:
             self.set_mark(blob, None)
-        self._forget(blob, OPENED, RELEASED, DRAFTED)
+        self._delete_settings(blob, OPENED, RELEASED, DRAFTED)
         self._deliver(events.BlobRemoved(blob))
-        return was_here
+        return was_stored
 
     # For the shell
 
     def perform(self, effect: BlobEffect) -> None:
-        """Perform a blob effect of the core."""
+        """Perform an effect of the core: save a push's state, or queue a step of a download."""
         if not isinstance(effect, SavePush):
             self._thread.submit(self._perform, effect)
-        elif effect.peers is None:
+        elif effect.peers is None:  # the push is over
             self._store.local.forget_push(effect.blob)
         else:
             self._store.local.save_push(effect.blob, effect.peers)
 
     def _perform(self, effect: WriteBlob | FinishBlob | DropBlob) -> None:
+        """Perform a step of a download in the writing thread, and report its outcome."""
         event = self._incoming.perform(effect, self.bytes_max)
         # A download may have begun before its blob was refused.
         if isinstance(event, events.BlobStored) and self._is_refused(event.blob):
@@ -265,7 +292,7 @@ class PeerBlobs:
         """Report a stored or failed blob to the core and to waiting tasks."""
         self._deliver(event)
         if isinstance(event, events.BlobStored):
-            if event.connection is not None:
+            if event.connection is not None:  # downloaded, not added here
                 self.on_received()
             for waiter in self._waiters.pop(event.blob, ()):
                 if not waiter.done():
@@ -283,11 +310,15 @@ class _Incoming:
     def __init__(self, store: Store) -> None:
         self._blobs = store.blobs
         self._drafts: dict[tuple[ConnectionId, int], BlobDraft | None] = {}
-        """None means that a write has failed, and the remaining data is dropped."""
+        """The incomplete file of each download.
+
+        None means that a write has failed, and the remaining data is dropped.
+        """
 
     def perform(
         self, effect: WriteBlob | FinishBlob | DropBlob, bytes_max: int = BYTES_MAX
     ) -> events.BlobStored | events.BlobFailed | None:
+        """Write, finish or drop a download. Return an event if it has just succeeded or failed."""
         key = (effect.connection, effect.call)
         if isinstance(effect, DropBlob):
             self._drop(key)
@@ -305,13 +336,16 @@ class _Incoming:
                 draft.write(item)
         except StoreError as error:
             self._drop(key)
+            # More data of this download may be queued, and must not begin a new file.
             if isinstance(effect, WriteBlob):
                 self._drafts[key] = None
-            is_lie = isinstance(error, BlobRefused)
-            return events.BlobFailed(effect.blob, *key, str(error), is_peers_fault=is_lie)
+            # The store refuses bytes with the wrong hash, or too many. Other errors are our own.
+            is_peers_fault = isinstance(error, BlobRefused)
+            return events.BlobFailed(effect.blob, *key, str(error), is_peers_fault=is_peers_fault)
         return None
 
     def _begin(self, bytes_max: int) -> BlobDraft:
+        # The size is not known here, so the biggest possible blob must fit.
         if not self._blobs.has_room(bytes_max):
             raise StoreWriteFailed(DISK_FULL)
         return self._blobs.begin(bytes_max)

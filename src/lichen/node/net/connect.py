@@ -1,4 +1,9 @@
-"""Checks an address that the user gave, and connects to it."""
+"""Checks an address that the user gave, and connects to it.
+
+Commands, pages and invites share these functions, so that they refuse the same things in the same
+words. The core (``gossip.Node``) decides when to dial and to try again. ``reach`` only hands it the
+address, and waits for the first outcome.
+"""
 
 import asyncio
 
@@ -20,7 +25,10 @@ from lichen.words import N_
 
 
 async def reach(context: Context, address: events.Address) -> None:
-    """Save an address and connect to it at the user's request. Raises ApiError."""
+    """Save an address and connect to it at the user's request. Raises ApiError.
+
+    If the dial fails, the address stays saved, and the core tries it again later.
+    """
     require_running(context)
     check_peer(context, address.peer)
     try:
@@ -33,15 +41,16 @@ async def reach(context: Context, address: events.Address) -> None:
         async with peer_timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
             await waiting
     except (ConnectionError, TimeoutError) as error:
+        # The address of a tunnel through a room consists of ids, so the error names just the peer.
         is_tunnel = room_of(address.address) is not None
-        words = _no_connection(address.peer if is_tunnel else address.address, error)
-        step = is_tunnel and next_step(str(error), address.address)
-        hint = step or N_("The address is saved and tried again, at growing intervals.")
-        raise ApiError("unreachable", words, hint) from error
+        message = _no_connection(address.peer if is_tunnel else address.address, error)
+        hint = next_step(str(error), address.address) if is_tunnel else ""
+        hint = hint or N_("The address is saved and tried again, at growing intervals.")
+        raise ApiError("unreachable", message, hint) from error
 
 
 def require_running(context: Context) -> None:
-    """Raise ApiError if the data folder is open without a network."""
+    """Raise ApiError if the peer does not listen, as when one command has opened its folder."""
     if not context.is_listening:
         hint = N_("Start one: lichen start")
         if context.root_home.server_kind == "pub":
@@ -57,7 +66,7 @@ def refuse_blocked(context: Context, peer: FeedId) -> None:
 
 
 def check_peer(context: Context, peer: FeedId) -> None:
-    """Raise ApiError if a connection to a peer is impossible."""
+    """Raise ApiError if a peer is the owner, is blocked, or would be one connection too many."""
     if peer == context.keyring.id:
         raise ApiError("usage", N_("That is your own address."))
     refuse_blocked(context, peer)
@@ -75,10 +84,13 @@ def _no_connection(address: str, error: Exception) -> str:
 
 
 def parse_peer_address(text: JsonValue) -> tuple[str, FeedId]:
-    """Return an address and the peer it belongs to. Raises ApiError."""
+    """Return a pasted address in its clean form, and the id of its peer. Raises ApiError.
+
+    An address can list several alternatives. The first one with a host and a port names the peer.
+    """
     cleaned = clean_pasted(text) if isinstance(text, str) else ""
     refuse_invite(cleaned)
-    if room_of(cleaned) is not None:
+    if room_of(cleaned) is not None:  # a tunnel, "tunnel:ROOM:PEER~shs:KEY"
         return cleaned, FeedId(str(feed_in(cleaned)))
     try:
         parts = [part for part in parse_addresses(cleaned) if isinstance(part, NetAddress)]
@@ -100,9 +112,10 @@ def parse_peer_address(text: JsonValue) -> tuple[str, FeedId]:
 
 def refuse_invite(text: str) -> None:
     """Raise ApiError if a text is an invite, which a plain connection would ignore."""
+    # ``Flaw`` is a text that is no valid invite, and ``PeerAddress`` a plain address.
     if not isinstance(parse_invite(text), Flaw | PeerAddress):
-        words = N_("This is an invite or a link, not an address or an id.")
-        raise ApiError("usage", words, N_("Use it with: lichen join"))
+        message = N_("This is an invite or a link, not an address or an id.")
+        raise ApiError("usage", message, N_("Use it with: lichen join"))
 
 
 def id_is_no_address(feed: FeedId) -> ApiError:

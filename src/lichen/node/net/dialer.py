@@ -1,9 +1,17 @@
 """Dials all endpoints of an address concurrently, and keeps one link.
 
+An address can have several *parts*, such as a TCP and a WebSocket one, and each part can resolve to
+several *endpoints*, such as an IPv4 and an IPv6 address. A *link* is the connection to one
+endpoint. The core chooses whom to dial and when to try again; the shell then calls
+``Dialer.begin``.
+
 The attempts start a fraction of a second apart (RFC 8305, "happy eyeballs"). The first endpoint
-that answers our hello continues the handshake. The others are closed before they reveal our
-identity, so the peer never sees two connections from us. If that handshake fails because something
-else answered there, the others are retried.
+that answers our hello, the anonymous first message of the secret handshake, continues the
+handshake. The others are closed before they reveal our identity, so the peer never sees two
+connections from us. If that handshake fails because something else answered there, the others are
+retried.
+
+A failure is reported as a *reason*: a slug that ``failures.py`` describes, or the system's message.
 """
 
 import asyncio
@@ -37,6 +45,7 @@ class _Candidate(Link):
         self.outcome: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         """The failure reason, or "" once the link is ready."""
         self._dial: Dial | None = dial
+        """The dial to notify; None once it has been notified."""
 
     def data_received(self, data: bytes) -> None:
         if self._dial is not None:
@@ -52,13 +61,15 @@ class Dial(LinkOwner):
         self.address = address
         self.peer = peer
         self.task: asyncio.Task[None]
+        """The task that runs this dial. ``Dialer.begin`` sets it."""
         self._dialer = dialer
         self._links: dict[_Candidate, None] = {}
-        self._first: _Candidate | None = None
-        """The link that has answered."""
+        """The links whose handshake is in progress, as an ordered set."""
+        self._answered_link: _Candidate | None = None
+        """The link that has answered. No further endpoint is tried during its handshake."""
 
     async def run(self, transports: Sequence[Transport]) -> str:
-        """Dial; return the failure reason, or "" if a link is ready."""
+        """Dial; return the least vague reason of failure, or "" if a link is ready."""
         reasons = []
         try:
             async with peer_timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
@@ -68,51 +79,53 @@ class Dial(LinkOwner):
             reasons = [dial_reason(error)]
         finally:
             self.close()
-        return min(reasons, key=_rank, default="")
+        return min(reasons, key=_vagueness, default="")
 
     async def _try_all(self, parts: list[tuple[Transport, AnyAddress]]) -> list[str]:
         """Return the failure reason of each endpoint, or an empty list if a link is ready."""
         reasons: list[str] = []
-        left: deque[Endpoint] = deque()
-        quota = limits.ENDPOINTS_MAX
+        untried: deque[Endpoint] = deque()
+        endpoints_allowed = limits.ENDPOINTS_MAX
         lookups = {
             asyncio.ensure_future(transport.look_up(part)): None
-            for transport, part in parts[:quota]
+            for transport, part in parts[:endpoints_allowed]
         }
-        tries: dict[asyncio.Future[str], Endpoint] = {}
+        attempts: dict[asyncio.Future[str], Endpoint] = {}
         try:
-            while left or lookups or tries:
-                if left and self._first is None:
-                    endpoint = left.popleft()
-                    tries[asyncio.ensure_future(self._try(endpoint))] = endpoint
-                is_more = bool(left) and self._first is None
-                pending: set[asyncio.Future[Any]] = {*lookups, *tries}
-                timeout = limits.NEXT_ENDPOINT_S if is_more else None
+            while untried or lookups or attempts:
+                if untried and self._answered_link is None:
+                    endpoint = untried.popleft()
+                    attempts[asyncio.ensure_future(self._try(endpoint))] = endpoint
+                can_try_more = bool(untried) and self._answered_link is None
+                pending: set[asyncio.Future[Any]] = {*lookups, *attempts}
+                # The next endpoint is tried after a short pause, or as soon as something ends.
+                timeout = limits.NEXT_ENDPOINT_S if can_try_more else None
                 await asyncio.wait(pending, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
-                for lookup in [each for each in lookups if each.done()]:
+                for lookup in [future for future in lookups if future.done()]:
                     del lookups[lookup]
                     try:
-                        found = lookup.result()[:quota]
+                        endpoints = lookup.result()[:endpoints_allowed]
                     except (OSError, ValueError) as error:
                         reasons.append(dial_reason(error))
                         continue
-                    quota -= len(found)
-                    left += found
-                for done in [each for each in tries if each.done()]:
-                    endpoint = tries.pop(done)
+                    endpoints_allowed -= len(endpoints)
+                    untried += endpoints
+                for done in [future for future in attempts if future.done()]:
+                    endpoint = attempts.pop(done)
                     reason = done.result()
                     if not reason:
                         return []
+                    # This endpoint has not failed, and is needed if the one that answered does.
                     if reason == _OVERTAKEN:
-                        left.append(endpoint)
+                        untried.append(endpoint)
                     else:
                         reasons.append(reason)
             return reasons
         finally:
             for lookup in lookups:
                 lookup.cancel()
-            for each in tries:
-                each.cancel()
+            for attempt in attempts:
+                attempt.cancel()
 
     async def _try(self, endpoint: Endpoint) -> str:
         """Return the failure reason of an endpoint, or "" if a link to it is ready."""
@@ -124,26 +137,27 @@ class Dial(LinkOwner):
 
     def _begin_link(self) -> _Candidate | None:
         """Return the link for a connected socket, or None if another endpoint has answered."""
-        if self._first is not None:
+        if self._answered_link is not None:
             return None
         link = _Candidate(self, self.address, self.peer, self._dialer.keyring)
         self._links[link] = None
         self._dialer.handshakes.begin(link)
         return link
 
-    def answered(self, first: _Candidate) -> None:
-        """Close all other links, which have not revealed our identity yet."""
-        self._first = first
-        self.close(first)
+    def answered(self, link: _Candidate) -> None:
+        """Close all links but the one that has answered. They have not revealed our id yet."""
+        self._answered_link = link
+        self.close(link)
 
-    def close(self, kept: _Candidate | None = None) -> None:
-        """Close every link that is not ready, except ``kept``."""
+    def close(self, spared: _Candidate | None = None) -> None:
+        """Close every link that is not ready, except ``spared``."""
         for link in list(self._links):
-            if link is not kept:
+            if link is not spared:
+                # Stop tracking the link first, so that it is not counted as a failed handshake.
                 self._dialer.handshakes.complete(link)
                 link.abort(_OVERTAKEN)
 
-    # LinkOwner
+    # LinkOwner: the links call these methods.
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         """Return whether the dialer's owner accepts the peer."""
@@ -155,7 +169,7 @@ class Dial(LinkOwner):
         del self._links[link]
         link.outcome.set_result("")
         link.owner = self._dialer.owner
-        self._dialer.reached(self.peer)
+        self._dialer.reached(self.peer)  # also cancels this dial, which no longer has the link
         link.owner.ready(link)
 
     def lost(self, link: Link, reason: str) -> None:
@@ -163,8 +177,8 @@ class Dial(LinkOwner):
         assert isinstance(link, _Candidate), "a dial has no other links"
         self._dialer.handshakes.fail(link, reason)
         self._links.pop(link, None)
-        if self._first is link:
-            self._first = None
+        if self._answered_link is link:
+            self._answered_link = None
         if not link.outcome.done():
             link.outcome.set_result(reason)
 
@@ -187,12 +201,14 @@ class Dialer:
         self.transports = transports
         self._failed = failed
         self._dials: dict[str, Dial] = {}
+        """The dials in progress, by address."""
         self._is_stopped = False
 
     def begin(self, address: str, peer: FeedId, only: Sequence[Transport] | None = None) -> None:
         """Dial an address, silently cancelling a dial of it that is in progress.
 
-        ``only`` replaces the usual transports for this dial.
+        ``only`` replaces the usual transports for this dial. An address that somebody else has
+        named gets transports that lead only to public hosts.
         """
         if self._is_stopped:  # the core tries to replace the links that are being closed
             return
@@ -202,7 +218,7 @@ class Dialer:
 
     async def _run(self, dial: Dial, only: Sequence[Transport] | None) -> None:
         reason = await dial.run(self.transports if only is None else only)
-        if self._dials.get(dial.address) is dial:
+        if self._dials.get(dial.address) is dial:  # neither cancelled nor replaced meanwhile
             del self._dials[dial.address]
             if reason:
                 self._failed(dial.address, dial.peer, reason)
@@ -230,5 +246,6 @@ class Dialer:
             dial.task.cancel()
 
 
-def _rank(reason: str) -> int:
+def _vagueness(reason: str) -> int:
+    """Return 0 for a specific reason, and a higher number for a vaguer one."""
     return _VAGUE.index(reason) + 1 if reason in _VAGUE else 0

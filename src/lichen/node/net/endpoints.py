@@ -1,6 +1,10 @@
 """The table of transports, and the reasons why a dial fails.
 
-An address may have several parts. Each is dialled by the first transport that supports it.
+A *transport* is a way to reach peers, such as TCP or WebSocket. It gets its sockets from a *route*,
+which is either direct or through the owner's proxy. An address may have several *parts*, separated
+by semicolons. Each is dialled by the first transport that supports it (``dialer.py``).
+
+A *reason* is a slug such as ``connection-refused``, which ``failures.py`` puts into words.
 """
 
 import socket
@@ -37,6 +41,7 @@ _REASONS = {
     ssl.SSLCertVerificationError: "tls-certificate",
     ssl.SSLError: "tls-failed",
 }
+"""The reason for each class of error. The first match counts, so a subclass precedes its base."""
 
 
 def find_parts(
@@ -44,25 +49,30 @@ def find_parts(
 ) -> list[tuple[Transport, AnyAddress]]:
     """Return each part of an address that can be dialled, with its transport.
 
-    Raises ValueError for an invalid address, and with ``NEEDS_TOR`` or ``NOT_SUPPORTED`` if no part
-    can be dialled.
+    Repeated parts, and parts with another key than that of ``peer``, are left out. Raises
+    ValueError for an invalid address. If no part can be dialled, it raises ValueError with
+    ``NEEDS_TOR`` if there is an onion address, and else with ``NOT_SUPPORTED``.
     """
     parts = [part for part in dict.fromkeys(parse_addresses(address)) if part.key == peer]
-    found = [
-        (transport, part)
-        for part in parts
-        if (transport := next((each for each in transports if each.dials(part)), None)) is not None
-    ]
-    if not found:
+    diallable = []
+    for part in parts:
+        transport = next((transport for transport in transports if transport.dials(part)), None)
+        if transport is not None:
+            diallable.append((transport, part))
+    if not diallable:
         has_onion = any(isinstance(part, NetAddress) and part.is_onion for part in parts)
         raise ValueError(NEEDS_TOR if has_onion else NOT_SUPPORTED)
-    return found
+    return diallable
 
 
 def dial_reason(error: OSError | ValueError) -> str:
-    """Return the reason of a failed dial: a known slug, or else the system's message."""
-    for kind, reason in _REASONS.items():
-        if isinstance(error, kind):
+    """Return the reason of a failed dial: a known slug, or else the error's message.
+
+    Lichen's own errors have a slug as their message. ``NO_WAY`` and ``MAYBE_DENIED`` mean that the
+    cause may be on this machine, so the core does not count them against the peer.
+    """
+    for error_class, reason in _REASONS.items():
+        if isinstance(error, error_class):
             return reason
     if isinstance(error, socket.gaierror):
         # "Try again" means that no name server was reached, which says nothing about the peer.

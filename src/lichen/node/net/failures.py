@@ -1,4 +1,12 @@
-"""Why a connection failed or ended, and what the user can do about it."""
+"""Why a connection failed or ended, and what the user can do about it.
+
+The code passes such a *reason* around as a slug, such as ``no-answer``. Pages and commands get the
+words from here. ``N_`` marks a text that is translated when it is shown.
+
+A description continues a sentence such as "No connection to ADDRESS: ...", so it begins in lower
+case, and "it" is the other peer. A test checks that each slug with which the source closes a
+connection is listed.
+"""
 
 from lichen.feed.rooms import room_of
 from lichen.words import N_
@@ -9,6 +17,10 @@ DENIAL = N_(
     "If neither is listed, quit Lichen and start it in Terminal.",
     place=_PERMISSIONS,
 )
+"""The warning that macOS may be denying the local network.
+
+It is only a suspicion: a denial gives the same error as a host that is switched off.
+"""
 
 FAILURES = {
     "no-answer": N_("it did not answer in time"),
@@ -85,6 +97,7 @@ FAILURES = {
     "introducer-busy": N_("your common friend is connecting too many people"),
     "stranger": N_("you do not follow them"),
     "other-user": N_("it is a program of another user"),
+    # The user can do nothing about any of these, so they share a description.
     **dict.fromkeys(
         (
             "box-length",
@@ -107,12 +120,16 @@ FAILURES = {
 
 
 def explain_failure(reason: str) -> str:
-    """Describe the reason of a failed dial."""
+    """Describe the reason of a failed dial. An empty reason counts as ``no-answer``.
+
+    A reason that is not listed, such as a message of the system, is returned as it is.
+    """
     return FAILURES.get(reason, reason or FAILURES["no-answer"])
 
 
 def next_step(reason: str, address: str) -> str:
     """Return advice for a failed dial, or "" if there is none."""
+    # Through a room, a peer refuses callers whom it does not know.
     if reason == "handshake-not-accepted" and room_of(address):
         return N_("Ask them to follow you, or to choose Connect beside your name in the room.")
     if reason in {"room-away", "not-in-room"}:

@@ -1,4 +1,9 @@
-"""Reads the TLS greeting on a socket, and leaves it there for whoever completes the handshake."""
+"""Reads the TLS greeting on a socket, and leaves it there for whoever completes the handshake.
+
+The *greeting* (ClientHello) is a client's first message. It has the name of the wanted site and the
+offered protocols, unencrypted. A room uses the name to forward the connection to the host that it
+has lent this name, and a host uses the protocols to choose its certificate.
+"""
 
 import asyncio
 import socket
@@ -29,6 +34,7 @@ async def peek_greeting(sock: socket.socket) -> Greeting:
 
 
 def _peek(sock: socket.socket) -> bytes:
+    """Return the bytes that have arrived so far, if any. Raises ConnectionError at the end."""
     try:
         data = sock.recv(GREETING_BYTES_MAX, socket.MSG_PEEK)
     except BlockingIOError:

@@ -1,11 +1,16 @@
 """An HTTPS client for public web servers, used for invites, aliases, sign-in and notifications.
 
-A pasted link or a server's answer may name any host. So names that resolve to this machine or a
-private network are refused, exactly the checked addresses are dialled, and only HTTPS is used. With
-a proxy, names are not resolved here and are checked as written. Loopback, where HTTP will do, must
-be allowed when the peer is started.
+A pasted link or a server's answer may name any host, and so could make Lichen contact something
+inside the owner's network. So names that resolve to this machine or a private network are refused,
+and only HTTPS is used. Exactly the checked addresses are dialled, since a second look-up could give
+others. With a proxy, names are not resolved here and are checked as written. Loopback, where HTTP
+will do, must be allowed when the peer is started.
 
-The exception is ``send_on_wifi``, for the poster of a host on the local network.
+There are two exceptions: ``send`` with ``allows_private``, and ``send_on_wifi``. The latter is for
+the poster (a printed link for joining a circle) of a host on the local network.
+
+Sockets come from the peer's ``Route``, which applies the proxy. A ``Socket`` is an endpoint that
+can be opened, not yet a connection. Each request has a connection of its own.
 """
 
 import asyncio
@@ -60,17 +65,21 @@ HTTPS_PORT = 443
 
 _PORTS = {"https": HTTPS_PORT, "http": 80}
 _HOME_NETWORKS = tuple(map(IPv4Network, ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")))
-"""Those of RFC 1918. Link-local addresses are left out: cloud machines keep secrets at one."""
+"""The private networks of RFC 1918.
+
+Link-local addresses are left out: cloud machines serve their secrets at one of them.
+"""
 _REDIRECTS = frozenset({301, 302, 303, 307, 308})
 _SEE_OTHER = 303
 _ASK_AGAIN = N_("Ask the person who gave you the link for a new one.")
-_FAILURES = {
+_HTTP_FAILURES = {
     "connection-refused": N_("no web server is listening there"),
     "answer-too-long": N_("its answer is too long"),
     "not-http": N_("its answer is incomplete or not HTTP"),
     "redirect-loop": N_("it redirects too often"),
     "other-certificate": N_("another computer answers there than before"),
 }
+"""Descriptions of failure reasons, which take precedence over those in ``failures.py``."""
 
 
 class HttpRequest(NamedTuple):
@@ -78,17 +87,21 @@ class HttpRequest(NamedTuple):
 
     method: str
     host: str
+    """The server's name or IP address, as TLS checks it."""
     authority: str
+    """The header ``Host``: the host, with its port unless that is 443."""
     target: str
+    """The path with the query."""
     body: bytes
     headers: Mapping[str, str] = {}
 
 
 class HttpResponse(NamedTuple):
-    """An HTTP response; ``location`` is empty if there is none."""
+    """An HTTP response, read completely."""
 
     status: int
     location: str
+    """The header ``Location``, which names the target of a redirect; empty if there is none."""
     body: bytes
     headers: Sequence[tuple[bytes, bytes]] = ()
     fingerprint: str = ""
@@ -105,19 +118,23 @@ class HttpClient:
     async def request_json(
         self, url: str, *, method: str = "GET", body: JsonValue = None
     ) -> tuple[int, JsonValue]:
-        """Return the status and the JSON body, None if it is not JSON. Raises ApiError."""
+        """Return the status and the parsed body, or None for a body that is not JSON.
+
+        Redirects are followed within the same scheme, host and port, to the addresses that were
+        checked at first. An error status is returned like any other. Raises ApiError.
+        """
         scheme, host, port, target = _parse_url(url)
         authority = join_host(host, port).removesuffix(f":{HTTPS_PORT}")
         data = b"" if body is None else orjson.dumps(body)
-        request = HttpRequest(method, host, authority, target, data)
+        request = HttpRequest(method, host, authority, target, body=data)
         async with _request_errors(host):
             sockets = await self._find_public(host, port)
-            context = await _context_for(scheme, sockets)
+            context = await _tls_context_for(scheme, sockets)
             for _ in range(REDIRECTS_MAX + 1):
                 response = await exchange(await open_any(sockets, ADDRESS_S_MAX), context, request)
                 if response.status not in _REDIRECTS or not response.location:
                     return response.status, _parse_json(response.body)
-                request = _follow(request, scheme, port, response)
+                request = _redirected_request(request, scheme, port, response)
             raise ValueError("redirect-loop")
 
     async def send(
@@ -129,14 +146,18 @@ class HttpClient:
         *,
         allows_private: bool = False,
     ) -> HttpResponse:
-        """Send one request. Only the owner may choose a private server. Raises ApiError."""
+        """Send one request, and follow no redirect. Raises ApiError.
+
+        ``allows_private`` skips the check of the addresses. Set it only for a server that the owner
+        has chosen, such as their certificate authority.
+        """
         scheme, host, port, target = _parse_url(url)
         authority = join_host(host, port).removesuffix(f":{HTTPS_PORT}")
         request = HttpRequest(method, host, authority, target, body, headers)
         find = self._route.find if allows_private else self._find_public
         async with _request_errors(host):
             sockets = await find(host, port)
-            context = await _context_for(scheme, sockets)
+            context = await _tls_context_for(scheme, sockets)
             return await exchange(await open_any(sockets, ADDRESS_S_MAX), context, request)
 
     async def send_on_wifi(
@@ -144,8 +165,10 @@ class HttpClient:
     ) -> HttpResponse:
         """Send one request to a private IP address that the owner has entered. Raises ApiError.
 
-        No authority is asked about the certificate. If it does not have ``fingerprint``, nothing
-        is sent. An empty fingerprint accepts any server, so that request must hold no secret.
+        The certificate is self-signed, so no authority is asked about it. But the same address
+        leads to another computer on another Wi-Fi. So if the certificate does not have
+        ``fingerprint``, that of an earlier response, nothing is sent. An empty fingerprint accepts
+        any server, so that request must hold no secret.
         """
         _scheme, host, port, target = _parse_url(url)
         self._require_on_wifi(host)
@@ -157,19 +180,22 @@ class HttpClient:
 
     def _require_on_wifi(self, host: str) -> None:
         if self._route.proxy is not None:
-            words = N_("While a proxy is set, Lichen does not join through the local network.")
-            raise ApiError("refused", words, N_("Check the proxy: lichen proxy"))
+            message = N_("While a proxy is set, Lichen does not join through the local network.")
+            raise ApiError("refused", message, N_("Check the proxy: lichen proxy"))
         if not is_wifi_host(host, allows_loopback=self._allows_loopback):
-            words = N_("{host} is not the address of a computer on a Wi-Fi.", host=host)
-            raise ApiError("refused", words, _ASK_AGAIN)
+            message = N_("{host} is not the address of a computer on a Wi-Fi.", host=host)
+            raise ApiError("refused", message, _ASK_AGAIN)
 
     async def require_public(self, address: str) -> None:
-        """Raise ApiError unless every host in a multiserver address is known to be public."""
+        """Raise ApiError unless every host in a peer's (multiserver) address is known to be public.
+
+        Onion names are not checked, since they cannot be resolved. All look-ups share one timeout.
+        """
         try:
             parts = parse_addresses(address)
         except AddressError as error:
-            words = N_("The server gave an invalid peer address.")
-            raise ApiError("invalid", words, _ASK_AGAIN) from error
+            message = N_("The server gave an invalid peer address.")
+            raise ApiError("invalid", message, _ASK_AGAIN) from error
         ends_at = listening_time() + REQUEST_S_MAX
         for part in parts:
             if isinstance(part, NetAddress) and not is_onion_host(part.host):
@@ -177,17 +203,23 @@ class HttpClient:
                     await self._find_public(part.host, part.port)
 
     async def _find_public(self, host: str, port: int) -> list[Socket]:
+        """Return the endpoints of a host. Raises ApiError if any of its addresses is not public."""
         sockets = await self._route.find(host, port)
-        hosts = [each.target.sockaddr[0] for each in sockets]
-        own = interface_addresses()
-        if not all(is_public(each, own, allows_loopback=self._allows_loopback) for each in hosts):
-            is_trial = host in LOOPBACK_HOSTS and not self._allows_loopback
+        hosts = [sock.target.sockaddr[0] for sock in sockets]
+        own_addresses = interface_addresses()
+        # Also those that will not be dialled: a later look-up may give them in another order.
+        allows_loopback = self._allows_loopback
+        if not all(is_public(ip, own_addresses, allows_loopback=allows_loopback) for ip in hosts):
+            if host in LOOPBACK_HOSTS and not allows_loopback:
+                hint = N_(
+                    "To try a room on this computer, start Lichen with LICHEN_ALLOW_LOOPBACK=1."
+                )
+            else:
+                hint = N_("Invites and aliases must lead to a public server.")
             raise ApiError(
                 "refused",
                 N_("{host} is an address of this computer or of a private network.", host=host),
-                N_("To try a room on this computer, start Lichen with LICHEN_ALLOW_LOOPBACK=1.")
-                if is_trial
-                else N_("Invites and aliases must lead to a public server."),
+                hint,
             )
         return sockets[: limits.ENDPOINTS_MAX]
 
@@ -225,14 +257,15 @@ async def _request_errors(host: str) -> AsyncIterator[None]:
             hint = N_("Check the date of your computer, or tell the people who run the server.")
         elif reason == "other-certificate":
             hint = N_("Connect to the host's Wi-Fi. If you are on it, ask for a new poster.")
-        why = _FAILURES.get(reason) or explain_failure(reason)
-        words = N_("No connection to {address}: {reason}.", address=host, reason=why)
+        description = _HTTP_FAILURES.get(reason) or explain_failure(reason)
+        message = N_("No connection to {address}: {reason}.", address=host, reason=description)
+        # A hosted member's route has refused the address, so trying again cannot help.
         if reason == NOT_PUBLIC:
-            raise ApiError("refused", words) from error
-        raise ApiError("unreachable", words, hint) from error
+            raise ApiError("refused", message) from error
+        raise ApiError("unreachable", message, hint) from error
 
 
-async def _context_for(scheme: str, sockets: Sequence[Socket]) -> ssl.SSLContext | None:
+async def _tls_context_for(scheme: str, sockets: Sequence[Socket]) -> ssl.SSLContext | None:
     """Return the TLS context, or None for HTTP on loopback. Raises ApiError."""
     if scheme == "https":
         return await tls_context()
@@ -263,7 +296,7 @@ def _not_https() -> ApiError:
 
 def _parse_url(url: str) -> tuple[str, str, int, str]:
     """Return scheme, host, port, and path with query. Raises ApiError."""
-    wrong = ApiError("usage", N_("This is not a valid link to a web server."), _ASK_AGAIN)
+    invalid_link = ApiError("usage", N_("This is not a valid link to a web server."), _ASK_AGAIN)
     try:
         parts = urlsplit(url)
         host = ascii_host(parts)
@@ -271,25 +304,28 @@ def _parse_url(url: str) -> tuple[str, str, int, str]:
         target = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
         target = quote(target, safe="%/?:@!$&'()*+,;=")
     except ValueError as error:
-        raise wrong from error
+        raise invalid_link from error
     if parts.scheme != "https" and not (parts.scheme == "http" and host in LOOPBACK_HOSTS):
         raise _not_https()
+    # "%" would begin an IPv6 zone, which names an interface of this machine.
     if not is_host(host) or "%" in host or not port or parts.username is not None:
-        raise wrong
+        raise invalid_link
     return parts.scheme, host, port, target
 
 
-def _follow(request: HttpRequest, scheme: str, port: int, response: HttpResponse) -> HttpRequest:
+def _redirected_request(
+    request: HttpRequest, scheme: str, port: int, response: HttpResponse
+) -> HttpRequest:
     """Return the request that a redirect asks for. Raises ApiError if it leaves the origin."""
     with suppress(ApiError, ValueError):
         url = urljoin(f"{scheme}://{request.authority}{request.target}", response.location)
         next_scheme, next_host, next_port, target = _parse_url(url)
         if (next_scheme, next_host, next_port) == (scheme, request.host, port):
-            if response.status <= _SEE_OTHER:  # as browsers do
+            if response.status <= _SEE_OTHER:  # as in browsers, only 307 and 308 keep the method
                 return request._replace(target=target, method="GET", body=b"")
             return request._replace(target=target)
-    words = N_("{host} redirects to another server, which is not allowed.", host=request.host)
-    raise ApiError("refused", words, _ASK_AGAIN)
+    message = N_("{host} redirects to another server, which is not allowed.", host=request.host)
+    raise ApiError("refused", message, _ASK_AGAIN)
 
 
 def _parse_json(body: bytes) -> JsonValue:
@@ -307,25 +343,31 @@ async def exchange(
     *,
     fingerprint: str = "",
 ) -> HttpResponse:
-    """Send a request, read the response and close. Raises OSError, or ValueError with a reason.
+    """Send a request on a connected socket, read the response, and close the socket.
 
-    With ``fingerprint``, the request is sent only to a server whose certificate has it.
+    ``context`` is None for plain HTTP. With ``fingerprint``, the request is sent only to a server
+    whose certificate has it. The caller must check the address and set a timeout. Raises OSError,
+    or ValueError with a reason of ``_HTTP_FAILURES``.
     """
     import h11  # noqa: PLC0415 (slow, and rarely needed)
 
-    usual = {"Host": request.authority, "Accept": "application/json", "Connection": "close"}
-    usual["User-Agent"] = "Lichen"
+    default_headers = {
+        "Host": request.authority,
+        "Accept": "application/json",
+        "Connection": "close",
+    }
+    default_headers["User-Agent"] = "Lichen"
     if request.body:
-        usual["Content-Type"] = "application/json"
+        default_headers["Content-Type"] = "application/json"
     if request.body or request.method != "GET":
-        usual["Content-Length"] = str(len(request.body))
-    headers = list({**usual, **request.headers}.items())
+        default_headers["Content-Length"] = str(len(request.body))
+    headers = list({**default_headers, **request.headers}.items())
     reader, writer = await asyncio.open_connection(
         sock=sock, ssl=context, server_hostname=request.host.rstrip(".") if context else None
     )
     http = h11.Connection(h11.CLIENT)
     status = 0
-    received: list[tuple[bytes, bytes]] = []
+    response_headers: list[tuple[bytes, bytes]] = []
     body = bytearray()
     bytes_left = ANSWER_BYTES_MAX
     try:
@@ -336,6 +378,7 @@ async def exchange(
         writer.write(http.send(head) + http.send(h11.Data(request.body)))
         while not isinstance(event := http.next_event(), h11.EndOfMessage):
             if event is h11.NEED_DATA:
+                # ``read`` does not yield to other tasks while data is buffered.
                 await asyncio.sleep(0)
                 data = await reader.read(READ_BYTES)
                 bytes_left -= len(data)
@@ -344,7 +387,7 @@ async def exchange(
                 http.receive_data(data)
             elif isinstance(event, h11.Response):
                 status = event.status_code
-                received = list(event.headers)
+                response_headers = list(event.headers)
             elif isinstance(event, h11.Data):
                 body += event.data
             elif not isinstance(event, h11.InformationalResponse):
@@ -353,8 +396,10 @@ async def exchange(
         raise ValueError("not-http") from error
     finally:
         writer.transport.abort()
-    location = dict(received).get(b"location", b"").decode(errors="replace")
-    return HttpResponse(status, location, bytes(body), received, servers_fingerprint)
+    location = dict(response_headers).get(b"location", b"").decode(errors="replace")
+    return HttpResponse(
+        status, location, bytes(body), headers=response_headers, fingerprint=servers_fingerprint
+    )
 
 
 def _fingerprint_of(writer: asyncio.StreamWriter) -> str:

@@ -1,11 +1,16 @@
 """Discovery on the local network: what this peer sends there, by its owner's choice.
 
-Unless the choice is ``OFF``, the peer listens to the announcements of others, of which there are
-two kinds (``wire.discovery``), and passes them to the core. An announcement names its sender to
-everybody. A beep (``beeps``) names its sender only to the computers of its private circles.
+An *announcement* is a UDP broadcast of a peer's id and address, which names its sender to
+everybody. Scuttlebutt programs use two kinds, each on its own port: a plain one that proves
+nothing, and a signed one (``wire.discovery``). A *beep* (``beeps.py``), on a third port, names its
+sender only to the computers of its private circles.
+
+Unless the choice is ``OFF``, the peer listens to the announcements of others and passes them to the
+core (``gossip.Node``), which decides whom to dial. ``Service`` calls ``Lan.apply`` when it begins
+to listen, and when the choice changes.
 
 If a port cannot be opened, that is reported and the peer runs without it. Nothing is sent while a
-proxy is set.
+proxy is set, since the peer then hides its address.
 """
 
 import asyncio
@@ -37,7 +42,7 @@ ANNOUNCE = "announce"
 CIRCLES = "circles"
 """Listen and beep. This is the default of an identity that was created in its data folder."""
 LISTEN = "listen"
-"""Only listen. This is the default of all other identities."""
+"""Only listen. This is the default of all other identities, such as imported and restored ones."""
 OFF = "off"
 """Neither listen nor send."""
 CHOICES = (ANNOUNCE, CIRCLES, LISTEN, OFF)
@@ -49,7 +54,7 @@ class LanStatus(msgspec.Struct, frozen=True):
     choice: str
     """The one of ``CHOICES`` that is in force."""
     is_chosen: bool
-    """Whether the user made the choice."""
+    """Whether the user made the choice, as opposed to a default."""
     is_open: bool
     """Whether at least one of the two ports for announcements is open."""
     problems: tuple[str, ...]
@@ -57,7 +62,10 @@ class LanStatus(msgspec.Struct, frozen=True):
 
     @property
     def mode(self) -> str:
-        """The choice for programs that know only ``ANNOUNCE``, ``LISTEN`` and ``OFF``."""
+        """The choice for programs that know only ``ANNOUNCE``, ``LISTEN`` and ``OFF``.
+
+        Those were released before beeps existed.
+        """
         return LISTEN if self.choice == CIRCLES else self.choice
 
     @property
@@ -89,13 +97,20 @@ class Lan:
         self._signed = UdpPort(signed_port)
         self._signed.receivers.append(partial(self._hear, context.keyring.read_announcement))
         self.circle_port = UdpPort(circle_port)
-        """The port of beeps and of open invitations. It is closed if the choice is ``OFF``."""
+        """The port of beeps, and of open invitations, by which newcomers ask to join a circle.
+
+        It is closed if the choice is ``OFF``.
+        """
         self._ports = (self._plain, self._signed, self.circle_port)
         self.beeps = Beeps(context, self.circle_port, self.networks, computers)
         self._loops = Loops(context.loops)
         self._is_announcing = False
+        """Whether the applied choice is ``ANNOUNCE``."""
         self._is_announced = False
-        """Whether the last announcement went out on some network."""
+        """Whether the last announcement went out on some network.
+
+        The core then dials nearby peers more freely, since everybody there knows our id anyway.
+        """
         self._lock = asyncio.Lock()
         self._is_closed = False
 
@@ -107,7 +122,7 @@ class Lan:
     @property
     def problems(self) -> tuple[str, ...]:
         """Return descriptions of what does not work."""
-        words: list[str] = [port.problem for port in self._ports if port.problem]
+        problems: list[str] = [port.problem for port in self._ports if port.problem]
         errors = {
             network.broadcast: error
             for port in self._ports
@@ -116,21 +131,23 @@ class Lan:
         if errors:  # a network that is gone keeps its last error
             present = {network.broadcast for network in self.networks()}
             errors = {address: errors[address] for address in errors if address in present}
-        words += [
-            N_("Cannot send to {address}: {words}.", address=broadcast, words=why)
-            for broadcast, why in errors.items()
-            if why != DENIAL
+        problems += [
+            N_("Cannot send to {address}: {words}.", address=broadcast, words=error)
+            for broadcast, error in errors.items()
+            if error != DENIAL
         ]
+        # ``DENIAL`` says that macOS may be denying the local network. It is listed only once.
         if DENIAL in errors.values() or self._seems_denied():
-            words.append(DENIAL)
+            problems.append(DENIAL)
         if self._is_announcing and not self._is_hidden and not self.networks():
-            words.append(N_("Your computer has no address on a private network to announce."))
-        return tuple(words)
+            problems.append(N_("Your computer has no address on a private network to announce."))
+        return tuple(problems)
 
     async def apply(self, choice: str) -> None:
         """Open or close the ports, and start or stop sending, for one of ``CHOICES``."""
         async with self._lock:
             await self._loops.close()
+            # A call that comes after ``close`` must not open the ports again.
             if self._is_closed:
                 choice = OFF
             self._is_announcing = choice == ANNOUNCE
@@ -160,17 +177,23 @@ class Lan:
         """Return the own networks on which this peer can be reached; none behind a proxy."""
         if self._is_hidden:
             return []
-        return [own for own in own_networks() if self._listeners.is_reached_at(own.host)]
+        return [
+            network for network in own_networks() if self._listeners.is_reached_at(network.host)
+        ]
 
     def _seems_denied(self) -> bool:
-        """Try the permission. Without it, a socket that only listens gets no data and no error."""
+        """Return whether macOS seems to deny the local network, by trying the permission.
+
+        Without the permission, a socket that only listens gets no data and no error.
+        """
         if not (local_network.NEEDS_PERMISSION and self.is_open):
             return False
-        return any(local_network.seems_denied(own.broadcast) for own in own_networks())
+        return any(local_network.seems_denied(network.broadcast) for network in own_networks())
 
     def _hear(
         self, parse: Callable[[bytes], Announcement | None], data: bytes, _sender: str
     ) -> None:
+        """Pass each address of an announcement to the core; ignore any other datagram."""
         announcement = parse(data)
         if announcement is None:
             return
@@ -189,6 +212,7 @@ class Lan:
 
     @property
     def _is_hidden(self) -> bool:
+        """Whether a proxy is set, so that nothing may be sent on the local network."""
         return self._context.route.proxy is not None
 
     def _announce_on(self, network: Network) -> bool:
@@ -209,7 +233,10 @@ def saved_choice(context: Context) -> str:
 
 
 def status_of(context: Context, lan: Lan | None) -> LanStatus:
-    """Return the effective state: a peer with a proxy at most listens, whatever was chosen."""
+    """Return the effective state: a peer with a proxy at most listens, whatever was chosen.
+
+    ``lan`` is None for a peer that runs without discovery, such as a hosted member's.
+    """
     choice = saved_choice(context)
     return LanStatus(
         choice=LISTEN if choice != OFF and context.route.proxy is not None else choice,

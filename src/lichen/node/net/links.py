@@ -1,7 +1,17 @@
 """Links: each feeds the bytes of one socket to a ``wire.Connection`` and the events to an owner.
 
-A link makes no decisions. It measures its send queue, enforces the handshake timeout, and reports
-the first close reason that it was given.
+A ``Connection`` is the protocol *stack* without I/O: the secret handshake, the encryption, and
+muxrpc's numbered calls. A *plain* one, on a Unix socket, has only the calls. A ``Link`` is the
+asyncio protocol around it. Instead of a socket it may use a *tunnel*: a call on another link, its
+*carrier*, which leads to a room or to a friend who relays.
+
+The *owner* can change during a link's life: for example, a ``Dial`` owns an outgoing link until the
+handshake is done, and then the peer's shell does. A link makes no decisions. It measures its send
+queue, enforces the handshake timeout, and reports the first close reason that it was given. A
+*reason* is a slug that ``failures.py`` describes.
+
+Times are on the *listening clock* (``listening.py``), which stands still while the event loop
+cannot read. So no peer is blamed for time in which we did not read.
 """
 
 import asyncio
@@ -59,23 +69,35 @@ class Link(asyncio.Protocol):
     def __init__(self, owner: LinkOwner, connection: Connection, *, is_client: bool) -> None:
         self.owner = owner
         self.is_client = is_client
+        """Whether this side has dialled."""
         self.peer: FeedId | None = None
+        """The id of the other end, once the handshake has shown it."""
         self.address = ""
+        """The address that was dialled or that other code has set, or else "IP:PORT"."""
         self.is_lost = False
+        """Whether the socket is closed, and the owner has been told."""
         self.is_full = False
+        """Whether the send queue has passed its upper limit, and has not drained since."""
         self.acknowledges_at_once = False
-        """JavaScript writes a call in pieces, and holds the second until TCP acknowledges the
-        first. Linux would do that after 40 ms."""
+        """Whether TCP acknowledges received data without delay; set for local programs.
+
+        JavaScript writes a call in pieces, and holds the second until TCP acknowledges the first.
+        Linux would do that after 40 ms.
+        """
         self._connection = connection
         self._reason = ""
-        self._remote_call_last = 0
+        """The first reason that was given for closing; empty until then."""
+        self._last_remote_call = 0
         self._may_reuse_numbers = False
+        """Whether the peer has opened a call out of order, perhaps with a used number."""
         self._transport: asyncio.Transport | None = None
         self._timer: Deadline | None = None
+        """The timeout of the handshake, or later that of closing."""
         self._is_paused = False
-        self._is_held = False
+        self._is_carrier_paused = False
         self._resumed_at = 0.0
         self._resuming: asyncio.Handle | None = None
+        """The scheduled call of ``_resume``, which a new pause cancels."""
 
     @property
     def is_open(self) -> bool:
@@ -85,7 +107,7 @@ class Link(asyncio.Protocol):
     @property
     def is_paused(self) -> bool:
         """Return whether reading is paused, for this link or for the one that carries it."""
-        return self._is_paused or self._is_held
+        return self._is_paused or self._is_carrier_paused
 
     @property
     def read_since(self) -> float:
@@ -97,9 +119,9 @@ class Link(asyncio.Protocol):
 
     def set_held(self, *, is_held: bool) -> None:
         """Record whether the link that carries this one's tunnel is paused."""
-        if self._is_held and not is_held:
+        if self._is_carrier_paused and not is_held:
             self._resumed_at = listening_time()
-        self._is_held = is_held
+        self._is_carrier_paused = is_held
 
     def allow_calls(self, calls_max: int) -> None:
         """Set how many calls the peer may have open at once."""
@@ -110,7 +132,7 @@ class Link(asyncio.Protocol):
         self._connection.hold_ends()
 
     def report_arriving(self) -> None:
-        """Also report incomplete frames to the owner."""
+        """Also report incomplete frames, so that the owner does not take a slow peer for silent."""
         self._connection.report_arriving()
 
     @property
@@ -135,11 +157,13 @@ class Link(asyncio.Protocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Start the stack: the client speaks first."""
         self._transport = cast("asyncio.Transport", transport)
-        if self._reason:
+        if self._reason:  # closed before the socket was attached
             self._transport.abort()
             return
         self._transport.set_write_buffer_limits(limits.WRITE_BYTES_HIGH, limits.WRITE_BYTES_LOW)
         self._set_tcp_option("TCP_NODELAY", 1)  # asyncio omits it for accepted sockets on Windows
+        # Keep little in the kernel's queue: new messages wait behind it, and it cannot be taken
+        # back.
         self._set_tcp_option("TCP_NOTSENT_LOWAT", limits.UNSENT_BYTES_MAX)
         if not self.address:
             name = transport.get_extra_info("peername")
@@ -156,7 +180,7 @@ class Link(asyncio.Protocol):
         try:
             events = self._connection.receive_data(bytes(data))  # Windows passes a bytearray
         except RemoteProtocolError as error:
-            self._handle(error.events)
+            self._handle(error.events)  # the valid ones that preceded the error
             self.close(error.reason)
             return
         self._handle(events)
@@ -197,10 +221,11 @@ class Link(asyncio.Protocol):
         self.owner.drained(self)
 
     def perform(self, command: Command) -> None:
-        """Queue one command on the session; ``flush`` sends it.
+        """Queue one command on the session; ``flush`` sends it. A closed link drops it.
 
         A peer can reuse the number of an ended stream for another kind of call before we have
         answered the first. An invalid command is then the peer's error, and aborts the link.
+        Otherwise it is our own bug, and raises ``LocalProtocolError``.
         """
         try:
             if self.is_open:
@@ -243,7 +268,7 @@ class Link(asyncio.Protocol):
         """Say goodbye and close; cut off a peer that does not read the remaining bytes."""
         if not self.is_open:
             return
-        if self._transport is None:
+        if self._transport is None:  # ``connection_made`` will abort the socket
             self._reason = reason
             return
         self._connection.say_goodbye()
@@ -261,8 +286,8 @@ class Link(asyncio.Protocol):
 
     def _set_tcp_option(self, name: str, value: int) -> None:
         with suppress(AttributeError, OSError):  # a tunnel, a Unix socket, a system without it
-            own = self.transport.get_extra_info("socket")
-            own.setsockopt(socket.IPPROTO_TCP, tcp_option(name), value)
+            sock = self.transport.get_extra_info("socket")
+            sock.setsockopt(socket.IPPROTO_TCP, tcp_option(name), value)
 
     def _cut_off_later(self) -> None:
         """Abort after a short time, since the peer may never read the remaining bytes."""
@@ -271,6 +296,7 @@ class Link(asyncio.Protocol):
         self._timer = Deadline.after(limits.CLOSE_S_MAX, self.transport.abort)
 
     def _check_handshake(self) -> None:
+        """End a handshake that has timed out. After a pause in reading, its time begins again."""
         ends_at = self.read_since + limits.HANDSHAKE_S_MAX
         if listening_time() < ends_at:
             self._timer = Deadline(ends_at, self._check_handshake)
@@ -279,11 +305,12 @@ class Link(asyncio.Protocol):
 
     def _handle(self, events: list[WireEvent]) -> None:
         for event in events:
-            if type(event) is CallReceived:  # numbers of the peer's calls count down
-                self._may_reuse_numbers |= event.call >= self._remote_call_last
-                self._remote_call_last = event.call
+            # The numbers of the peer's calls are negative, and count down.
+            if type(event) is CallReceived:
+                self._may_reuse_numbers |= event.call >= self._last_remote_call
+                self._last_remote_call = event.call
         for event in events:
-            if not self.is_open:
+            if not self.is_open:  # the owner may have closed the link at an earlier event
                 return
             if isinstance(event, Identified):
                 self._identify(event.peer)
@@ -297,6 +324,7 @@ class Link(asyncio.Protocol):
                 self.owner.received(self, event)
 
     def _identify(self, peer: FeedId) -> None:
+        """Ask the owner about the peer. A server's handshake goes on only if the owner accepts."""
         self.peer = peer
         if self.owner.identified(self, peer):
             if not self.is_client:
@@ -310,34 +338,38 @@ class Link(asyncio.Protocol):
 class Handshakes:
     """The links whose handshake is in progress, and the counts of failure reasons.
 
-    A silent connection occupies a slot until the handshake times out. At the limit the oldest is
-    aborted, so that a flood displaces its own connections and an honest peer gets in.
+    A silent connection occupies a slot until the handshake times out. At the limit the oldest
+    incoming one is aborted, so that a flood displaces its own connections and an honest peer gets
+    in.
     """
 
     __slots__ = ("_links", "close_reasons", "strangers_max")
 
     def __init__(self) -> None:
         self._links: dict[Link, None] = {}
+        """An ordered set, the oldest first."""
         self.close_reasons: dict[str, int] = {}
         self.strangers_max = limits.HANDSHAKES_MAX
+        """How many incoming handshakes can be in progress at once."""
 
     def __len__(self) -> int:
         return len(self._links)
 
     def begin(self, link: Link) -> None:
         """Track a link. Outgoing ones do not count towards the limit: the core limits its dials."""
-        strangers = [] if link.is_client else [each for each in self._links if not each.is_client]
-        if len(strangers) >= self.strangers_max:
-            self.fail(strangers[0], "too-many-handshakes")
-            strangers[0].abort("too-many-handshakes")
+        incoming = [] if link.is_client else [other for other in self._links if not other.is_client]
+        if len(incoming) >= self.strangers_max:
+            oldest = incoming[0]
+            self.fail(oldest, "too-many-handshakes")
+            oldest.abort("too-many-handshakes")
         self._links[link] = None
 
     def complete(self, link: Link) -> None:
-        """Stop tracking a link that is ready for calls."""
+        """Stop tracking a link without counting a failure, as when it is ready for calls."""
         self._links.pop(link, None)
 
     def fail(self, link: Link, reason: str) -> None:
-        """Stop tracking a failed link, and count the reason."""
+        """Stop tracking a failed link, and count the reason. An untracked link is ignored."""
         if link in self._links:
             del self._links[link]
             self.count(reason)

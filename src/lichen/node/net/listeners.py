@@ -1,4 +1,13 @@
-"""Listening sockets: one per transport for peers, and one for the user's programs."""
+"""Listening sockets: one per transport for peers, and one for the user's programs.
+
+Each connection becomes a ``Link``, whose *owner* handles its calls. A peer's link belongs to the
+shell, which passes it to replication. A program's link gets a session of the local API instead. A
+program comes through the local socket (``local.py``), or to the peers' port with the owner's own
+key, as programs written for ssb-server do.
+
+``Service`` opens the listeners. A hosted member's peer has none: it is connected to its host's peer
+within their common process.
+"""
 
 import asyncio
 from collections.abc import Callable
@@ -16,6 +25,7 @@ class Listeners:
     """The listening sockets of one peer."""
 
     def __init__(self, context: Context, new_session: Callable[[], LinkOwner]) -> None:
+        """``new_session`` returns the session of the local API for one more program."""
         self._context = context
         self._listeners: list[Listener] = []
         self._program_server: asyncio.Server | None = None
@@ -27,14 +37,14 @@ class Listeners:
         """Listen, unless the peer is hosted. Raises ApiError if a port is in use."""
         if self._context.settings.hosted:
             return
-        survive_resets()
+        survive_resets()  # on Windows, a client's reset could otherwise close a listener
         self._context.shell.accept_local = self._accept_own
         settings = self._context.settings
         for transport in self._context.shell.transports:
             port = transport.port_of(settings)
             if transport.make_listener is not None and port is not None:
                 listener = transport.make_listener()
-                self._listeners.append(listener)
+                self._listeners.append(listener)  # first, so that it is closed if ``open`` fails
                 await listener.open(self._new_peer, settings.host, port)
         home = self._context.home
         identity = self._context.keyring.identity
@@ -68,10 +78,11 @@ class Listeners:
 
     def addresses(self) -> list[str]:
         """Return the multiserver addresses at which this peer can be reached, nearest first."""
-        own = self._context.keyring.id
-        return [each for listener in self._listeners for each in listener.addresses(own)]
+        own_id = self._context.keyring.id
+        return [address for listener in self._listeners for address in listener.addresses(own_id)]
 
     def _new_peer(self) -> asyncio.BaseProtocol:
+        """Return the protocol for an incoming connection on a port for peers."""
         shell = self._context.shell
         if self._is_closed or shell.is_crowded:
             shell.handshakes.count("stopping" if self._is_closed else "too-many-connections")
@@ -81,7 +92,10 @@ class Listeners:
         return link
 
     def _accept_own(self, link: Link) -> None:
-        """Accept a program that came to the peer's port with the own key."""
+        """Accept a program that came to the peer's port with the own key.
+
+        JavaScript programs would wait 40 ms at every call for TCP's delayed acknowledgement.
+        """
         link.acknowledges_at_once = True
         self._accept_program(link)
 

@@ -1,17 +1,18 @@
 """The listening clock, by which every deadline for a remote peer is measured.
 
-No timeout may blame a peer for time in which we did not read. The event loop reads nothing during
-a *stall*: a long turn, or a time in which the process was stopped. The listening clock is the
-loop's clock without these stalls, so a deadline moves back by the length of each.
+No timeout may blame a peer for time in which we did not read. The event loop reads nothing during a
+*stall*: a long turn, or a time in which the process was stopped. The listening clock is the loop's
+clock without these stalls, so a deadline moves back by the length of each.
 
-A timer, the *beat*, finds them. When the beat is more than ``BEAT_LATE_S`` overdue, the clock
-stands still until the beat has run, which takes a new turn with a new look at all sockets. So a
-turn of any length counts for at most ``BEAT_S + BEAT_LATE_S``. The clock therefore still advances
-on a server that is always busy, and a dead peer is dropped there after a number of turns.
+A timer, the *beat*, finds them. It is due every ``BEAT_S``. When the beat is more than
+``BEAT_LATE_S`` overdue, the clock stands still until the beat has run, which takes a new turn with
+a new look at all sockets. So a turn of any length counts for at most ``BEAT_S + BEAT_LATE_S``. The
+clock therefore still advances on a server that is always busy, and a dead peer is dropped there
+after a number of turns.
 
-The core runs on this clock, so compare its times with ``listening_time()``, not with the loop's.
-What limits a rate or a lifetime uses real time. For a connection that we pause ourselves, see
-``Link.read_since`` and ``gossip/connections/flow_control.py``.
+The core (``gossip.Node``) runs on this clock, so compare its times with ``listening_time()``, not
+with the loop's. What limits a rate or a lifetime uses real time. For a connection that we pause
+ourselves, see ``Link.read_since`` and ``gossip/connections/flow_control.py``.
 """
 
 import asyncio
@@ -45,8 +46,10 @@ class ListeningClock:
     def read(self) -> Reading:
         """Return the time, and how far it is behind the loop's."""
         loop_time = self._loop.time()
+        # ``_stands_still_at`` is the loop's time at which the next beat counts as overdue.
         if loop_time <= self._stands_still_at:
             return Reading(loop_time - self._stalled_s, self._stalled_s)
+        # The loop is in a stall, which the beat has not yet added to ``_stalled_s``.
         now = self._stands_still_at - self._stalled_s
         return Reading(now, loop_time - now)
 
@@ -105,6 +108,7 @@ class Deadline:
         self._timer.cancel()
 
     def _set_timer(self) -> None:
+        """Set a timer for the loop's time at which the deadline comes if no further stall does."""
         loop_time = self._at + listening_clock().read().stalled_s
         self._timer = asyncio.get_running_loop().call_at(loop_time, self._check)
 
@@ -117,12 +121,16 @@ class Deadline:
 
 @asynccontextmanager
 async def peer_timeout(seconds: float | None) -> AsyncIterator[None]:
-    """Raise TimeoutError like ``asyncio.timeout``, but by the listening clock. None: never."""
+    """Raise TimeoutError like ``asyncio.timeout``, but by the listening clock.
+
+    With None there is no timeout.
+    """
     if seconds is None:
         yield
         return
     loop = asyncio.get_running_loop()
     async with asyncio.timeout(None) as timeout:
+        # The asyncio timeout has no time of its own. The deadline makes it expire at once.
         deadline = Deadline.after(seconds, lambda: timeout.reschedule(loop.time()))
         try:
             yield

@@ -1,9 +1,13 @@
 """How the user's programs reach the local API, on both ends.
 
+The running peer calls ``listen``, and commands and the library call ``find_dial``. Only programs of
+the same user may get in.
+
 A Unix socket in a private folder needs no handshake. Windows has none that Python can use, so the
 peer listens on loopback, and the file at the socket's path holds the port. Every user can connect
-to that, so both ends prove the owner's key in the secret handshake. The network key is derived from
-the folder's path: a copy of the folder does not reach the peer of the original.
+to that, so both ends prove the owner's key in the secret handshake. That handshake also requires a
+common *network key*, which is here derived from the data folder's path: a copy of the folder does
+not reach the peer of the original.
 """
 
 import asyncio
@@ -26,7 +30,9 @@ from lichen.wire.connection import Connection
 
 LOOPBACK = "127.0.0.1"
 PORT_BYTES_MAX = 6
+"""The longest content of the port's file: five digits and a newline."""
 Dial = Callable[[Callable[[], Link]], Awaitable[object]]
+"""Opens the socket, and attaches the link that the given function creates."""
 
 
 async def listen(home: Home, identity: Identity, accept: Callable[[Link], None]) -> asyncio.Server:
@@ -46,7 +52,9 @@ async def listen(home: Home, identity: Identity, accept: Callable[[Link], None])
         restrict(path)
         return server
     server = await loop.create_server(
-        lambda: Link(gate, _handshake(home, identity, None), is_client=False), LOOPBACK, 0
+        lambda: Link(gate, _handshake(home, identity, None), is_client=False),
+        LOOPBACK,
+        0,
     )
     try:
         write_file(path, b"%d\n" % server.sockets[0].getsockname()[1])
@@ -59,25 +67,33 @@ async def listen(home: Home, identity: Identity, accept: Callable[[Link], None])
 class _Gate(LinkOwner):
     """Owns a link until its other end is known to be a program of the owner."""
 
-    def __init__(self, own: FeedId, accept: Callable[[Link], None]) -> None:
-        self._own = own
+    def __init__(self, own_id: FeedId, accept: Callable[[Link], None]) -> None:
+        self._own_id = own_id
         self._accept = accept
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         link.allow_calls(limits.LOCAL_CALLS_MAX)
-        return peer == self._own
+        return peer == self._own_id
 
     def ready(self, link: Link) -> None:
-        if link.peer == self._own or sockets.is_same_user(link.transport.get_extra_info("socket")):
+        # A link on loopback has proved the key. One on a Unix socket has no handshake, and so no
+        # ``peer``; the system says whose program it is.
+        if link.peer == self._own_id or sockets.is_same_user(
+            link.transport.get_extra_info("socket")
+        ):
             self._accept(link)
         else:
             link.abort("other-user")
 
 
 def find_dial(path: Path) -> tuple[Connection, Dial]:
-    """Return a client's connection to the socket at a path, and its dial. Raises ``OSError``."""
-    if not path.is_file():
+    """Return a client's protocol stack for the socket at a path, and how to open that socket.
+
+    Nothing is connected yet. Raises ``OSError``.
+    """
+    if not path.is_file():  # a Unix socket, or nothing, in which case the dial fails
         return Connection.plain(), partial(_dial_socket, path)
+    # The file is in a subfolder of the data folder.
     home = Home(path.parent.parent)
     with path.open("rb") as file:
         port = file.read(PORT_BYTES_MAX).strip()
@@ -100,6 +116,7 @@ async def _dial_port(port: int, new_link: Callable[[], Link]) -> None:
 
 
 def _handshake(home: Home, identity: Identity, remote: FeedId | None) -> Connection:
+    """Return a stack with the secret handshake. ``remote`` is the server's id; None on a server."""
     folder = os.fsencode(os.path.normcase(home.directory.resolve()))
     return Connection(
         identity=identity,

@@ -1,10 +1,17 @@
 """This machine's networks, and what no socket reports: that it slept, or that they changed.
 
-Every two seconds the monitor compares the clocks, and asks the routing table for the source address
-towards the internet and each connected peer. This sends no packets. Changes go to the core.
+After either, connections may be dead without having been closed. So ``NetworkMonitor`` tells the
+core (``gossip.Node``), which then probes them. It also reports when the wall clock was set.
 
-A check is late after sleep, after the process was stopped, and after a long turn of the loop. Only
-the first two give a reason to doubt the connections. A long turn differs in using the processor.
+Every two seconds the monitor compares the clocks, and asks the routing table for the *source
+address*, the own address that it would use, towards the internet and each connected peer. This
+sends no packets.
+
+A check is late after sleep, after the process was stopped, and after a long turn of the event loop.
+Only the first two give a reason to doubt the connections. A long turn differs in using the
+processor.
+
+The functions at the end find the own addresses, for listeners and for discovery on a Wi-Fi.
 """
 
 import asyncio
@@ -25,9 +32,15 @@ from lichen.system.interfaces import InterfaceAddress, ipv4_addresses
 from lichen.system.sockets import prefer_stable_address
 
 WORLD = ("192.0.2.1", "2001:db8::1")
-"""Unassigned addresses (RFC 5737, RFC 3849) that represent the internet."""
+"""An IPv4 and an IPv6 address that represent the internet.
+
+Both are reserved for documentation (RFC 5737, RFC 3849), so they follow the default route.
+"""
 HERE = "here"
-"""Represents this machine's local networks, which count if there is no route to the internet."""
+"""The key in the routes under which the own addresses on local networks are listed.
+
+It is present only if there is no route to the internet, as on a Wi-Fi without a router.
+"""
 VIRTUAL = ("docker", "br-", "virbr", "lxcbr", "lxdbr", "podman", "vboxnet", "vmnet", "vEthernet")
 """How the names of interfaces for containers and virtual machines begin."""
 _ANY_PORT = 9
@@ -72,10 +85,12 @@ class NetworkMonitor:
         self._report = report
         self._hosts = hosts
         self._clocks = read_clocks()
-        self._known_s = self._clocks.wall - self._clocks.loop
+        self._reported_offset_s = self._clocks.wall - self._clocks.loop
         """The wall clock's offset from the loop's clock, as the core knows it."""
         self._routes: dict[str, str] = {}
+        """The last result of ``find_routes``."""
         self._is_online = True
+        """What the core was last told. It begins as True, so an offline start is reported."""
         self._timer: asyncio.TimerHandle | None = None
 
     def start(self) -> None:
@@ -96,14 +111,15 @@ class NetworkMonitor:
         """Report what has changed since the last check."""
         before, self._clocks = self._clocks, read_clocks()
         self._compare_clocks(before, self._clocks)
-        routes, self._routes = self._routes, find_routes(self._hosts())
-        self._compare_routes(routes, self._routes)
+        routes_before, self._routes = self._routes, find_routes(self._hosts())
+        self._compare_routes(routes_before, self._routes)
 
     def _compare_clocks(self, before: Clocks, now: Clocks) -> None:
-        start_s = now.wall - now.loop
-        if abs(start_s - self._known_s) >= limits.CLOCK_ERROR_S:
-            self._known_s = start_s
-            self._report(events.ClockSet(start_s * 1000))
+        offset_s = now.wall - now.loop
+        # Compare with the reported offset, not the last one, so that small corrections add up.
+        if abs(offset_s - self._reported_offset_s) >= limits.CLOCK_ERROR_S:
+            self._reported_offset_s = offset_s
+            self._report(events.ClockSet(offset_s * 1000))
         # In a paused virtual machine, only the wall clock shows the gap.
         passed_s = max(now.boot - before.boot, now.wall - before.wall)
         has_slept = passed_s - (now.loop - before.loop) >= limits.SUSPENDED_S_MIN
@@ -118,6 +134,7 @@ class NetworkMonitor:
 
     def _compare_routes(self, before: dict[str, str], now: dict[str, str]) -> None:
         is_online = has_network(now)
+        # A host that is new is only a new connection, not another network.
         has_changed = any(before.get(host, source) != source for host, source in now.items())
         if has_changed or is_online != self._is_online:
             self._is_online = is_online
@@ -135,12 +152,15 @@ def find_routes(hosts: Iterable[str]) -> dict[str, str]:
 
 def has_network(routes: dict[str, str]) -> bool:
     """Return whether there is a route to anywhere but this machine."""
-    own = (source for host, source in routes.items() if host != HERE and source)
-    return bool(routes.get(HERE)) or not all(ip_address(source).is_loopback for source in own)
+    sources = (source for host, source in routes.items() if host != HERE and source)
+    return bool(routes.get(HERE)) or not all(ip_address(source).is_loopback for source in sources)
 
 
 def source_address(host: str, *, is_stable: bool = False) -> str:
-    """Return the source address towards a host, or "" if there is no route."""
+    """Return the source address towards a host, or "" if there is no route.
+
+    With ``is_stable``, a lasting IPv6 address is preferred to a temporary one.
+    """
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     try:
         with socket.socket(family, socket.SOCK_DGRAM) as probe:
@@ -198,6 +218,7 @@ def find_networks(addresses: Iterable[InterfaceAddress]) -> list[Network]:
             continue
         interface = IPv4Interface(f"{address.host}/{address.netmask}")
         subnet = interface.network
+        # A network of /31 or /32 has no broadcast address.
         if interface.is_private and not interface.is_loopback and subnet.prefixlen <= 30:
             networks.append(Network(address.host, str(subnet.broadcast_address), subnet.prefixlen))
     return networks

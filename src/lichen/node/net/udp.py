@@ -1,4 +1,9 @@
-"""A UDP port for broadcasts on the local network, which the peers of one machine share."""
+"""A UDP port for broadcasts on the local network, which the peers of one machine share.
+
+``lan.py`` has one for each kind of broadcast by which peers find each other. Anybody nearby can
+send to it, so datagrams are limited before they are parsed. A port that fails raises no error: it
+records the problem for the user, and the peer runs without it.
+"""
 
 import asyncio
 import socket
@@ -35,7 +40,10 @@ class UdpPort(asyncio.DatagramProtocol):
         return self._transport is not None
 
     async def open(self, host: str) -> None:
-        """Bind the port, shared with other peers of this machine; set ``problem`` on failure."""
+        """Bind the port, shared with other peers of this machine; set ``problem`` on failure.
+
+        An empty ``host`` means all interfaces.
+        """
         self.problem = ""
         sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         try:
@@ -52,13 +60,13 @@ class UdpPort(asyncio.DatagramProtocol):
             )
             return
         loop = asyncio.get_running_loop()
-        survive_resets()
+        survive_resets()  # on Windows, sending to a closed port could otherwise stop our reading
         transport, _protocol = await loop.create_datagram_endpoint(lambda: self, sock=sock)
         self._socket = sock
         self._transport = transport
 
     def send(self, data: bytes, host: str) -> None:
-        """Send from this port, if it is open. Raises OSError."""
+        """Send to the same port number at ``host``; do nothing if closed. Raises OSError."""
         if self._socket is not None:
             # Bypass the transport, so that an error is raised here.
             self._socket.sendto(data, (host, self._number))
@@ -68,6 +76,7 @@ class UdpPort(asyncio.DatagramProtocol):
         try:
             self.send(data, network.broadcast)
         except OSError as error:
+            # macOS can deny a program the local network.
             is_denied = local_network.may_be_denial(error, network.broadcast)
             self.send_errors[network] = DENIAL if is_denied else error.strerror or str(error)
             return False
@@ -101,24 +110,31 @@ class UdpPort(asyncio.DatagramProtocol):
 
 
 class Throttle:
-    """Limits the datagrams per second, in total and per sender."""
+    """Limits the datagrams per second, in total and per sender.
 
-    __slots__ = ("_began", "_by_sender", "_count")
+    The limit per sender keeps one machine from drowning out the others. Refused datagrams are not
+    counted.
+    """
+
+    __slots__ = ("_by_sender", "_count", "_second_began_at")
 
     def __init__(self) -> None:
-        self._began = float("-inf")
+        self._second_began_at = float("-inf")
         self._count = 0
         self._by_sender: dict[str, int] = {}
 
     def admits(self, sender: str, now: float) -> bool:
         """Count a datagram, and return whether to process it."""
-        if now - self._began >= 1.0:
-            self._began = now
+        if now - self._second_began_at >= 1.0:
+            self._second_began_at = now
             self._count = 0
             self._by_sender.clear()
-        count = self._by_sender.get(sender, 0)
-        if self._count >= limits.DATAGRAMS_PER_S_MAX or count >= limits.DATAGRAMS_PER_SENDER_S_MAX:
+        sender_count = self._by_sender.get(sender, 0)
+        if (
+            self._count >= limits.DATAGRAMS_PER_S_MAX
+            or sender_count >= limits.DATAGRAMS_PER_SENDER_S_MAX
+        ):
             return False
         self._count += 1
-        self._by_sender[sender] = count + 1
+        self._by_sender[sender] = sender_count + 1
         return True

@@ -1,6 +1,10 @@
 """Web Push messages: encrypted for one browser (RFC 8291), and signed by the sender (RFC 8292).
 
-The library ``webpush`` does both. It is slow to import, so import this module in a thread.
+A browser subscribes at its maker's *push service*, which delivers notifications but cannot read
+them. The subscription is tied to the sender's public key. That key is derived from a secret
+``seed``, so it need not be stored. ``node/interface/push.py`` has the seeds, and does the sending.
+
+The library ``webpush`` encrypts and signs. It is slow to import, so import this module in a thread.
 """
 
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -30,7 +34,11 @@ def public_key(seed: bytes) -> str:
 def encode_push(
     json: bytes, address: str, seed: bytes, contact: str
 ) -> tuple[str, bytes, dict[str, str]]:
-    """Return the URL, body and headers for a browser's subscription. Raises ValueError."""
+    """Return the URL, body and headers of the request that pushes ``json`` to a browser.
+
+    ``address`` is the browser's subscription as JSON, with its URL and keys. ``contact`` is the
+    sender's e-mail address for the push service. Raises ValueError for an invalid subscription.
+    """
     key = _private_key(seed)
     subscription = WebPushSubscription.model_validate_json(address)
     sender = WebPush(
@@ -40,6 +48,7 @@ def encode_push(
         ttl=LIFETIME_S,
         expiration=TOKEN_S,
     )
+    # Trailing spaces do not change the meaning of JSON.
     message = sender.get(json + b" " * (-len(json) % PADDED_BYTES), subscription)
     headers = {name: str(value) for name, value in message.headers.items()}
     # With less urgency, a phone that lies still gets it only when it is next used.
@@ -49,4 +58,5 @@ def encode_push(
 
 def _private_key(seed: bytes) -> ec.EllipticCurvePrivateKey:
     curve = ec.SECP256R1()
+    # A private key must be at least 1, and less than the curve's order.
     return ec.derive_private_key(1 + int.from_bytes(seed) % (curve.group_order - 1), curve)

@@ -1,5 +1,10 @@
 """A WebSocket (RFC 6455) as a byte stream: a protocol to the socket, a transport to a link.
 
+    socket  <->  ClientFrames or ServerFrames  <->  Link (handshake, encryption, calls)
+
+``websocket.py`` uses both ends. A host's *site*, its web server, also uses the server end, to
+accept the computers of its circles as peers. The library ``wsproto`` does the framing.
+
 Message boundaries are ignored, so no message is buffered, whatever length it claims. A text message
 ends the connection. Compression is never negotiated, since the bytes are encrypted.
 """
@@ -22,31 +27,38 @@ READ_BYTES = 16 * 1024  # parsed at a time, so that tiny frames cannot block the
 MESSAGE_BYTES_MAX = 32 * 1024  # per message: other programs buffer and limit messages
 
 _REFUSALS = {code: refusal for refusal, code in CLOSE_CODES.items()}
+"""Why a site does not accept a caller, by the close code with which it says so."""
 _ONLY_WEB_SOCKETS = (
     b"HTTP/1.1 426 Upgrade Required\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
     b"Connection: close\r\nContent-Type: text/plain\r\n\r\n"
     b"This is the WebSocket port of a Secure Scuttlebutt peer. It has no pages.\n"
 )
+"""The server's answer to a request that it cannot read, such as a browser's for a page."""
 
 
 class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
+    """What both ends share. The methods without a docstring are asyncio's."""
+
     def __init__(self, side: ConnectionType) -> None:
         super().__init__()
-        self._web = WSConnection(side)
+        self._websocket = WSConnection(side)
         self._buffer = memoryview(bytearray(READ_BYTES))
         self._socket: asyncio.Transport
         self._protocol = asyncio.Protocol()
+        """The link above; until ``attach``, a placeholder that ignores everything."""
         self._is_full = False
-        self._decided = asyncio.Event()
-        """Set when the server has agreed, or the connection is lost."""
+        """Whether the socket's send queue is full."""
+        self._upgrade_decided = asyncio.Event()
+        """Set when the server has agreed to the upgrade, or the connection has ended."""
 
     def attach(self, protocol: asyncio.BaseProtocol) -> None:
+        """Put a protocol on top, which gets this object as its transport."""
         self._protocol = cast("asyncio.Protocol", protocol)
         protocol.connection_made(self)
 
     @property
     def _is_open(self) -> bool:
-        return self._web.state is ConnectionState.OPEN and not self.is_closing()
+        return self._websocket.state is ConnectionState.OPEN and not self.is_closing()
 
     def get_buffer(self, sizehint: int) -> memoryview:
         return self._buffer
@@ -56,13 +68,13 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
             return
         data = bytearray()
         try:
-            self._web.receive_data(bytes(self._buffer[:nbytes]))
-            continues = all(self._handle(event, data) for event in self._web.events())
+            self._websocket.receive_data(bytes(self._buffer[:nbytes]))
+            continues = all(self._handle(event, data) for event in self._websocket.events())
         except ProtocolError, ValueError:  # ValueError: a header in no known encoding
             continues = False
-            if not self._web.client:
+            if not self._websocket.client:
                 self._socket.write(_ONLY_WEB_SOCKETS)
-        if data:
+        if data:  # also before an end: these bytes came first
             self._protocol.data_received(bytes(data))
         if not continues:
             self.eof_received()
@@ -76,23 +88,23 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
             case events.Request():
                 self._send(events.AcceptConnection())
             case events.AcceptConnection():
-                self._decided.set()
+                self._upgrade_decided.set()
             case events.Ping():
                 if self._is_open and not self._is_full:  # else the answers would pile up
                     self._send(event.response())
-            case _:
+            case _:  # text, a close or a rejection ends the connection
                 return isinstance(event, events.Pong)
         return True
 
     def _send(self, event: events.Event) -> None:
-        self._socket.write(self._web.send(event))
+        self._socket.write(self._websocket.send(event))
 
     def eof_received(self) -> None:
         if not self.is_closing():
             self._protocol.eof_received()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        self._decided.set()
+        self._upgrade_decided.set()
         release_buffer(self._socket)
         self._protocol.connection_lost(exc)
 
@@ -108,15 +120,17 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
         if self._is_open:
             starts = range(0, len(data), MESSAGE_BYTES_MAX)
             pieces = (bytes(data[start : start + MESSAGE_BYTES_MAX]) for start in starts)
-            self._socket.write(b"".join(map(self._web.send, map(events.BytesMessage, pieces))))
+            self._socket.write(
+                b"".join(map(self._websocket.send, map(events.BytesMessage, pieces)))
+            )
 
     def close(self) -> None:
         if self.is_closing():
             return
-        if self._web.state in {ConnectionState.OPEN, ConnectionState.REMOTE_CLOSING}:
+        if self._websocket.state in {ConnectionState.OPEN, ConnectionState.REMOTE_CLOSING}:
             self._send(events.CloseConnection(CloseReason.NORMAL_CLOSURE))
         self._socket.close()
-        self._decided.set()
+        self._upgrade_decided.set()
 
     def abort(self) -> None:
         self._socket.abort()
@@ -141,14 +155,15 @@ class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
 
 
 class ClientFrames(_Frames):
-    """The client end."""
+    """The client end. Await ``opened``, and then ``attach`` the link."""
 
     def __init__(self, authority: str, path: str, headers: Mapping[str, str] | None = None) -> None:
+        """Prepare a request with ``authority`` as its header ``Host``, and extra ``headers``."""
         super().__init__(ConnectionType.CLIENT)
         self._authority = authority
         self._path = path
-        self._status = 0
-        """That of an HTTP response which rejects the upgrade."""
+        self._rejection_status = 0
+        """The status of an HTTP response that has rejected the upgrade; 0 if there was none."""
         self._headers = [(name.encode(), text.encode()) for name, text in (headers or {}).items()]
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -161,17 +176,19 @@ class ClientFrames(_Frames):
 
     def _handle(self, event: events.Event, data: bytearray) -> bool:
         if isinstance(event, events.RejectConnection):
-            self._status = event.status_code
+            self._rejection_status = event.status_code
         refusal = _REFUSALS.get(event.code) if isinstance(event, events.CloseConnection) else None
         if refusal and isinstance(self._protocol, Link):
+            # The link reports the first reason that it gets, so the user learns the site's.
             self._protocol.abort(refusal)
         return super()._handle(event, data)
 
     async def opened(self) -> None:
         """Wait until the server has agreed. Raises OSError if it does not."""
-        await self._decided.wait()
+        await self._upgrade_decided.wait()
         if not self._is_open:
-            is_down = self._status >= HTTPStatus.INTERNAL_SERVER_ERROR
+            # A reverse proxy answers with 502 or the like when the computer behind it is off.
+            is_down = self._rejection_status >= HTTPStatus.INTERNAL_SERVER_ERROR
             raise OSError("website-down" if is_down else "no-websocket")
 
 
@@ -180,15 +197,16 @@ class ServerFrames(_Frames):
 
     def __init__(self, protocol: asyncio.BaseProtocol) -> None:
         super().__init__(ConnectionType.SERVER)
-        self._waiting = protocol
+        self._protocol_to_attach = protocol
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Attach the link at once, so that the handshake limits also cover the HTTP upgrade."""
         self._socket = cast("asyncio.Transport", transport)
-        self.attach(self._waiting)
+        self.attach(self._protocol_to_attach)
 
     def accept(self, key: bytes) -> None:
         """Answer a request that a web server has read; ``key`` is its ``Sec-WebSocket-Key``."""
+        # wsproto must see a request. The web server has consumed the real one, so this stands in.
         headers = [
             (b"host", b"site"),
             (b"connection", b"upgrade"),
@@ -196,8 +214,8 @@ class ServerFrames(_Frames):
             (b"sec-websocket-version", b"13"),
             (b"sec-websocket-key", key),
         ]
-        self._web.initiate_upgrade_connection(headers, "/")
-        for event in self._web.events():
+        self._websocket.initiate_upgrade_connection(headers, "/")
+        for event in self._websocket.events():
             self._handle(event, bytearray())
 
     def keep_alive(self) -> None:

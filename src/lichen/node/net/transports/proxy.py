@@ -1,4 +1,9 @@
-"""The proxy setting of a peer: loading, changing and testing it."""
+"""The proxy setting of a peer: loading, changing and testing it.
+
+The setting is a text that ``parse_proxy`` reads: the address of a SOCKS5 server, "tor" or "off". It
+takes effect in ``context.route``, through which outgoing connections are opened. A hosted member,
+whose peer runs on a host's computer, has no setting and uses the host's proxy.
+"""
 
 import asyncio
 
@@ -12,7 +17,10 @@ from lichen.words import N_
 
 
 async def load_proxy(context: Context) -> None:
-    """Apply the proxy of this run, or the saved one, before anything is dialled."""
+    """Apply the proxy before anything is dialled.
+
+    One that was given for this run, as by an option, replaces the saved one for later runs too.
+    """
     if context.settings.hosted:
         return  # it gets that of its host
     if context.settings.proxy is not None:
@@ -23,12 +31,16 @@ async def load_proxy(context: Context) -> None:
 
 
 async def set_proxy(context: Context, text: str) -> None:
-    """Change the proxy now and for later runs, and redial all peers. Raises ApiError."""
+    """Change the proxy now and for later runs, and redial all peers. Raises ApiError.
+
+    The proxy is not tested, so one that does not work is saved too.
+    """
     if context.settings.hosted:
         raise ApiError("refused", N_("Only your host can choose a proxy."))
     proxy = parse_proxy(text)
     if proxy != context.route.proxy:
         context.route.change(proxy)
+        # The change has closed the outgoing links. As after sleep, the core now replaces them.
         context.shell.deliver(events.Resumed())
     await _save(context, text)
 

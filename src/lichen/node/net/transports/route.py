@@ -1,8 +1,15 @@
 """Opens every outgoing TCP connection, directly or through the proxy.
 
+Each peer has one ``Route``, from which its transports and its HTTP client get their sockets, so
+that none can go around the owner's SOCKS5 proxy. ``Route.find`` turns a host into ``Socket``s,
+which are endpoints that can be opened, not connections yet. Subclasses restrict the hosts.
+
 With a proxy, nothing but the proxy is resolved or dialled, even if it does not work. A ``.onion``
 name is never resolved: it exists only within Tor, and a DNS query would reveal whom we are looking
 for (RFC 7686). It goes to the Tor that has our own onion service, or else to the proxy.
+
+The messages of errors are *reasons*, slugs that ``failures.py`` describes. ``MaybeDeniedError``
+means that macOS may have denied access to the local network.
 """
 
 import asyncio
@@ -35,6 +42,7 @@ NEEDS_TOR = "needs-tor"
 NOT_PUBLIC = "not-public"
 """The failure reason for a host that is this machine or in a private network."""
 PROXY_CHANGED = "proxy-changed"
+"""The reason for a link or a dial that was begun with another proxy setting."""
 FROM_ONION = "onion"
 """The address of a link that came in through the own onion service."""
 
@@ -45,9 +53,10 @@ class Endpoint(Protocol):
     async def connect[AnyProtocol: asyncio.BaseProtocol](
         self, begin: Callable[[], AnyProtocol | None]
     ) -> AnyProtocol | None:
-        """Connect, and attach the protocol that ``begin`` returns; hang up if that is None.
+        """Connect, attach the protocol that ``begin`` returns, and return it. Raises OSError.
 
-        Raises OSError.
+        ``begin`` is called once the connection is open. If it returns None, as when another
+        endpoint has answered first, the connection is closed again.
         """
 
 
@@ -61,10 +70,11 @@ class Route:
         self.watchers: list[Callable[[], None]] = []
         """Called after the proxy has changed."""
         self._links: WeakSet[Link] = WeakSet()
+        """The links that were dialled through this route."""
 
     @property
     def shown(self) -> str | None:
-        """Return the address of the proxy, without user name and password."""
+        """Return the proxy's address for display, without user name and password; None if unset."""
         if self.proxy is None:
             return None
         return f"socks5://{join_host(self.proxy.host, self.proxy.port)}"
@@ -80,7 +90,7 @@ class Route:
     def track[AnyProtocol: asyncio.BaseProtocol](
         self, protocol: AnyProtocol | None
     ) -> AnyProtocol | None:
-        """Track the protocol of a connection that was opened here, and return it."""
+        """Remember a dialled link, so that ``change`` closes it; return the argument."""
         if isinstance(protocol, Link):
             self._links.add(protocol)
         return protocol
@@ -90,14 +100,14 @@ class Route:
         return self.tor if self.tor is not None and is_onion_host(host) else self.proxy
 
     def reaches(self, address: NetAddress) -> bool:
-        """Return whether an address can be dialled now."""
+        """Return whether an address can be dialled now: an onion needs Tor or a proxy."""
         return self.proxy_for(address.host) is not None or not address.is_onion
 
     async def find(self, host: str, port: int) -> list[Socket]:
         """Return the sockets that lead to a host. Raises OSError or ValueError."""
         if (proxy := self.proxy_for(host)) is not None:
             return [Socket(self, proxy, SocketAddress(socket.AF_UNSPEC, (host, port)))]
-        return [Socket(self, None, each) for each in await _look_up(host, port)]
+        return [Socket(self, None, address) for address in await _look_up(host, port)]
 
 
 class SocketAddress(NamedTuple):
@@ -126,7 +136,9 @@ class Socket(NamedTuple):
 
     route: Route
     proxy: Proxy | None
+    """The proxy to go through, or None for a direct connection."""
     target: SocketAddress
+    """The address to reach. With a proxy it is the unresolved host and the port."""
 
     def require_current(self) -> None:
         """Raise OSError if the proxy was changed meanwhile."""
@@ -141,7 +153,7 @@ class Socket(NamedTuple):
             if self.proxy is not None:
                 async with peer_timeout(PROXIED_S_MAX):
                     await ask_for(sock, *self.target.sockaddr)
-            self.require_current()
+            self.require_current()  # the proxy may have changed while we were connecting
         except BaseException:
             sock.close()
             raise
@@ -156,7 +168,8 @@ class Socket(NamedTuple):
         except ProxyError as error:
             if self.proxy == self.route.proxy or not is_onion_host(self.target.sockaddr[0]):
                 raise
-            # The user has set no such proxy, so the reason must not speak of one.
+            # The dial went through the Tor of our onion service. The user has set no such proxy,
+            # so the reason must not speak of one.
             raise ProxyError("tor-failed") from error
         protocol = self.route.track(begin())
         if protocol is None:
@@ -188,7 +201,10 @@ async def open_proxy(proxy: Proxy) -> socket.socket:
 async def open_any(
     targets: Sequence[SocketAddress | Socket], timeout_s: float | None = None
 ) -> socket.socket:
-    """Return a socket to the first target that connects. The last one has no extra timeout."""
+    """Try the targets in turn, and return a socket to the first that connects.
+
+    Each but the last gets at most ``timeout_s``. If all fail, the last one's OSError is raised.
+    """
     for target in targets[:-1]:
         with suppress(OSError):
             async with peer_timeout(timeout_s):
@@ -204,7 +220,7 @@ async def _look_up(host: str, port: int) -> list[SocketAddress]:
     """
     if is_onion_host(host):
         raise ValueError(NEEDS_TOR)
-    if is_ip(host):
+    if is_ip(host):  # needs no query
         return _getaddrinfo(host, port)
     answer: Future[list[SocketAddress]] = Future()
     answer.set_running_or_notify_cancel()  # the query cannot be cancelled
@@ -225,11 +241,12 @@ async def _look_up(host: str, port: int) -> list[SocketAddress]:
 
 
 def _getaddrinfo(host: str, port: int) -> list[SocketAddress]:
-    found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-    addresses = [SocketAddress(family, sockaddr) for family, _, _, _, sockaddr in found]
-    first = [address for address in addresses if address.family == addresses[0].family]
+    """Resolve a host, blocking. The families alternate, in case one of them is broken."""
+    infos = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+    addresses = [SocketAddress(family, sockaddr) for family, _, _, _, sockaddr in infos]
+    preferred = [address for address in addresses if address.family == addresses[0].family]
     others = [address for address in addresses if address.family != addresses[0].family]
-    return [address for address in chain(*zip_longest(first, others)) if address is not None]
+    return [address for address in chain(*zip_longest(preferred, others)) if address is not None]
 
 
 def unchecked_tls() -> ssl.SSLContext:
@@ -244,11 +261,12 @@ def unchecked_tls() -> ssl.SSLContext:
 
 
 async def tls_context() -> ssl.SSLContext:
-    """Return the default context of the system. Reading its certificates is slow."""
+    """Return the system's default context. Reading its certificates is slow, so it is cached."""
     locations = os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")
     return await asyncio.to_thread(_context_for, locations)
 
 
 @lru_cache(maxsize=1)
 def _context_for(_locations: tuple[str | None, str | None]) -> ssl.SSLContext:
+    """Create the context. The argument is only the cache's key, so that a change takes effect."""
     return client_tls()

@@ -1,7 +1,9 @@
 """What a transport consists of, and the one for TCP: ``net:HOST:PORT`` and ``onion:HOST:PORT``.
 
-A ``Transport`` is listed in ``endpoints.transports_over``. It carries the bytes of any
-``asyncio.Protocol``. It gets its sockets from the peer's ``Route``, and so uses the proxy.
+A ``Transport`` is listed in ``endpoints.transports_over``. The dialer asks it for the endpoints of
+an address, and ``Listeners`` opens its ``Listener``, if it has one. It carries the bytes of any
+``asyncio.Protocol``, and is not itself an ``asyncio.Transport``. It gets its sockets from the
+peer's ``Route``, and so uses the proxy.
 """
 
 import asyncio
@@ -28,6 +30,8 @@ class Listener:
     """Listens on a TCP port, on one interface or all. ``port`` is 0 until it is open."""
 
     kind = "net"
+    """How this listener's addresses begin."""
+    # The hints for a port that is in use, and for any other failure to listen.
     if_taken = N_("Stop that program, or choose another port: lichen start --port 8010")
     if_unusable = N_("Choose another --port (above 1024) or --host.")
 
@@ -45,16 +49,18 @@ class Listener:
             hosts.append(EVERY_IPV6)
         self.port = port
         loop = asyncio.get_running_loop()
-        for each in hosts:  # for port 0, the first host chooses the port for all
+        for bind_host in hosts:  # for port 0, the first host chooses the port for all
             try:
-                server = await loop.create_server(new_protocol, each, self.port, backlog=128)
+                server = await loop.create_server(new_protocol, bind_host, self.port, backlog=128)
             except OSError as error:
-                raise self._error(each, error) from error
-            # asyncio also accepts ``backlog`` connections in one turn, so only the queue is longer.
+                raise self._error(bind_host, error) from error
+            # asyncio uses ``backlog`` both for the system's queue and for how many connections it
+            # accepts in one turn. Only the queue should be longer, since a pub's members may all
+            # return at once, so it is set again on the socket itself.
             with server.sockets[0].dup() as listening_socket:
                 listening_socket.listen(limits.UNACCEPTED_MAX)
             self._servers.append(server)
-            self._hosts.append(each)
+            self._hosts.append(bind_host)
             self.port = server.sockets[0].getsockname()[1]
 
     def close(self) -> None:
@@ -66,30 +72,37 @@ class Listener:
         """Return whether connections to an own IPv4 address are accepted."""
         return host in self._hosts or EVERY_IPV4 in self._hosts
 
-    def addresses(self, own: FeedId) -> list[str]:
-        """Return an address for each host, starting with that of the default route."""
+    def addresses(self, own_id: FeedId) -> list[str]:
+        """Return the addresses at which peers can dial this listener, the default route's first.
+
+        A wildcard is replaced by the own address on the network, if any, and by loopback. "::1" is
+        listed only if no IPv4 address came before it.
+        """
         hosts: dict[str, None] = {}
         for host in self._hosts:
-            found = [host]
+            candidates = [host]
             if host == EVERY_IPV4:
-                found = [local_ipv4(), "127.0.0.1"]
+                candidates = [local_ipv4(), "127.0.0.1"]
             elif host == EVERY_IPV6:
-                found = [global_ipv6(), "" if hosts else "::1"]
-            hosts.update(dict.fromkeys(filter(None, found)))
-        return [encode_address(NetAddress(host, self.port, own, None, self.kind)) for host in hosts]
+                candidates = [global_ipv6(), "" if hosts else "::1"]
+            hosts.update(dict.fromkeys(filter(None, candidates)))
+        return [
+            encode_address(NetAddress(host, self.port, own_id, seed=None, transport=self.kind))
+            for host in hosts
+        ]
 
     def _error(self, host: str, error: OSError) -> ApiError:
         port = str(self.port)
         if error.errno == errno.EADDRINUSE:
-            words = N_("Port {port} is in use by another program.", port=port)
-            return ApiError("failed", words, self.if_taken)
-        words = N_(
+            message = N_("Port {port} is in use by another program.", port=port)
+            return ApiError("failed", message, self.if_taken)
+        message = N_(
             "Cannot listen on {host}, port {port}: {words}.",
             host=host,
             port=port,
             words=error.strerror,
         )
-        return ApiError("failed", words, self.if_unusable)
+        return ApiError("failed", message, self.if_unusable)
 
 
 class Transport(NamedTuple):
@@ -110,7 +123,10 @@ def net_over(
     kinds: Container[str] = ("net", "onion"),
     endpoint_on: Callable[[Socket, NetAddress], Endpoint] = lambda below, _address: below,
 ) -> Transport:
-    """Return the TCP transport, or one for other ``kinds`` of address that runs on top of TCP."""
+    """Return the TCP transport, or one for other ``kinds`` of address that runs on top of TCP.
+
+    ``endpoint_on`` wraps each TCP endpoint of an address, for example in a WebSocket.
+    """
 
     def dials(address: AnyAddress) -> bool:
         return (
@@ -121,6 +137,7 @@ def net_over(
 
     async def look_up(address: AnyAddress) -> list[Endpoint]:
         assert isinstance(address, NetAddress), "no other address is dialled"
-        return [endpoint_on(each, address) for each in await route.find(address.host, address.port)]
+        sockets = await route.find(address.host, address.port)
+        return [endpoint_on(sock, address) for sock in sockets]
 
     return Transport(dials, look_up, Listener)

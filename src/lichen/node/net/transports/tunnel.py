@@ -1,7 +1,13 @@
 """``tunnel:ROOM:PEER``: a duplex call of a room that carries the bytes of another connection.
 
-muxrpc has no flow control for single calls, so a tunnel is full when the room's socket is. A paused
-tunnel buffers incoming data, and pauses the room's socket only beyond a limit.
+Two peers that cannot dial each other connect through a *room* (a server for that purpose) or an
+*introducer* (a common friend). The link to that third peer is the *carrier*. The two run their own
+handshake and encryption inside the call, as a ``Link`` whose asyncio transport is a ``Tunnel``.
+This module has these ends; ``net/tunnels.py`` has the middle.
+
+muxrpc, the protocol of calls, has no flow control for single calls, so a tunnel is full when the
+room's socket is. A paused tunnel buffers incoming data, and pauses the room's socket only beyond a
+limit, since that holds up all its other tunnels.
 
 The connection to an introducer also carries replication, so its tunnels have flow control of their
 own, from end to end.
@@ -24,6 +30,7 @@ from lichen.wire.events import BodyType, CallEnded, ItemsReceived, MuxrpcEvent
 if TYPE_CHECKING:
     from lichen.node.net.relays import RelayedCall, Relays
 
+# The failure reasons if the room is not connected, and if it cannot reach the peer.
 ROOM_AWAY = "room-away"
 NOT_IN_ROOM = "not-in-room"
 WINDOW_BYTES = 256 << 10  # in transit through an introducer: 3 MB/s at a round trip of 80 ms
@@ -34,13 +41,16 @@ class Tunnel(asyncio.Transport):
     """The asyncio transport of a link that runs through a room."""
 
     def __init__(self, call: "RelayedCall", link: Link) -> None:
-        super().__init__({"room": call.carrier.peer})
+        super().__init__({"room": call.carrier.peer})  # for ``Relays.admits``
         self._call = call
         self._link = link
-        self._held = bytearray()
+        self._undelivered = bytearray()
+        """The received bytes that wait while reading is paused."""
         self._unsent_bytes = 0
         """The bytes written since the room's socket became full."""
-        self._is_paused = self._is_closed = self._has_received = False
+        self._is_paused = False
+        self._is_closed = False
+        self._has_received = False
         call.on_event = self._on_event
         call.drained = self._drained
         link.connection_made(self)
@@ -67,11 +77,13 @@ class Tunnel(asyncio.Transport):
         """Do nothing: the limits of the room's socket apply."""
 
     def _on_event(self, event: MuxrpcEvent | None) -> None:
+        """Deliver received bytes, or end the link. None means that the carrier is lost."""
         if isinstance(event, ItemsReceived):
             self._has_received = True
-            self._held += b"".join(event.items)
+            self._undelivered += b"".join(event.items)
             self._deliver()
             return
+        # The call has ended. What is buffered is delivered first, even during a pause.
         self._is_paused = False
         self._deliver()
         if reason := self._failure(event):
@@ -79,6 +91,7 @@ class Tunnel(asyncio.Transport):
         elif self._link.peer is not None and self._link.is_open:
             self._link.abort("closed-by-peer")
         else:
+            # The stack knows at which step of the handshake the other end has hung up.
             self._link.eof_received()
         self.close()
 
@@ -86,13 +99,15 @@ class Tunnel(asyncio.Transport):
         """Return why the call has ended, or "" if the other end has closed it."""
         if event is None:
             return ROOM_AWAY
+        # A call that ends before any byte has come back was not passed on by the room.
         return NOT_IN_ROOM if self._link.is_client and not self._has_received else ""
 
     def _deliver(self) -> None:
-        if self._held and not self._is_paused:
-            data, self._held = bytes(self._held), bytearray()
+        """Pass the buffered bytes on unless paused. Pause the carrier while too many remain."""
+        if self._undelivered and not self._is_paused:
+            data, self._undelivered = bytes(self._undelivered), bytearray()
             self._link.data_received(data)
-        self._call.hold_back(is_held=len(self._held) > limits.TUNNEL_HELD_BYTES_MAX)
+        self._call.hold_back(is_held=len(self._undelivered) > limits.TUNNEL_HELD_BYTES_MAX)
 
     def pause_reading(self) -> None:
         """Buffer incoming data."""
@@ -107,7 +122,7 @@ class Tunnel(asyncio.Transport):
         """End the call after sending what was written."""
         if not self._is_closed:
             self._is_closed = True
-            self._held.clear()
+            self._undelivered.clear()
             self._call.drop()
             asyncio.get_running_loop().call_soon(self._link.connection_lost, None)
 
@@ -117,14 +132,17 @@ class Tunnel(asyncio.Transport):
 class IntroducedTunnel(Tunnel):
     """A tunnel through an introducer, with at most ``WINDOW_BYTES`` in transit in each direction.
 
-    Each byte of a text item is a credit: the other end has read another ``CREDIT_BYTES``.
+    Binary items are data, and use up the sender's *credit*. Each byte of a text item gives credit
+    back: the other end has read another ``CREDIT_BYTES``. The introducer ends a tunnel that exceeds
+    the window.
     """
 
     def __init__(self, call: "RelayedCall", link: Link) -> None:
         self._unsent = bytearray()
         self._credit_bytes = WINDOW_BYTES
         self._unconfirmed_bytes = 0
-        super().__init__(call, link)
+        """The received bytes for which no credit has been given back yet."""
+        super().__init__(call, link)  # last, since it starts the handshake, which may write
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
         """Send bytes as far as there is credit, unless the introducer's socket is full."""
@@ -158,18 +176,21 @@ class IntroducedTunnel(Tunnel):
             super()._on_event(event)
         else:
             credit = self._credit_bytes + CREDIT_BYTES * sum(map(len, event.items))
-            self._credit_bytes = min(credit, WINDOW_BYTES)
+            self._credit_bytes = min(credit, WINDOW_BYTES)  # whatever the other end claims
             if not self._call.carrier.is_full:
                 self._drained()
 
     def _failure(self, event: MuxrpcEvent | None) -> str:
         if isinstance(event, CallEnded) and event.error in REASONS:
             return event.error
-        return AWAY if event is None else super()._failure(event) and UNKNOWN
+        if event is None:
+            return AWAY
+        return UNKNOWN if super()._failure(event) else ""  # the introducer's "not in the room"
 
     def _deliver(self) -> None:
         super()._deliver()
-        if not self._held and not self._is_closed:
+        # Credit is given only when the link has taken everything, so a pause stops the sender.
+        if not self._undelivered and not self._is_closed:
             steps, self._unconfirmed_bytes = divmod(self._unconfirmed_bytes, CREDIT_BYTES)
             self._call.send_bytes(BodyType.TEXT, b"+" * steps)
 
@@ -179,7 +200,9 @@ class IntroducedTunnel(Tunnel):
         super().close()
 
 
-class _Attendant(NamedTuple):
+class _TunnelEndpoint(NamedTuple):
+    """The ``Endpoint`` of a peer behind a room or an introducer."""
+
     relays: "Relays"
     room: FeedId
     peer: FeedId
@@ -193,15 +216,19 @@ class _Attendant(NamedTuple):
         if isinstance(link, Link):
             self.relays.attach(call, link)
         else:
-            call.drop()
+            call.drop()  # another endpoint has answered first
         return link
 
 
 def tunnel_transport(relays: "Relays", invite: FeedId | None = None) -> Transport:
-    """Return the transport through rooms and introducers; a guest names the key of its invite."""
+    """Return the transport through rooms and introducers.
+
+    A guest, who is using a friend link, gives the link's key as ``invite``. An introducer passes on
+    only guests who name it.
+    """
 
     async def look_up(address: AnyAddress) -> list[Endpoint]:
         room = room_of(encode_address(address))
-        return [_Attendant(relays, room, address.key, invite)] if room and address.key else []
+        return [_TunnelEndpoint(relays, room, address.key, invite)] if room and address.key else []
 
     return Transport(lambda address: room_of(encode_address(address)) is not None, look_up)

@@ -1,5 +1,9 @@
 """The WebSocket transport of ssb-ws: ``ws://HOST[:PORT][/PATH]``, and the same with ``wss``.
 
+It carries the same handshake and encryption as TCP does, and can pass through web servers. A
+circle's computers use it to dial a host's *site*, the web address at which it serves phones.
+``frames.py`` has the framing, and is imported late because that is slow.
+
 The listener supports only ``ws``; ``wss`` needs a reverse proxy in front of it.
 """
 
@@ -25,18 +29,22 @@ class WebSocket(NamedTuple):
     below: Socket
     address: NetAddress
     headers: Mapping[str, str] = {}
+    """Further headers for the request to upgrade."""
 
     async def connect[AnyProtocol: asyncio.BaseProtocol](
         self, begin: Callable[[], AnyProtocol | None]
     ) -> AnyProtocol | None:
-        """Connect, and attach the protocol once the server has accepted the upgrade."""
+        """Connect, and attach the protocol of ``begin`` once the server has accepted the upgrade.
+
+        If ``begin`` returns None, hang up and return None. Raises OSError.
+        """
         from lichen.node.net.transports.frames import ClientFrames  # noqa: PLC0415 (slow)
 
         host = self.address.host
         port = self.address.port
-        kind = self.address.transport
-        context = await self._tls_context() if kind == "wss" else None
-        authority = join_host(host, port).removesuffix(f":{WEB_PORTS[kind]}")
+        scheme = self.address.transport
+        context = await self._tls_context() if scheme == "wss" else None
+        authority = join_host(host, port).removesuffix(f":{WEB_PORTS[scheme]}")
         frames = ClientFrames(authority, self.address.path or "/", self.headers)
         sock = await self.below.open()
         protocol = None
@@ -49,10 +57,10 @@ class WebSocket(NamedTuple):
             )
             try:
                 await frames.opened()
-                self.below.require_current()
+                self.below.require_current()  # the proxy may have changed meanwhile
                 protocol = self.below.route.track(begin())
             finally:
-                if protocol is None:
+                if protocol is None:  # also after an error or a cancellation
                     frames.abort()
         if protocol is not None:
             frames.attach(protocol)
@@ -75,13 +83,16 @@ class WebSocketListener(Listener):
     async def open(
         self, new_protocol: Callable[[], asyncio.BaseProtocol], host: str, port: int
     ) -> None:
-        """Listen."""
+        """Listen, with the framing between each socket and its protocol. Raises ApiError."""
         from lichen.node.net.transports.frames import ServerFrames  # noqa: PLC0415 (slow)
 
         await super().open(lambda: ServerFrames(new_protocol()), host, port)
 
 
 def websocket_over(route: Route, headers: Mapping[str, str] | None = None) -> Transport:
-    """Return the transport of a peer that has this route. It dials with the extra ``headers``."""
+    """Return the transport of a peer that has this route. It dials with the extra ``headers``.
+
+    It listens only if the setting ``ws_port`` is not None.
+    """
     tcp = net_over(route, WEB_PORTS, partial(WebSocket, headers=headers or {}))
     return Transport(tcp.dials, tcp.look_up, WebSocketListener, lambda settings: settings.ws_port)
