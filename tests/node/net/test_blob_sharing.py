@@ -14,8 +14,11 @@ from lichen.gossip.events import DisclosureChanged
 from lichen.node.attachments.files import attach, share_files
 from lichen.node.interface.page import Upload
 from lichen.node.net import blob_quota
-from lichen.node.net.blobs import ADDED, OPENED, SORTED
+from lichen.node.net.blobs import ADDED, OPENED, SENT, SORTED
+from lichen.node.private.memberships import Memberships
 from lichen.node.runtime.service import Service
+from lichen.store.schema import delete_database
+from lichen.store.views.private import PRIVATE_FILE
 
 OpenPeer = Callable[..., AbstractAsyncContextManager[Service]]
 
@@ -155,5 +158,33 @@ def test_private_files_of_an_earlier_release_are_kept_and_not_given_away(
                 assert set(anna.store.blobs.sizes()) == {earlier, *blobs.values()}
                 await anna.blobs.remove(earlier)
                 assert anna.store.local.setting(OPENED + earlier) is None
+
+    asyncio.run(run())
+
+
+def test_files_of_an_earlier_release_are_not_sorted_before_old_group_messages_are_read(
+    open_peer: OpenPeer, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    may_read = asyncio.Event()
+    read_old = Memberships._read_old
+
+    async def read_when_allowed(memberships: Memberships) -> None:
+        await may_read.wait()
+        await read_old(memberships)
+
+    async def run() -> None:
+        async with open_peer("anna") as anna:
+            group = await anna.groups.create()
+            blob = await anna.blobs.add(b"for the group")
+            await anna.publish([{"type": "post", "text": blob, "recps": [group.id]}])
+            anna.store.local.set_setting(SORTED, None)
+        delete_database(anna.home.directory / PRIVATE_FILE)
+        monkeypatch.setattr(Memberships, "_read_old", read_when_allowed)
+        async with open_peer("anna") as anna:
+            is_sorted_early = await anna.blob_quota.sort_earlier()
+            may_read.set()
+            await until(lambda: not anna.blobs.earlier)
+            assert anna.blobs.mark(blob) == SENT
+            assert not is_sorted_early
 
     asyncio.run(run())

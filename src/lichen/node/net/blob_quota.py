@@ -204,7 +204,9 @@ class BlobQuota:
         if not await _wait_until_indexed(self._context):
             return False
         self._memberships.refresh()
-        await self._memberships.caught_up()
+        # Until old messages to groups are decrypted, their files would seem public.
+        if not await self._memberships.caught_up():
+            return False
         private_links = await asyncio.to_thread(_private_links, self._context)
         for blob in blobs.earlier:
             if link_mark(blob) in private_links and blobs.size(blob) is not None:
