@@ -11,7 +11,7 @@ Anybody can announce any address. So only verified messages of replicated feeds 
 is limited, and they are dialled through a ``PublicRoute``, which refuses private hosts.
 
 ``Service`` calls ``prepare`` before the core starts, and ``start`` once the peer listens. The shell
-asks ``restricted`` at each dial.
+asks ``restricted`` before it dials any address but a site's (``sites.py``).
 """
 
 import asyncio
@@ -183,7 +183,7 @@ class Candidates:
         await self._loops.close()
 
     async def _run(self) -> None:
-        """Load the remaining clocks in steps; then scan the log for pubs whenever it has grown."""
+        """Load the remaining clocks in steps; then scan the log for pubs again and again."""
         while self._clocks_left:
             self._recall_clocks(EARLY_CLOCK_BYTES_MAX)
             await asyncio.sleep(0)
@@ -251,7 +251,10 @@ class Candidates:
         return bool(messages)
 
     def _update_offer(self) -> None:
-        """Offer the core the best pubs, and withdraw those that it knows from no other source."""
+        """Offer the core the best pubs, and withdraw the earlier offers that are not among them.
+
+        An address that the core also knows from another source is not withdrawn.
+        """
         shell = self._context.shell
         best = {}
         # After a restore, the guard blocks publishing until two peers confirm that the own feed is

@@ -7,8 +7,9 @@ opens the sockets and applies the proxy.
 A name can resolve differently later. So it is checked at every dial, and exactly the checked IP
 addresses are dialled.
 
-A peer that listens only on loopback is *confined*: it dials no outside host through this route.
-Loopback itself is refused too, unless it was allowed for trials (``allows_loopback``).
+A peer that listens only on loopback is *confined*: it dials no outside host through this route,
+unless ``may_confine`` is False. Loopback itself is refused on any peer, unless it was allowed for
+trials (``allows_loopback``).
 """
 
 from functools import lru_cache
@@ -40,7 +41,7 @@ def _may_try(host: str, *, is_confined: bool, allows_loopback: bool, has_proxy: 
     if is_confined or has_ipv6_zone or f".{host.lower().rstrip('.')}".endswith(_RESERVED):
         return False
     # A proxy resolves names itself and does not report the result. So with one, the only names
-    # allowed are onions, which exist only within Tor. Without one, onions cannot be dialled.
+    # allowed are onions, which exist only within Tor. Without one, onions are refused.
     can_be_checked = is_ip(host) or is_onion_host(host) == has_proxy
     # This machine's own addresses can change, so ``find`` checks those, outside the cache.
     return can_be_checked and is_public(host, set(), allows_loopback=allows_loopback)

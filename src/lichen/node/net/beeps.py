@@ -1,9 +1,9 @@
 """Broadcasts this computer's beeps on each local network, and reports answers to the core.
 
 A *beep* is a UDP broadcast that only the computers of the sender's private circles, its *fellows*,
-can recognise. It has a slot for each of them, under keys that only those two computers share. A
-beep *answers* this computer if it covers the nonce of one of our last beeps. That proves that its
-sender is on this network now, so the core (``gossip.Node``) may dial it.
+can recognise. It has a fixed number of slots, each for one fellow and under keys that only those
+two computers share. A beep *answers* this computer if it covers the nonce of one of our last beeps.
+That proves that its sender is on this network now, so the core (``gossip.Node``) may dial it.
 
 ``wire.beeps`` has the protocol, and ``lan.py`` runs this module if the owner's choice allows beeps.
 Nothing is sent while there is no other computer to beep for, so a peer that has no private circle

@@ -6,6 +6,8 @@ should not learn which files (blobs) this peer has, so by default they get only 
 - *named* ones, whose id is in an own message; if that is private, only its readers get them;
 - *offered* ones, which a program has added (the mark ``ADDED``), or which an app holds.
 
+A pub offers all its blobs, and a host gives more to the contacts of its members.
+
 The core (``gossip.Node``) enforces the rule, and this module gives it the lists. The own feed is
 scanned at each start, so imported and restored messages count as well. While the own feed is
 fetched from peers, so are the blobs that it names, within the core's limit on wants.

@@ -6,8 +6,8 @@ is released when the messages that named it are deleted or edited, or when it wa
 draft has named it for a week. Until then its form may still be open.
 
 An upload is a blob with the mark ``ADDED`` (by a program), ``UNSENT`` (attached to a draft) or
-``SENT`` (with a message). A *review* runs before an eviction, before an upload is refused, and in
-the host's regular review of files.
+``SENT`` (with a message). A *review* runs, for example, before an eviction, before an upload is
+refused, and in the host's regular review of files.
 
 Releasing deletes nothing, and each review decides anew, so a file that is named again, or whose
 week a wrong clock has cut short, is protected again.

@@ -55,8 +55,8 @@ class TransferWait:
         blobs = self._blobs
         self._moved_at = max(self._moved_at, blobs.moved_at(awaited))
         # Progress counts only up to a limit, or a peer that starts a transfer again and again could
-        # prolong the wait forever. The limit is ``DOWNLOAD_S_MAX`` for each ``BLOB_BYTES_MAX`` of
-        # the biggest possible download, and of the awaited blobs that are stored, as for an upload.
+        # prolong the wait forever. The limit allows ``DOWNLOAD_S_MAX`` per ``BLOB_BYTES_MAX``. It
+        # covers one blob of the biggest size, plus the awaited blobs that are stored here.
         total_bytes = blobs.bytes_max + sum(blobs.size(blob) or 0 for blob in awaited)
         progress_counts_until = self._began_at + DOWNLOAD_S_MAX * total_bytes / BLOB_BYTES_MAX
         return min(self._moved_at, progress_counts_until) + self._patience_s

@@ -207,8 +207,8 @@ class Dialer:
     def begin(self, address: str, peer: FeedId, only: Sequence[Transport] | None = None) -> None:
         """Dial an address, silently cancelling a dial of it that is in progress.
 
-        ``only`` replaces the usual transports for this dial. An address that somebody else has
-        named gets transports that lead only to public hosts.
+        ``only`` replaces the usual transports for this dial. An announced pub, for example, gets
+        transports that lead only to public hosts.
         """
         if self._is_stopped:  # the core tries to replace the links that are being closed
             return

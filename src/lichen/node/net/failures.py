@@ -4,8 +4,8 @@ The code passes such a *reason* around as a slug, such as ``no-answer``. Pages a
 words from here. ``N_`` marks a text that is translated when it is shown.
 
 A description continues a sentence such as "No connection to ADDRESS: ...", so it begins in lower
-case, and "it" is the other peer. A test checks that each slug with which the source closes a
-connection is listed.
+case, and "it" is the other peer. ``tests/node/net/test_failures.py`` looks for slugs that are
+missing here.
 """
 
 from lichen.feed.rooms import room_of

@@ -207,7 +207,8 @@ class HttpClient:
         sockets = await self._route.find(host, port)
         hosts = [sock.target.sockaddr[0] for sock in sockets]
         own_addresses = interface_addresses()
-        # Also those that will not be dialled: a later look-up may give them in another order.
+        # Check all, also those beyond ``ENDPOINTS_MAX``: an address that ``require_public`` has
+        # approved is looked up again when it is dialled.
         allows_loopback = self._allows_loopback
         if not all(is_public(ip, own_addresses, allows_loopback=allows_loopback) for ip in hosts):
             if host in LOOPBACK_HOSTS and not allows_loopback:

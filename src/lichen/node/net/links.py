@@ -71,7 +71,7 @@ class Link(asyncio.Protocol):
         self.is_client = is_client
         """Whether this side has dialled."""
         self.peer: FeedId | None = None
-        """The id of the other end, once the handshake has shown it."""
+        """The id of the other end, once the handshake has shown it. A dial sets it beforehand."""
         self.address = ""
         """The address that was dialled or that other code has set, or else "IP:PORT"."""
         self.is_lost = False
@@ -79,7 +79,7 @@ class Link(asyncio.Protocol):
         self.is_full = False
         """Whether the send queue has passed its upper limit, and has not drained since."""
         self.acknowledges_at_once = False
-        """Whether TCP acknowledges received data without delay; set for local programs.
+        """Whether TCP acknowledges received data without delay, for a local program on TCP.
 
         JavaScript writes a call in pieces, and holds the second until TCP acknowledges the first.
         Linux would do that after 40 ms.

@@ -5,8 +5,8 @@ shell, which passes it to replication. A program's link gets a session of the lo
 program comes through the local socket (``local.py``), or to the peers' port with the owner's own
 key, as programs written for ssb-server do.
 
-``Service`` opens the listeners. A hosted member's peer has none: it is connected to its host's peer
-within their common process.
+``Service`` opens the listeners. A hosted member's peer has none. Its host's peer reaches it within
+their common process.
 """
 
 import asyncio

@@ -52,9 +52,7 @@ async def listen(home: Home, identity: Identity, accept: Callable[[Link], None])
         restrict(path)
         return server
     server = await loop.create_server(
-        lambda: Link(gate, _handshake(home, identity, None), is_client=False),
-        LOOPBACK,
-        0,
+        lambda: Link(gate, _handshake(home, identity, None), is_client=False), LOOPBACK, 0
     )
     try:
         write_file(path, b"%d\n" % server.sockets[0].getsockname()[1])
@@ -77,7 +75,8 @@ class _Gate(LinkOwner):
 
     def ready(self, link: Link) -> None:
         # A link on loopback has proved the key. One on a Unix socket has no handshake, and so no
-        # ``peer``; the system says whose program it is.
+        # ``peer``; the system is asked whose program it is. Where it cannot tell, only the
+        # folder's permissions keep other users out.
         if link.peer == self._own_id or sockets.is_same_user(
             link.transport.get_extra_info("socket")
         ):

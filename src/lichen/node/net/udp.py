@@ -1,8 +1,8 @@
 """A UDP port for broadcasts on the local network, which the peers of one machine share.
 
 ``lan.py`` has one for each kind of broadcast by which peers find each other. Anybody nearby can
-send to it, so datagrams are limited before they are parsed. A port that fails raises no error: it
-records the problem for the user, and the peer runs without it.
+send to it, so datagrams are limited before they are parsed. A port that cannot be bound, or is
+lost, raises no error: it records the problem for the user, and the peer runs without it.
 """
 
 import asyncio

@@ -37,7 +37,7 @@ _ONLY_WEB_SOCKETS = (
 
 
 class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
-    """What both ends share. The methods without a docstring are asyncio's."""
+    """What both ends share. Apart from ``attach``, the public methods are asyncio's."""
 
     def __init__(self, side: ConnectionType) -> None:
         super().__init__()

@@ -91,7 +91,8 @@ class Tunnel(asyncio.Transport):
         elif self._link.peer is not None and self._link.is_open:
             self._link.abort("closed-by-peer")
         else:
-            # The stack knows at which step of the handshake the other end has hung up.
+            # Let the stack name the step of the handshake at which the caller has hung up. An open
+            # link that we have dialled does not get here, since its ``peer`` is set from the start.
             self._link.eof_received()
         self.close()
 
