@@ -1,4 +1,14 @@
-"""Invites, friend links, posters, open invitations, rooms and their aliases."""
+"""The ways in which people meet: invites, friend links, posters, open invitations and rooms.
+
+A friend link makes two people follow each other, and a circle link also leads into a circle. A
+poster is a reusable link for asking to join a circle. An open invitation offers the same to the
+computers on a Wi-Fi. A room is a server that relays connections, and an alias is a web address by
+which others connect to a member of a room.
+
+This module only declares the feature. ``later`` imports each table or class on first use, so that
+the declaration does not slow a start down. ``service.py`` has the methods, ``join.py`` uses other
+people's invites, and ``rendezvous.py`` makes the owner's friend links.
+"""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Feature

@@ -1,6 +1,19 @@
-"""The requests and results of invites, friend links and rooms.
+"""The API's requests and results for invites, friend links, posters, open invitations and rooms.
 
-The members of the results are snake_case in JSON. Times are Unix times in seconds.
+A request class declares one method: its name (``METHOD``), its arguments (the fields), and its
+result (the type parameter). ``POSITIONAL`` lists the arguments that may also be given bare, in that
+order. ``READS = "always"`` marks a method that also answers on a read-only data folder. The
+handlers are in ``service.py``, ``posters/service.py`` and ``nearby/service.py``. The docstrings of
+requests and results go into the API reference.
+
+A friend link gets one person followed. Its short form can be read by the room that stores it, so
+its user only makes a request, which the link's maker confirms by a six-digit code. With a poster,
+many people ask to join a circle: its helpers (``door`` in JSON) forward each request to the
+steward, who admits or declines. A host runs the peers of people who have only a phone.
+
+The members of the results are snake_case in JSON (``rename=None``); those of requests are
+camelCase. Times are Unix times in seconds. A ``Hidden`` result shows no members in its ``repr``,
+and so in no log.
 """
 
 from collections.abc import Sequence
@@ -16,8 +29,11 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.interface.requests import members_in
 
 
-def _text(value: JsonValue) -> JsonValue:
-    """Strip a text, and take null for an empty one. Parsing refuses any other value."""
+def _stripped(value: JsonValue) -> JsonValue:
+    """Return an argument without surrounding white space, and "" for null.
+
+    Any other value is returned as it is, for parsing to refuse.
+    """
     if value is None:
         return ""
     return value.strip() if isinstance(value, str) else value
@@ -28,9 +44,12 @@ class _TextRequest[Result](OwnRequest[Result]):
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
-        """Strip the texts."""
+        """Parse the arguments as stripped texts; a missing one is empty.
+
+        Further arguments are ignored.
+        """
         members = members_in(args, cls.POSITIONAL)
-        return super().parse([{name: _text(members.get(name)) for name in cls.POSITIONAL}])
+        return super().parse([{name: _stripped(members.get(name)) for name in cls.POSITIONAL}])
 
 
 # Using an invite
@@ -40,24 +59,29 @@ class Joined(Record, frozen=True):
     """The result of using an invite."""
 
     kind: str
-    """``friend``, ``pub``, ``followed``, ``room``, ``peer``, ``sign-in``, ``waiting``, or ``site``
-    for a member who is connected through the site of a circle."""
+    """What has happened: ``friend`` or ``pub`` (both sides follow each other), ``followed`` (the
+    other side follows, but this peer cannot publish yet), ``room`` (a room was joined), ``peer``
+    (only connected), ``sign-in`` (a browser is signed in to a room's website), ``waiting`` (a
+    request awaits an answer), or ``site`` (a member is connected through the site of a circle).
+    """
     peer: FeedId
     name: str = ""
-    """That of a room, or the one in a friend link."""
+    """The name of the room, the alias, or the name in a friend link; the host name of a pub or a
+    site. Empty for a plain address.
+    """
     code: str | UnsetType = UNSET
-    """Only with the kind ``waiting``."""
+    """The six digits of the request. Only with the kind ``waiting``."""
 
 
 class LinkPreview(Record, Hidden, frozen=True):
-    """What a friend link says."""
+    """What a friend link says. The name, the note and the circle are not signed."""
 
     peer: FeedId
     name: str
     note: str
     circle: LinkedCircle | None
     poster_expires_s: Number | UnsetType = UNSET
-    """Only for a poster."""
+    """When the poster expires. Absent if the link is not a poster."""
 
 
 class Join(OwnRequest[Joined]):
@@ -82,7 +106,9 @@ class Join(OwnRequest[Joined]):
         """Take only ``true`` as the consent to join a circle."""
         members = members_in(args, cls.POSITIONAL)
         consents = members.get("joinsCircle") is True
-        return super().parse([{"invite": _text(members.get("invite")), "joinsCircle": consents}])
+        return super().parse(
+            [{"invite": _stripped(members.get("invite")), "joinsCircle": consents}]
+        )
 
 
 class PreviewLink(_TextRequest[LinkPreview | None]):
@@ -105,12 +131,14 @@ class FriendLinkRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
 
     id: FeedId
     link: str
-    """Its user is followed at once. Empty once it is used or revoked."""
+    """The long form, whose user is followed at once. Empty once it is used up or revoked."""
     note: str
     created_s: Number
     expires_s: Number
     used_by: FeedId | None
+    """The latest person who has used the link, or null."""
     uses_left: int
+    """More than one only for a code of ``invite.create``."""
     circle: MsgId | None = None
     awaits: str | None = None
     """What must still arrive from the user of a circle link: ``follows``, ``request`` or null."""
@@ -159,7 +187,7 @@ class RevokeLink(_TextRequest[FriendLinkRow]):
     POSITIONAL = ("id",)
 
     id: str
-    """Its id, or the start of it."""
+    """The id of the link, or the start of that id."""
 
 
 # Requests made with short links
@@ -169,10 +197,11 @@ class RequestRow(Record, frozen=True, rename=None):
     """A request that was made with a short link, to this peer or by it."""
 
     code: str
-    """Only this tells who asks."""
+    """Six digits that both people see. Only they tell who asks, since anybody can claim a name."""
     state: str
-    """``asks`` for a request to this peer; ``waiting``, ``confirmed`` or ``refused`` for its
-    own."""
+    """``asks`` for a request to this peer; ``waiting``, ``confirmed`` or ``refused`` for a request
+    by this peer.
+    """
     peer: FeedId
     name: str
     """What the other side calls itself."""
@@ -205,7 +234,7 @@ class ListRequests(OwnRequest[list[RequestRow]]):
 
 
 class Confirm(_TextRequest[ConfirmedRequest]):
-    """Confirm the request with a code, and follow its peer."""
+    """Confirm the request that has these six digits, and follow the person who made it."""
 
     METHOD = "invite.confirm"
     POSITIONAL = ("code",)
@@ -214,7 +243,7 @@ class Confirm(_TextRequest[ConfirmedRequest]):
 
 
 class Refuse(_TextRequest[RefusedRequest]):
-    """Refuse the request with a code, or drop this peer's own."""
+    """Refuse the request that has these six digits, or drop a request that this peer has made."""
 
     METHOD = "invite.refuse"
     POSITIONAL = ("code",)
@@ -230,42 +259,52 @@ class PosterRow(Record, Hidden, WithSecrets, frozen=True, kw_only=True, rename=N
 
     circle: MsgId
     name: str
-    """That of the circle."""
+    """The name of the circle."""
     state: str
     """``none``, ``open``, ``full``, ``expired`` or ``revoked``. Full: no helper takes requests."""
     link: str
-    """For people who have Lichen. Empty unless it is open or full, and has a room. In a public
-    circle, only its maker has it."""
+    """The link for people who have Lichen.
+
+    Empty unless the poster is open or full, and has a room. In a public circle, only the poster's
+    maker has the link.
+    """
     host: FeedId | None
     """Who hosts people who have only a phone: the steward or their host, or the first to agree."""
     host_link: str
     """That host's page, to which the QR code then leads."""
     needs_host: bool
-    """It has no room, so nobody can use it until a host has agreed."""
+    """The poster has no room, so nobody can use it until a host has agreed."""
     expires_s: Number | None
     doors: list[FeedId]
     """The helpers: the steward, and up to two of ``volunteers``."""
     volunteers: list[FeedId]
     """The other members who agree to be a helper."""
     used: int
-    """The requests taken by the busiest helper, of 100. Only the steward knows of other helpers."""
+    """How many requests the busiest helper has taken, of at most 100.
+
+    Only the steward knows the counts of other helpers.
+    """
     obstacle: str | None
     """Why this peer, if it is a helper, gets no requests: it is ``away`` from the room, is a
     ``guest`` there, is ``full``, or is ``unlisted``. With a public circle or an old room, newcomers
     find only the helpers that the poster was made with."""
     warning: str | None
-    """Why the steward should replace it: it is ``exposed`` to a removed member, new helpers are
-    unlisted (``new-doors``), or it is ``crowded``: a helper is full. For others, ``old-steward``:
-    the steward's peer may not know posters."""
+    """Why the steward should replace the poster: it is ``exposed`` to a removed member, newcomers
+    cannot find its new helpers (``new-doors``), or it is ``crowded``: a helper is full. Other
+    members may get ``old-steward``: the steward's peer may not know posters.
+    """
     is_private: bool = False
-    """Only a private circle can have a host."""
+    """The circle is private. Only a private circle can have a host."""
     awaited_hosts: list[FeedId] = []
-    """The hosts of whom one has to agree to it before phones can use it."""
+    """The hosts of whom one has to agree to the poster before phones can use it."""
     standby_link: str = ""
     """The page of a standby, for when the host's computer is gone for good."""
 
     def secret_members(self) -> tuple[str, ...]:
-        """Return the links. An empty link to a site stays, since it says that there is none."""
+        """Return the names of the links, which the JSON form of a page gives as null.
+
+        An empty link to a site is not named, so that a reader can still tell that there is none.
+        """
         return ("link", *(name for name in ("host_link", "standby_link") if getattr(self, name)))
 
 
@@ -278,23 +317,26 @@ class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     code: str
     """Six digits, which the newcomer sees too."""
     asked_s: Number
-    """When it arrived here."""
+    """When the request arrived here."""
     door: FeedId
-    """The helper who forwarded it."""
+    """The helper who forwarded the request."""
     host: FeedId | None
-    """Who keeps their key, and so can read all that they can."""
+    """The host who keeps the newcomer's key, and so can read all that they can; or null."""
     has_namesake: bool
     """A member or another request has a name that looks the same."""
     was_removed: bool
     is_declined: bool
     was_here: bool = False
-    """They say that they were in the circle with another key. ``circles.replace`` admits them."""
+    """The newcomer says that they were in the circle with another key.
+
+    ``circles.replace`` admits them.
+    """
     resembles: list[FeedId] = []
-    """The present and former members with such a name, in whose place they could be admitted."""
+    """The present and former members with such a name, whose place the newcomer could take."""
     is_nearby: bool = False
-    """It was made with an open invitation, and not with a poster."""
+    """The request was made with an open invitation, and not with a poster."""
     is_among_nearby: bool = False
-    """It was made with a poster, while an invitation is open or its requests wait."""
+    """The request was made with a poster, while an invitation is open or its requests wait."""
 
 
 class AnsweredRequests(Record, Hidden, frozen=True):
@@ -305,7 +347,7 @@ class AnsweredRequests(Record, Hidden, frozen=True):
 
 
 class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
-    """A request that this peer has made with a poster."""
+    """A request to join that this peer has made with a poster or an open invitation."""
 
     circle: MsgId
     title: str
@@ -319,28 +361,33 @@ class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     ``circle``. Or the end: ``joined``, ``declined``, ``expired``, ``revoked``, ``full``, or
     ``moved`` if a deputy has continued the circle."""
     place: str = ""
+    """The house number that was given with the request, or empty."""
     is_nearby: bool = False
-    """It was made with an open invitation, and not with a poster."""
+    """The request was made with an open invitation, and not with a poster."""
     is_removed: bool = False
-    """In a list: it is ``declined``, and a helper says that a steward has removed the owner."""
+    """Only in ``poster.waiting``: the state is ``declined``, and a helper says that a steward has
+    removed the owner.
+    """
     unreached: str = ""
-    """In a list: why every dial to the circle's people fails, such as ``no-answer``, while its
-    messages are awaited. Otherwise empty."""
+    """Only in ``poster.waiting``: why every dial to the circle's people fails, such as
+    ``no-answer``, while the circle's messages are awaited. Otherwise empty.
+    """
 
 
 class MakePoster(OwnRequest[PosterRow]):
     """Make the poster of a circle, in place of any earlier one.
 
-    It needs the steward, and a room or a host. A steward who is a host agrees to it in this step.
+    Only the steward can, and the poster needs a room or a host. A steward who is a host agrees to
+    the poster in this step.
     """
 
     METHOD = "poster.make"
     POSITIONAL = ("circle",)
 
     circle: str
-    """Its id or name, as in all ``poster`` methods."""
+    """The id or name of the circle, as in all ``poster`` methods."""
     days: int = 30
-    """It expires at the end of the last day."""
+    """The poster expires at the end of the last day."""
     room: str = ""
 
 
@@ -404,7 +451,7 @@ class AdmitRequests(OwnRequest[AnsweredRequests]):
 
     circle: str
     people: list[str]
-    """The feed id or the six digits of each."""
+    """For each person, the feed id or the six digits of their request."""
     share_history: bool = False
     """Needed for a private circle: they can read all that was ever written there."""
     as_new: bool = False
@@ -419,7 +466,7 @@ class DeclineRequests(OwnRequest[AnsweredRequests]):
 
     circle: str
     people: list[str]
-    """The feed id or the six digits of each."""
+    """For each person, the feed id or the six digits of their request."""
 
 
 class AskToJoin(OwnRequest[ApplicationRow]):
@@ -432,7 +479,7 @@ class AskToJoin(OwnRequest[ApplicationRow]):
     name: str = ""
     """At most 60 characters; by default that of the profile."""
     note: str = ""
-    """At most 200 characters. The helpers can read it."""
+    """At most 200 characters. The helpers can read the note."""
     place: str = ""
     """A house number of at most 20 characters. It goes into the profile in a private circle."""
     was_here: bool = False
@@ -442,7 +489,8 @@ class AskToJoin(OwnRequest[ApplicationRow]):
 class NoteMovedOut(OwnRequest[bool]):
     """Tell the sites of circles from now on that no host runs this identity any more.
 
-    They then return its messages. Publishing still waits for the host, or for the owner.
+    The sites then return the identity's messages. Publishing still waits for the host, or for the
+    owner.
     """
 
     METHOD = "lichen.noteMovedOut"
@@ -490,23 +538,24 @@ class NearbyInvitationRow(Record, Hidden, frozen=True, kw_only=True, rename=None
     """The name of the circle."""
     steward: FeedId
     name: str
-    """That of the steward."""
+    """The name of the steward."""
     has_namesake: bool
-    """Its title looks like that of another invitation, or of one of the owner's circles."""
+    """The title looks like that of another invitation, or of one of the owner's circles."""
 
 
 class OpenInvitation(_TextRequest[InvitationRow]):
     """Let computers on the local network ask to join a private circle, for ten minutes.
 
     Everybody there sees the steward's name and id, and the circle's name. ``poster.requests``,
-    ``poster.admit`` and ``poster.decline`` answer the requests. An open one is not extended.
+    ``poster.admit`` and ``poster.decline`` answer the requests. Calling this again does not extend
+    an invitation that is open.
     """
 
     METHOD = "invitation.open"
     POSITIONAL = ("circle",)
 
     circle: str
-    """Its id or name."""
+    """The id or name of the circle."""
 
 
 class ShowInvitation(_TextRequest[InvitationRow]):
@@ -543,7 +592,7 @@ class AskNearby(OwnRequest[ApplicationRow]):
     POSITIONAL = ("invitation",)
 
     invitation: str
-    """Its id, the steward's id or the circle's name, or the start of one of these."""
+    """The invitation's id, the steward's id or the circle's name, or the start of one of these."""
     name: str = ""
     """At most 60 characters; by default that of the profile."""
     note: str = ""
@@ -559,16 +608,17 @@ class RoomState(Record, frozen=True, rename=None):
     id: FeedId
     address: str
     name: str
-    """Its host if it has no name."""
+    """The name of the room, or its host name if it has none."""
     website: str
-    """Empty unless it was joined by a link."""
+    """The room's website. Empty unless the room was joined by a link."""
     aliases: dict[str, str]
     """The link of each own alias."""
     presence: str
-    """``present`` while this peer is in it; else, for example, ``away`` or ``entering``."""
+    """``present`` while this peer is in the room; else, for example, ``away`` or ``entering``."""
     is_member: bool
     features: tuple[str, ...]
     attendants: int
+    """How many peers are in the room."""
 
 
 class Attendant(Record, frozen=True):
@@ -577,7 +627,9 @@ class Attendant(Record, frozen=True):
     peer: FeedId
     address: str
     reason: str
-    """``connected``, ``asked``, ``followed``, ``known`` or ``stranger``."""
+    """``connected``; ``asked`` if they tried to connect and were refused; ``followed``; ``known``
+    if they are followed by people whom the owner knows; or ``stranger``.
+    """
 
 
 class FriendsAlias(Record, frozen=True):
@@ -662,9 +714,9 @@ class RegisterAlias(OwnRequest[RegisteredAlias]):
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
-        """Strip the texts."""
+        """Parse the arguments, with the room and the alias as stripped texts."""
         members = members_in(args, cls.POSITIONAL)
-        texts = {name: _text(members.get(name)) for name in ("room", "alias")}
+        texts = {name: _stripped(members.get(name)) for name in ("room", "alias")}
         return super().parse([members | texts])
 
 

@@ -1,5 +1,11 @@
 """Takes the user of a circle link into the circle, once both sides have agreed.
 
+A *circle link* is a friend link that also names a circle. Its maker, the inviter, may be any
+member, but only the circle's *steward* admits people, by an entry in the minutes. A private circle
+lives in a group with a shared key. Outsiders cannot write there, and only the group's *creator* can
+give the key to somebody who does not follow the creator. (In a public circle, the creator is the
+founder.) So after the link is used, both peers take these steps by themselves:
+
     newcomer   follows inviter and creator, unless the creator was removed for good
     inviter    sends the key of the group, if the circle is private
     newcomer   accepts the key, and asks to join
@@ -7,9 +13,10 @@
 
 The user of a link in place of a member is admitted by the app ``circles``, which replaces members.
 
-Each side saves what it awaits after each step, so a step may be repeated but is never skipped.
-A repeated step finds its message in the own feed, and signs no second one.
-No task runs while nothing is awaited.
+Each side saves what it awaits after each step: the inviter in ``IssuedLink.awaits``, the newcomer
+in ``PendingCircle.awaits``. So a step may be repeated after a crash, but is never skipped. A
+repeated step finds its message in the own feed, and signs no second one. No task runs while nothing
+is awaited.
 """
 
 import asyncio
@@ -44,9 +51,15 @@ from lichen.words import N_
 from lichen.words.words import DAY_S
 
 AWAITED_S_MAX = 90 * DAY_S
-"""How long the other side is waited for: a peer that knows no circles never takes its step."""
+"""How long the other side is waited for: a peer that knows no circles never takes its step.
+
+The inviter counts from the link's expiry, and the newcomer from accepting the link.
+"""
 RETRY_S = 5.0
-"""The longest pause between two attempts: publishing can be allowed without a new message."""
+"""The longest pause between two attempts.
+
+New messages end the pause at once, but publishing can become allowed without one.
+"""
 
 
 class CircleLinks(Part):
@@ -67,7 +80,7 @@ class CircleLinks(Part):
         self._resume()
 
     def _resume(self) -> None:
-        """Work in the background for as long as something is awaited."""
+        """Have the circles checked, and work in the background while something is awaited."""
         self._service.circle_feeds.wake()
         if self.is_awaiting():
             self.keep_running("circle-links", N_("Invitations"), self._watch)
@@ -77,24 +90,28 @@ class CircleLinks(Part):
         return bool(self._links.awaiting() or pending_circles(self._context))
 
     async def _watch(self) -> None:
+        """Try the next steps of all links after each check of the circles, or ``RETRY_S``."""
         while self.is_awaiting():
+            # Taken before the steps, so that a check during them is not missed.
             checked = self._service.circle_feeds.next_check()
-            for given in self._links.awaiting():
-                with automatic(given.id):
-                    await self._attempt(given.id, self._receive(given.id))
+            for link in self._links.awaiting():
+                with automatic(link.id):
+                    await self._attempt(link.id, self._receive(link.id))
             for pending in pending_circles(self._context):
                 with automatic(pending.id):
                     await self._attempt(pending.id, self._enter(pending.id))
             await wait_at_most(RETRY_S, checked.wait())
 
-    async def _attempt(self, key: str, steps: Awaitable[None]) -> None:
+    async def _attempt(self, subject_id: str, steps: Awaitable[None]) -> None:
+        """Run the steps for an issued link or a pending circle, and keep an error in ``faults``."""
         try:
             with store_errors():
                 await steps
-            self.faults.pop(key, None)
+            self.faults.pop(subject_id, None)
         except ApiError as error:
-            is_new = key not in self.faults
-            self.faults[key] = error
+            is_new = subject_id not in self.faults
+            self.faults[subject_id] = error
+            # The steps are tried again and again, so only the first failure in a row is reported.
             if is_new:
                 log.warning("circle-link", reason=error.slug)
                 self._context.hub.notify("invite")
@@ -102,25 +119,29 @@ class CircleLinks(Part):
     # The inviter
 
     async def describe(self, circle: str) -> LinkedCircle:
-        """Return what a link says of a circle. Raises ApiError if the owner cannot invite to it."""
-        found = await self._peer.circles.find(circle)
-        if await asyncio.to_thread(self._peer.circles.is_continued, found):
-            found = await asyncio.to_thread(self._own_continuation, found)
-        if not await self._can_invite(found):
+        """Return what a new link says of the circle with an id or name.
+
+        For a circle that the owner has continued as its deputy, the link leads to the continuation.
+        Raises ApiError if the owner cannot invite to the circle, or if it is full.
+        """
+        target = await self._peer.circles.find(circle)
+        if await asyncio.to_thread(self._peer.circles.is_continued, target):
+            target = await asyncio.to_thread(self._own_continuation, target)
+        if not await self._can_invite(target):
             raise ApiError("refused", N_("Only a member of a circle can invite to it."))
-        await asyncio.to_thread(self._peer.circles.check_inviter, found)
-        check_room(found, 1)
-        return await self.linked(found)
+        await asyncio.to_thread(self._peer.circles.check_inviter, target)
+        check_room(target, 1)
+        return await self.linked(target)
 
     def _own_continuation(self, old: Circle) -> Circle:
-        """Return the circle with which the owner continues another. Raises ApiError."""
-        for each in self._peer.circles.joined():
-            if each.continues == old.id and each.steward == self._peer.id:
-                return each
+        """Return the circle that the owner has started to carry on ``old``. Raises ApiError."""
+        for circle in self._peer.circles.joined():
+            if circle.continues == old.id and circle.steward == self._peer.id:
+                return circle
         raise ApiError("refused", N_("A deputy has continued this circle. Use the new one."))
 
     async def linked(self, circle: Circle) -> LinkedCircle:
-        """Return what a newcomer needs to find a circle."""
+        """Return what a newcomer needs to find a circle, without checking who may invite."""
         group = await asyncio.to_thread(self._groups.get, circle.group) if circle.group else None
         if group is None:
             return LinkedCircle(circle.id, circle.founder, circle.group, circle.name)
@@ -130,89 +151,115 @@ class CircleLinks(Part):
         )
 
     async def _can_invite(self, circle: Circle) -> bool:
-        # The deputy's peer would admit whoever enters the old circle, without asking its owner.
+        """Return whether the owner is still a member of a circle that nobody has continued."""
+        # A deputy has started a new circle in this one's place. The deputy's peer would admit
+        # whoever enters the old circle, without asking its owner.
         if await asyncio.to_thread(self._peer.circles.is_continued, circle):
             return False
-        own = self._context.keyring.id
+        own_id = self._context.keyring.id
         group = await asyncio.to_thread(self._groups.get, circle.group) if circle.group else None
-        is_open = circle.group is None or (group is not None and not group.is_left)
-        return is_open and own in circle.members and own not in circle.leavers()
+        has_access = circle.group is None or (group is not None and not group.is_left)
+        return has_access and own_id in circle.members and own_id not in circle.leavers()
 
-    async def _receive(self, key: FeedId) -> None:
+    async def _receive(self, link_id: FeedId) -> None:
         """Take the inviter's next step for a used link."""
         circles = self._peer.circles
         context = self._context
+        # Wait until the stored messages of circles are indexed.
         await circles.folded()
+        # The first lock keeps the link from being revoked meanwhile. The second keeps others from
+        # publishing between our reading of the minutes and our entry.
         async with context.lock(friend_links.SETTING), context.lock(LOCK):
-            given = self._links.given.get(key)
-            if given is None or not given.awaits:  # revoked meanwhile
+            link = self._links.given.get(link_id)
+            if link is None or not link.awaits:  # revoked meanwhile
                 return
-            assert given.circle and given.used_by, "only a used circle link awaits"  # noqa: PT018
-            if time.time() > given.expires_s + AWAITED_S_MAX:
-                await self._links.set_awaited(given, None)
-            elif circles.is_complete():
-                circle = await asyncio.to_thread(circles.get, given.circle)
+            assert link.circle and link.used_by, "only a used circle link awaits"  # noqa: PT018
+            if time.time() > link.expires_s + AWAITED_S_MAX:
+                await self._links.set_awaited(link, None)
+            elif circles.is_complete():  # or else an entry of the minutes could be overlooked
+                circle = await asyncio.to_thread(circles.get, link.circle)
                 if circle is not None:
-                    await self._receive_into(circle, given, given.used_by)
+                    await self._receive_into(circle, link, link.used_by)
 
-    async def _receive_into(self, circle: Circle, given: IssuedLink, feed: FeedId) -> None:
+    async def _receive_into(self, circle: Circle, link: IssuedLink, feed: FeedId) -> None:
+        """Send the key to the newcomer ``feed`` and admit them, as far as that is possible now.
+
+        The link awaits ``follows`` until the key is sent, then the newcomer's ``request`` to join,
+        then nothing. Returning without a change means that the step is tried again later.
+        """
         if self._context.relation(feed) == BLOCKS or not await self._can_invite(circle):
-            await self._links.set_awaited(given, None)
+            await self._links.set_awaited(link, None)
             return
-        if given.awaits == "follows":
+        if link.awaits == "follows":
             group = circle.group
-            if group and not await self._send_key(circle, group, feed, given.used_after):
+            if group and not await self._send_key(circle, group, feed, link.used_after):
                 return
-            await self._links.set_awaited(given, "request")
+            await self._links.set_awaited(link, "request")
         if feed in circle.applicants() and feed not in circle.members:
-            if given.in_place_of and circle.steward == self._context.keyring.id:
+            # The app ``circles`` admits the newcomer and removes the replaced member in one entry.
+            if link.in_place_of and circle.steward == self._context.keyring.id:
                 return
+            # For example, the group's key has changed, and the newcomer's peer is not yet known to
+            # follow such a change.
             if not await asyncio.to_thread(self._peer.circles.can_admit, circle, feed):
                 return
             await self._admit(circle, feed)
-        elif feed not in circle.members:
+        elif feed not in circle.members:  # the request to join has not arrived
             return
-        await self._links.set_awaited(given, None)
+        await self._links.set_awaited(link, None)
 
     async def _send_key(self, circle: Circle, group: str, feed: FeedId, used_after: int) -> bool:
-        """Send the key if the follows have arrived; return whether the newcomer has it now."""
-        own = self._context.keyring.id
+        """Send the group's key once the follows have arrived; return whether that step is done.
+
+        ``used_after`` is the length of the own feed when the link was used. An own invitation with
+        a higher sequence was signed for this use, so the key is not sent again.
+        """
+        own_id = self._context.keyring.id
         graph = self._context.shell.core.graph
         info = await asyncio.to_thread(self._groups.get, group)
         assert info is not None, "only a member of the group can invite"
         if feed == info.creator:
             return True
-        follows = [(own, feed), (feed, own)]
+        # Pairs of follower and followed.
+        needed_follows = [(own_id, feed), (feed, own_id)]
         if not await asyncio.to_thread(self._groups.memberships.removed_creator, group):
-            follows.append((feed, info.creator))
-        if any(graph.value(*pair) != FOLLOWS for pair in follows):
+            needed_follows.append((feed, info.creator))
+        if any(graph.value(*pair) != FOLLOWS for pair in needed_follows):
             return False
         if not await self._groups.memberships.caught_up():  # the key may have been sent already
             return False
         if await asyncio.to_thread(self._last_invitation, group, feed) <= used_after:
+            # Raises if the circle is full.
             check_room(circle, 0 if feed in circle.members else 1)
             await self._groups.invite(group, [feed])
         return True
 
     def _last_invitation(self, group: str, feed: FeedId) -> int:
         """Return the sequence of the newest own message that gives somebody the key, or 0."""
-        numbers = additions_of(self._peer.private.views, group, feed, INVITATIONS_MAX)
-        sent = self._context.store.log.at_numbers(numbers)
-        return max((each.sequence for each in sent if each.author == self._peer.id), default=0)
+        received_nos = additions_of(self._peer.private.views, group, feed, INVITATIONS_MAX)
+        sent = self._context.store.log.at_numbers(received_nos)
+        return max(
+            (stored.sequence for stored in sent if stored.author == self._peer.id), default=0
+        )
 
-    async def _has_moved_here(self, circle: Circle, feed: FeedId) -> bool:
+    async def _claims_to_be_member(self, circle: Circle, feed: FeedId) -> bool:
         """Return whether somebody claims to be the new identity of a member."""
         await self._peer.folded(MovesView.name)
         return bool(await asyncio.to_thread(claimed_predecessor, self._peer, circle, feed))
 
     async def _admit(self, circle: Circle, feed: FeedId) -> None:
-        """Admit somebody who has asked, unless the steward has to decide by hand."""
+        """Admit somebody who has asked to join; or name them to the steward, if that is another.
+
+        The steward has to decide by hand about somebody whom a steward has ever removed or declined
+        (``refused``), or who claims to be the new identity of a member.
+        """
         circles = self._peer.circles
         if circle.steward != self._context.keyring.id:
-            # In a group, the steward already fetches everybody who was sent the key.
+            # Naming the newcomer makes the steward fetch their feed, which has the request. In a
+            # group, the steward already fetches everybody who was sent the key.
             if circle.group is None and feed not in circle.invited:
                 await circles.publish({"type": MEMBER, "invited": feed}, circle)
-        elif feed not in circle.refused and not await self._has_moved_here(circle, feed):
+        elif feed not in circle.refused and not await self._claims_to_be_member(circle, feed):
             check_room(circle, 1)
             await circles.publish(encode_entry(circle.id, circle.last, {"add": [feed]}), circle)
 
@@ -227,6 +274,8 @@ class CircleLinks(Part):
                 N_("Unblock it first: lichen unblock {peer}", peer=circle.creator),
             )
         group = await asyncio.to_thread(self._groups.get, circle.group) if circle.group else None
+        # ``is_earlier``: only an earlier identity of the owner was in the group, so this one may
+        # join.
         if group is not None and group.is_left and not group.is_earlier:
             raise ApiError(
                 "refused", N_("You have left this circle for good, or were removed from it.")
@@ -234,8 +283,11 @@ class CircleLinks(Part):
 
     async def accept(self, circle: LinkedCircle, inviter: FeedId) -> None:
         """Begin to join the circle of a link that the inviter has just accepted."""
+        # The steps may be signed later, in the background. So if this would be the first message
+        # after a restore, the owner has to accept the warning about that now.
         require_warning(self._context.store)
         pending = PendingCircle(**asdict(circle), inviter=inviter, accepted_s=time.time())
+        # After a restore, background work signs nothing unless the owner has asked for it.
         self._context.shell.automatic.allow_link(circle.id)
         async with self._context.lock(SETTING):
             await self._save(circle.id, pending)
@@ -248,20 +300,27 @@ class CircleLinks(Part):
             await self._save(circle, None)
 
     def pending(self, circle: str) -> PendingCircle | None:
-        """Return a circle that is still awaited."""
-        return next((each for each in pending_circles(self._context) if each.id == circle), None)
+        """Return the awaited circle with an id; None if it is not awaited."""
+        return next(
+            (pending for pending in pending_circles(self._context) if pending.id == circle), None
+        )
 
-    async def _enter(self, circle: str) -> None:
+    async def _enter(self, circle_id: str) -> None:
         """Take the newcomer's steps, as far as they are possible now."""
         await self._peer.circles.folded()
         async with self._context.lock(SETTING):
-            pending = self.pending(circle)
+            pending = self.pending(circle_id)
             while pending is not None and (after := await self._step(pending)) != pending:
-                await self._save(circle, after)
+                await self._save(circle_id, after)
                 pending = after
 
     async def _step(self, pending: PendingCircle) -> PendingCircle | None:
-        """Return what is pending after one step; None if nothing is left to do."""
+        """Take one step of the newcomer, and return what is pending then.
+
+        An unchanged value means that something has yet to arrive. None means that nothing is left
+        to do: the owner has asked to join, has blocked the inviter or the creator, or has waited
+        too long. Whether the steward admits the owner is not awaited here.
+        """
         relations = map(self._context.relation, (pending.inviter, pending.creator))
         if BLOCKS in relations or time.time() > pending.accepted_s + AWAITED_S_MAX:
             return None
@@ -277,40 +336,51 @@ class CircleLinks(Part):
         circle = await asyncio.to_thread(circles.get, pending.id)
         if circle is None or not circles.is_complete():
             return pending
-        if circle.group != pending.group:  # a request must not be more public than was agreed
+        # The link is not signed. One that calls a public circle private must not make the owner
+        # ask in public.
+        if circle.group != pending.group:
             raise ApiError("invalid", N_("The link does not match its circle."), ASK_FOR_NEW)
         await circles.join(circle.id)
         return None
 
     async def _follow(self, *feeds: FeedId) -> None:
-        """Follow in public, since the inviter cannot see a private follow."""
+        """Follow in public those who are not followed so yet.
+
+        The inviter waits for these follows, and cannot see a private one.
+        """
         context = self._context
-        own = self._context.keyring.id
+        own_id = self._context.keyring.id
+        # ``follow_back`` takes the same lock, so that nobody is followed twice.
         async with context.lock("join"):
             await context.folded()
-            public = (await asyncio.to_thread(read_network, context.store, own)).follows
+            public_follows = (await asyncio.to_thread(read_network, context.store, own_id)).follows
             follows: list[JsonValue] = [
                 {"type": "contact", "contact": feed, "following": True}
                 for feed in dict.fromkeys(feeds)
-                if feed != own and not (feed in public and context.relation(feed) == FOLLOWS)
+                if feed != own_id
+                and not (feed in public_follows and context.relation(feed) == FOLLOWS)
             ]
             if follows:
                 await context.publish(follows)
 
     def _has_key(self, pending: PendingCircle, group: str) -> bool:
-        """Return whether the owner is in the group, or has the inviter's open invitation to it."""
+        """Return whether the owner is in the group, or has an undeclined invitation to it.
+
+        The invitation must be by the link's inviter, and name the link's creator.
+        """
         memberships = self._groups.memberships
-        named = (group, pending.inviter, pending.creator)
+        expected = (group, pending.inviter, pending.creator)
         info = self._groups.get(group)
         return (info is not None and not info.is_earlier) or any(
-            (offer.group.id, offer.stored.author, offer.creator) == named
+            (offer.group.id, offer.stored.author, offer.creator) == expected
             and not memberships.is_declined(offer)
             for offer in memberships.offers(OFFERS_MAX, [pending.inviter], are_theirs=True)
         )
 
-    async def _save(self, circle: str, pending: PendingCircle | None) -> None:
+    async def _save(self, circle_id: str, pending: PendingCircle | None) -> None:
+        """Replace the saved state of a pending circle; None deletes it. Raises ApiError."""
         context = self._context
-        others = [each for each in pending_circles(context) if each.id != circle]
+        others = [other for other in pending_circles(context) if other.id != circle_id]
         value = to_json([*others, pending] if pending else others) or None
         with store_errors():
             await asyncio.wrap_future(

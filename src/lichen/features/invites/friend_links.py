@@ -1,10 +1,18 @@
 """The friend links that this peer has issued. Each gets one person followed, until it expires.
 
-They are a setting in ``local.db``. A link is durably marked as used before the follow is published,
-so a crash cannot make it work for a second person.
+A link contains this peer's address and a random *seed*, from which a key pair follows. Its user,
+the *guest*, dials with that key and calls ``invite.use`` with their own feed id. ``Guests`` passes
+the call to ``FriendLinks.use``. The public key is also the link's id. ``rendezvous.py`` chooses the
+address of a new link, and ``circle_links.py`` takes over if a used link leads into a circle.
 
-A link through a Lichen room also has a short form, with a seed of its own. The room could learn
-that seed, so it only lets a newcomer make a request, which the owner confirms or refuses.
+The links are a setting in ``local.db``. A link is durably marked as used before the follow is
+published, so a crash cannot make it work for a second person.
+
+A link through a Lichen room (a relay server) also has a *short form*, with a seed of its own. The
+room could learn that seed, so it only lets a newcomer make a *request*. Both people see a *code* of
+six digits and compare it, and the owner confirms or refuses. The code is a hash of both feed ids
+and a random *nonce* from each side. The newcomer sends a hash of their nonce first, the
+*commitment*, so neither side can choose the code. ``approvals.py`` is the newcomer's side.
 """
 
 import asyncio
@@ -45,15 +53,18 @@ from lichen.words.words import DAY_S
 
 SETTING = FRIEND_LINKS
 LINK_CHARACTERS_MAX = 2_900
-"""What the largest QR code holds."""
+"""The longest link: about what the largest QR code holds."""
 OPEN_LINKS_MAX = 500
-"""Unused links; all are saved in one setting."""
+"""The most links that are open at once. All links are saved together in one setting."""
 CLOSED_LINKS_MAX = 100
-"""Closed links that are retained, so that a late guest learns why the link does not work."""
+"""How many closed links are retained, so that a late guest learns why a link does not work."""
 REQUESTS_MAX = 5
-"""Unanswered requests for one link, which is meant for one person."""
+"""The most unanswered requests for one link, which is meant for one person."""
 ATTEMPTS_MAX = 100
-"""Requests begun for one link while the peer runs; each is a guess at one of a million codes."""
+"""The most commitments to one link until the peer restarts.
+
+Each is a guess at one of a million codes.
+"""
 NAME_CHARACTERS_MAX = 60
 REFUSALS = {
     "refused": "request was refused",
@@ -63,7 +74,10 @@ REFUSALS = {
     "failed": "cannot publish now",
     "expired": "invite has expired",
 }
-"""The errors sent to a guest; the last is the text of ssb-invite."""
+"""The errors that are sent to a guest, whose peer recognises them by these exact texts.
+
+The last is the text of ssb-invite.
+"""
 
 Awaited = Literal["follows", "request"]
 
@@ -72,6 +86,7 @@ class ReceivedRequest(msgspec.Struct, frozen=True):
     """A newcomer's request. Anybody can claim a feed and a name; only ``code`` tells who it is."""
 
     commitment: str
+    """The hash of the newcomer's nonce, by which their later calls are recognised."""
     code: str
     peer: FeedId
     name: str
@@ -84,18 +99,23 @@ class ShortForm(msgspec.Struct, frozen=True):
     id: FeedId
     link: str
     room_invite: str
-    """Only the confirmed newcomer gets it."""
+    """The invite to the link's room, or empty.
+
+    It is not in the short link: only the confirmed newcomer gets it.
+    """
     requests: tuple[ReceivedRequest, ...] = ()
     confirmed: str = ""
-    """The commitment of the request that was confirmed."""
+    """The commitment of the request that was confirmed; empty until one is."""
 
 
 class Reply(msgspec.Struct, frozen=True):
-    """The answer to ``invite.use`` for a short link."""
+    """The answer to ``invite.use`` for a short link. An empty one means that the request waits."""
 
     nonce: str = ""
+    """The owner's nonce, in the answer to a commitment."""
     confirmed: bool = False
     invite: str = ""
+    """The invite to the room, once the request is confirmed."""
 
 
 class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
@@ -103,25 +123,30 @@ class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
 
     id: FeedId
     link: str
-    """Empty once it is used or revoked."""
+    """The long form, with the seed. Empty once the link is used up or revoked."""
     note: str
     created_s: float
     expires_s: float
     used_by: FeedId | None = None
-    """The latest person who used it."""
+    """The latest person who has used the link."""
     uses_left: int = 1
     """More than one only for a code of ``invite.create``."""
     circle: MsgId | None = None
     awaits: Awaited | None = None
-    """What must still arrive from the user of a circle link."""
+    """What must still arrive from the user of a circle link: their ``follows``, then their
+    ``request`` to join. None before the use, and when nothing is left to do.
+    """
     short: ShortForm | None = None
     in_place_of: FeedId | None = None
     """The member of the circle whose place its user takes."""
     used_after: int = 0
-    """The length of the own feed at the latest use. What was signed for it comes later."""
+    """The length of the own feed at the latest use.
+
+    An own message with a higher sequence may have been signed for that use, and is not repeated.
+    """
 
     def secret_members(self) -> tuple[str, ...]:
-        """Return both forms of the link."""
+        """Return the fields that grant access, which the JSON form of a page gives as null."""
         return ("link", "short")
 
     @property
@@ -131,7 +156,10 @@ class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
 
     @property
     def requests(self) -> tuple[ReceivedRequest, ...]:
-        """Return the unanswered requests. One that came in time outlasts the link's expiry."""
+        """Return the unanswered requests; none once the link is used or revoked.
+
+        A request that came in time outlasts the link's expiry.
+        """
         return self.short.requests if self.short and self.link else ()
 
     def with_requests(
@@ -150,31 +178,29 @@ class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
         return "open" if self.created_s - DAY_S <= now_s < self.expires_s else "expired"
 
     def after_use(self, feed: FeedId, own_length: int) -> IssuedLink:
-        """Return the link after one more person has used it."""
-        left = self.uses_left - 1
-        link = self.link if left > 0 else ""
-        awaits = "follows" if self.circle else None
-        old = None if feed == self.in_place_of else self.in_place_of  # nobody takes their own place
+        """Return the link after ``feed`` has used it. ``own_length`` is that of the own feed."""
+        uses_left = self.uses_left - 1
         return replace(
             self,
-            link=link,
+            link=self.link if uses_left > 0 else "",
             used_by=feed,
-            uses_left=left,
-            awaits=awaits,
-            in_place_of=old,
+            uses_left=uses_left,
+            awaits="follows" if self.circle else None,
+            # Somebody who uses the link that was to replace them is simply admitted.
+            in_place_of=None if feed == self.in_place_of else self.in_place_of,
             used_after=own_length,
         )
 
 
 class _RefusalError(ApiError):
-    """An error whose text is meant for the guest."""
+    """An error whose text is meant for the guest. ``reason`` is a key of ``REFUSALS``."""
 
     def __init__(self, reason: str) -> None:
         super().__init__("refused", REFUSALS[reason])
 
 
-def _require_open(given: IssuedLink) -> None:
-    if (state := given.state(time.time())) != "open":
+def _require_open(issued: IssuedLink) -> None:
+    if (state := issued.state(time.time())) != "open":
         raise _RefusalError(state)
 
 
@@ -185,15 +211,19 @@ class FriendLinks(Part):
         super().__init__(service)
         self._circles = service.peer_for("").circles
         self.on_use: Callable[[], None] = lambda: None
+        """Called after a link's user is followed. ``CircleLinks`` sets it, to take its steps."""
         self._nonces: dict[FeedId, dict[tuple[FeedId, str], str]] = {}
-        """For each link, the nonce that answered a feed's commitment; empty once it was used.
+        """By link id, the own nonce for each feed and commitment; "" once a code was made of it.
 
         The code depends on the feed, so a guest who could change that later could choose the code.
+        A spent entry stays, so that it counts towards ``ATTEMPTS_MAX``.
         """
         self.given: dict[FeedId, IssuedLink] = {}
+        """The issued links by id, oldest first."""
         with suppress(msgspec.ValidationError):  # never set
             saved = msgspec.convert(self._context.store.local.setting(SETTING), list[IssuedLink])
-            self.given = {each.id: each for each in saved}
+            self.given = {issued.id: issued for issued in saved}
+        # The core tells these keys to introducers, the friends who relay a guest's connection.
         self._context.shell.deliver(InvitesChanged(tuple(self.given)))
         self.guests = self._context.shell.guests = Guests(self)
 
@@ -204,23 +234,28 @@ class FriendLinks(Part):
         shorten: Callable[[str], Awaitable[str]] | None,
         in_place_of: FeedId | None = None,
     ) -> IssuedLink:
-        """Issue a link. ``shorten`` stores it in its room, and returns the short form."""
+        """Issue a friend link that lasts for some days. Raises ApiError.
+
+        ``shorten`` stores a link in its room, and returns the short form, or "" if the room stores
+        none. It is None for a link without a room.
+        """
+        # ``add`` checks this too, but by then the room would have stored the link.
         require_consent(self._context.store, "follow")
         text = encode_friend_link(link)
         short = None
         if len(text) > LINK_CHARACTERS_MAX:
             raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
-        stored = replace(link, seed=os.urandom(32), room_invite="")
+        for_room = replace(link, seed=os.urandom(32), room_invite="")
         if link.room:  # the room can read this form, and need not learn the other addresses
-            own = link.friend.peer
-            tunnel = PeerAddress(tunnel_address(link.room.peer, own), own)
-            stored = replace(stored, friend=tunnel)
-        if shorten and (short_text := await shorten(encode_friend_link(stored))):
-            key = self._context.keyring.for_invite(stored.seed).id
-            short = ShortForm(key, short_text, link.room_invite)
-        circle = link.circle.id if link.circle else None
+            own_id = link.friend.peer
+            tunnel = PeerAddress(tunnel_address(link.room.peer, own_id), own_id)
+            for_room = replace(for_room, friend=tunnel)
+        if shorten and (short_text := await shorten(encode_friend_link(for_room))):
+            short_id = self._context.keyring.for_invite(for_room.seed).id
+            short = ShortForm(short_id, short_text, link.room_invite)
+        circle_id = link.circle.id if link.circle else None
         return await self.add(
-            link.seed, text, link.note, days, circle=circle, short=short, in_place_of=in_place_of
+            link.seed, text, link.note, days, circle=circle_id, short=short, in_place_of=in_place_of
         )
 
     async def add(
@@ -235,19 +270,22 @@ class FriendLinks(Part):
         short: ShortForm | None = None,
         in_place_of: FeedId | None = None,
     ) -> IssuedLink:
-        """Register an invite; ``text`` is the link or code that contains its seed."""
+        """Save a new link or invite code; ``text`` contains its seed. Raises ApiError."""
+        # The public follow is signed later, when a guest calls. So a web form has to ask its sender
+        # for consent now.
         require_consent(self._context.store, "follow")
         now_s = time.time()
-        closed = [each.id for each in self.given.values() if each.state(now_s) != "open"]
-        if len(self.given) - len(closed) >= OPEN_LINKS_MAX:
+        closed_ids = [issued.id for issued in self.given.values() if issued.state(now_s) != "open"]
+        if len(self.given) - len(closed_ids) >= OPEN_LINKS_MAX:
             raise ApiError("limit", N_("Too many links are open."), N_("Revoke some of them."))
-        for key in closed[:-CLOSED_LINKS_MAX]:
-            if not (self.given[key].awaits or self.given[key].requests):
-                self._nonces.pop(key, None)
-                del self.given[key]
-        key = self._context.keyring.for_invite(seed).id
-        given = self.given[key] = IssuedLink(
-            id=key,
+        for closed_id in closed_ids[:-CLOSED_LINKS_MAX]:
+            # A closed link is still needed while steps or requests are outstanding.
+            if not (self.given[closed_id].awaits or self.given[closed_id].requests):
+                self._nonces.pop(closed_id, None)
+                del self.given[closed_id]
+        link_id = self._context.keyring.for_invite(seed).id
+        issued = self.given[link_id] = IssuedLink(
+            id=link_id,
             link=text,
             note=note,
             created_s=now_s,
@@ -260,74 +298,93 @@ class FriendLinks(Part):
         try:
             await self._save()
         except NotSaved as error:  # nobody gets the link, so it must not appear later
-            del self.given[key]
+            del self.given[link_id]
+            # A setting that the disk has refused stays in memory, and has to be replaced there.
             with suppress(NotSaved):
                 await self._save()
             raise from_store_error(error.given_up()) from error
-        self._context.shell.automatic.allow_link(key)
-        return given
+        # After a restore, background work signs nothing unless the owner has asked for it.
+        self._context.shell.automatic.allow_link(link_id)
+        return issued
 
     def find(self, prefix: str) -> IssuedLink:
-        """Return a link by a prefix of its id."""
+        """Return the only link whose id begins with a prefix. Raises ApiError.
+
+        The prefix may lack the ``@``, or end in the ellipsis of a shortened id.
+        """
         prefix = f"@{prefix.removeprefix('@').removesuffix('…')}"
-        found = [each for each in self.given.values() if each.id.startswith(prefix)]
-        if len(found) != 1:
+        matches = [issued for issued in self.given.values() if issued.id.startswith(prefix)]
+        if len(matches) != 1:
             hint = N_("lichen invite list shows your links.")
             raise ApiError("not-found", N_("No single link has this id."), hint)
-        return found[0]
+        return matches[0]
 
-    async def revoke(self, given: IssuedLink) -> IssuedLink:
+    async def revoke(self, issued: IssuedLink) -> IssuedLink:
         """Revoke a link. For a used circle link, this cancels the remaining steps."""
         async with self._context.lock(SETTING):
-            given = self.given.get(given.id, given)
-            return await self._update(replace(given, link="", awaits=None))
+            # The link may have changed during the wait for the lock.
+            issued = self.given.get(issued.id, issued)
+            return await self._update(replace(issued, link="", awaits=None))
 
     def _own_length(self) -> int:
+        """Return the number of messages in the own feed."""
         return self._context.store.log.received(self._context.keyring.id)
 
     def awaiting(self) -> list[IssuedLink]:
         """Return the used circle links that still need a step of this peer."""
-        return [each for each in self.given.values() if each.awaits]
+        return [issued for issued in self.given.values() if issued.awaits]
 
-    async def set_awaited(self, given: IssuedLink, awaits: Awaited | None) -> None:
+    async def set_awaited(self, issued: IssuedLink, awaits: Awaited | None) -> None:
         """Save what a used circle link awaits next."""
-        await self._update(replace(given, awaits=awaits))
+        await self._update(replace(issued, awaits=awaits))
 
     def expects(self, key: FeedId) -> bool:
-        """Return whether a key belongs to a link."""
+        """Return whether a key belongs to either form of a link, even of a closed one."""
         return self._link_of(key) is not None
 
     def _link_of(self, key: FeedId) -> IssuedLink | None:
-        shortened = (each for each in self.given.values() if each.short and each.short.id == key)
+        shortened = (
+            issued for issued in self.given.values() if issued.short and issued.short.id == key
+        )
         return self.given.get(key) or next(shortened, None)
 
     async def use(self, key: FeedId, feed: FeedId, options: Options | None = None) -> bytes:
-        """Follow the first user of a link. They may call again, since the answer can get lost."""
+        """Serve a guest's ``invite.use``, and return the answer as JSON. Raises ApiError.
+
+        ``key`` is the one that the guest has dialled with, and ``feed`` the id that they ask to
+        have followed. The long form gets its first user followed, and answers ``true``. The short
+        form answers with a ``Reply``.
+        """
         context = self._context
         async with context.lock(SETTING):
-            given = self._link_of(key)
+            issued = self._link_of(key)
             relation = context.relation(feed)
-            if given is None or relation == BLOCKS or feed == context.keyring.id:
+            if issued is None or relation == BLOCKS or feed == context.keyring.id:
                 raise ApiError("refused", REFUSALS["revoked"])
             try:
-                await self._require_circle(given)
-                with automatic(given.id):
-                    if key != given.id:
-                        reply = await self._serve_request(given, feed, options or {})
+                await self._require_circle(issued)
+                with automatic(issued.id):
+                    if key != issued.id:  # the key of the short form
+                        reply = await self._serve_request(issued, feed, options or {})
                         return msgspec.json.encode(reply)
-                    if given.used_by != feed or relation not in (None, FOLLOWS):
-                        _require_open(given)
-                        given = given.after_use(feed, self._own_length())
-                    await self._follow(given, feed)
+                    # The link's user may call again, since the answer can get lost. That must not
+                    # undo an unfollow by the owner, so then it counts as a new use.
+                    is_repeated = issued.used_by == feed and relation in (None, FOLLOWS)
+                    if not is_repeated:
+                        _require_open(issued)
+                        issued = issued.after_use(feed, self._own_length())
+                    await self._follow(issued, feed)
             except _RefusalError:
                 raise
             except (ApiError, StoreError) as error:  # their texts are only for the owner
                 raise ApiError("failed", REFUSALS["failed"]) from error
         return b"true"
 
-    async def _require_circle(self, given: IssuedLink) -> None:
+    async def _require_circle(self, issued: IssuedLink) -> None:
         """Refuse a link to a circle that has removed the owner, or that a deputy has continued."""
-        circle = await asyncio.to_thread(self._circles.get, given.circle) if given.circle else None
+        circle = (
+            await asyncio.to_thread(self._circles.get, issued.circle) if issued.circle else None
+        )
         if circle is None:
             return
         is_removed = self._context.keyring.id in circle.removals.excluded
@@ -335,72 +392,94 @@ class FriendLinks(Part):
             raise _RefusalError("revoked")
 
     async def _follow(self, used: IssuedLink, feed: FeedId) -> None:
+        """Save a link as used, and then follow its user unless the owner does already."""
         require_consent(self._context.store, "follow")  # before the link is used up
         await self._update(used)
         if self._context.relation(feed) != FOLLOWS:
             await self._context.publish([{"type": "contact", "contact": feed, "following": True}])
         self.on_use()
 
-    async def _serve_request(self, given: IssuedLink, feed: FeedId, options: Options) -> Reply:
-        """Answer a commitment with a nonce, and a revealed nonce with the state of its request."""
-        assert given.short is not None, "the key is that of a short link"
-        theirs = options.get("nonce")
-        nonces = self._nonces.setdefault(given.id, {})
-        commitment = commitment_to(theirs) if isinstance(theirs, str) else None
-        if commitment == given.short.confirmed and feed == given.used_by:
+    async def _serve_request(self, issued: IssuedLink, feed: FeedId, options: Options) -> Reply:
+        """Serve one of the three calls with a short link. Raises ApiError.
+
+        1. ``{commitment}`` is answered with the owner's nonce.
+        2. ``{nonce, name}`` reveals the newcomer's nonce, and is saved as a request.
+        3. ``{nonce}`` is repeated until the reply says ``confirmed``, or is an error.
+        """
+        assert issued.short is not None, "the key is that of a short link"
+        their_nonce = options.get("nonce")
+        nonces = self._nonces.setdefault(issued.id, {})
+        commitment = commitment_to(their_nonce) if isinstance(their_nonce, str) else None
+        # The third call. It comes before ``_require_open``, since a confirmation closes the link,
+        # and a request outlasts its expiry.
+        if commitment == issued.short.confirmed and feed == issued.used_by:
             if self._context.relation(feed) is None:  # the peer stopped before it could follow
-                await self._follow(given, feed)
-            return Reply(confirmed=True, invite=given.short.room_invite)
-        waiting = self._unblocked(given)
-        if any(each.commitment == commitment for each in waiting):
+                await self._follow(issued, feed)
+            return Reply(confirmed=True, invite=issued.short.room_invite)
+        waiting = self._unblocked(issued)
+        if any(request.commitment == commitment for request in waiting):
             return Reply()
-        _require_open(given)
-        if not isinstance(theirs, str) or commitment is None:
+        _require_open(issued)
+        # The first call.
+        if not isinstance(their_nonce, str) or commitment is None:
             if len(waiting) >= REQUESTS_MAX or len(nonces) >= ATTEMPTS_MAX:
                 raise _RefusalError("crowded")
-            offered = str(options.get("commitment"))[:64]
+            offered = str(options.get("commitment"))[:64]  # the length of a real one, in hex
             return Reply(nonces.setdefault((feed, offered), token_hex(16)))
-        if not (ours := nonces.get((feed, commitment))):
+        # The second call. There is no unspent nonce if the owner has refused the request, if this
+        # feed has not made the commitment, or if the peer has restarted since.
+        if not (own_nonce := nonces.get((feed, commitment))):
             raise _RefusalError("refused")
-        code = code_of(self._context.keyring.id, feed, ours, theirs)
+        code = code_of(self._context.keyring.id, feed, own_nonce, their_nonce)
         nonces[feed, commitment] = ""
-        if len(waiting) >= REQUESTS_MAX or any(code == each.code for _, each in self.requests()):
+        # The owner answers a request by its code, so no two may have the same.
+        if len(waiting) >= REQUESTS_MAX or any(code == other.code for _, other in self.requests()):
             raise _RefusalError("crowded")
         name = clean_line(str(options.get("name", "")), NAME_CHARACTERS_MAX)
         request = ReceivedRequest(commitment, code, feed, name, time.time())
-        await self._update(given.with_requests((*waiting, request)))
+        await self._update(issued.with_requests((*waiting, request)))
         self._context.hub.notify("friend-request", peer=feed)
         return Reply()
 
-    def _unblocked(self, given: IssuedLink) -> list[ReceivedRequest]:
-        return [each for each in given.requests if self._context.relation(each.peer) != BLOCKS]
+    def _unblocked(self, issued: IssuedLink) -> list[ReceivedRequest]:
+        """Return a link's unanswered requests, except those of people whom the owner blocks."""
+        return [
+            request for request in issued.requests if self._context.relation(request.peer) != BLOCKS
+        ]
 
     def requests(self) -> list[tuple[IssuedLink, ReceivedRequest]]:
         """Return the requests that await the owner's answer, each with its link."""
-        return [(link, each) for link in self.given.values() for each in self._unblocked(link)]
+        return [
+            (link, request) for link in self.given.values() for request in self._unblocked(link)
+        ]
 
     async def answer(self, code: str, *, confirms: bool) -> ReceivedRequest:
-        """Confirm or refuse the request with a code. A refusal leaves the link open."""
+        """Confirm or refuse the request with a code, and return it. Raises ApiError.
+
+        A confirmation uses up both forms of the link, and drops its other requests. A refusal
+        leaves the link open. The newcomer learns of either at their next call.
+        """
         async with self._context.lock(SETTING):
-            found = [pair for pair in self.requests() if pair[1].code == parse_code(code)]
-            if not found:
+            matches = [pair for pair in self.requests() if pair[1].code == parse_code(code)]
+            if not matches:
                 hint = N_("It may have been answered already. Otherwise, check the number.")
                 raise ApiError("not-found", N_("No request has this number."), hint)
-            given, request = found[0]
+            issued, request = matches[0]
             if confirms:
-                used = given.after_use(request.peer, self._own_length())
+                used = issued.after_use(request.peer, self._own_length())
                 used = used.with_requests((), confirmed=request.commitment)
                 await self._follow(used, request.peer)
             else:
-                others = tuple(each for each in given.requests if each != request)
-                await self._update(given.with_requests(others))
+                others = tuple(other for other in issued.requests if other != request)
+                await self._update(issued.with_requests(others))
         return request
 
-    async def _update(self, given: IssuedLink) -> IssuedLink:
-        self.given[given.id] = given
+    async def _update(self, issued: IssuedLink) -> IssuedLink:
+        """Replace a link, and wait until that is on the disk. Raises ApiError."""
+        self.given[issued.id] = issued
         with store_errors():
             await self._save()
-        return given
+        return issued
 
     async def _save(self) -> None:
         self._context.shell.deliver(InvitesChanged(tuple(self.given)))
@@ -411,10 +490,13 @@ class FriendLinks(Part):
 
 
 def request_notice(context: Context, links: FriendLinks, words: Words) -> str | None:
-    """Return what every page says while a request, to or from the owner, needs attention."""
+    """Return what every page says while a request, to or from the owner, needs attention.
+
+    None means that no request does.
+    """
     if links.requests():
         return words.gettext("Somebody has used your friend link and waits for your answer.")
-    states = {each.state for each in own_requests(context)}
+    states = {request.state for request in own_requests(context)}
     if "refused" in states:
         return words.gettext("Your request was not confirmed.")
     if "waiting" in states:
@@ -423,7 +505,7 @@ def request_notice(context: Context, links: FriendLinks, words: Words) -> str | 
 
 
 def page_notices(visit: OwnVisit, path: str) -> Iterator[Notice]:
-    """Yield ``request_notice`` for Home. Other pages get it from the watch ``web.asking``."""
+    """Yield ``request_notice`` for Home. Other pages get it from the live query ``web.asking``."""
     if not is_home(visit, path):
         return
     if title := request_notice(visit.service.context, FriendLinks.of(visit.service), visit.words):

@@ -1,4 +1,13 @@
-"""The guest's side of ``invite.use``: the call, and the follow that answers it."""
+"""The guest's side of ``invite.use``: the call, and the follow that answers it.
+
+An invite contains an address and a *seed*, from which a key pair follows. Its user, the *guest*,
+dials the invite's *host* (a friend, a pub, or whoever takes requests to join) with that key instead
+of their own, and names their real feed in the call. The host knows the invite by the key. Such a
+connection has a dialler of its own, takes no part in replication, and is closed after the answer.
+
+Friend links, pub codes, posters and open invitations all use this call. After a friend link or a
+pub code, ``follow_back`` saves the host's address, so that the peer connects under its own key.
+"""
 
 import asyncio
 from collections.abc import Iterator
@@ -36,16 +45,19 @@ _REFUSED = {
     missing_method(INVITE_USE): _UNKNOWN,
     NOT_ACCEPTED: _UNKNOWN,
 }
+"""What the owner is told for each known refusal. Any other is quoted."""
 
 
 class _Guest(LinkOwner):
-    """The owner of the guest's link. ``results`` receives the answer, or the failure reason."""
+    """Makes the call once its connection is ready, and receives the events of that connection."""
 
     def __init__(self, options: dict[str, object]) -> None:
         self._args = orjson.dumps([options])
         self._call = 1
+        """The number of the latest call. Events of other calls are ignored."""
         self.link: Link | None = None
         self.results: asyncio.Queue[MuxrpcEvent | str] = asyncio.Queue()
+        """The events of that call, or as a text the reason why the connection failed or ended."""
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         return True
@@ -81,7 +93,11 @@ class _Guest(LinkOwner):
 async def redeem(
     context: Context, host: PeerAddress, seed: bytes, offline_hint: str, **options: object
 ) -> bytes:
-    """Dial with the key of an invite, and return the answer to ``invite.use``. Raises ApiError."""
+    """Dial with the key of an invite, and return the answer to ``invite.use``. Raises ApiError.
+
+    ``options`` are sent in the call, beside the owner's feed id. ``offline_hint`` is the advice in
+    the error if the host cannot be reached.
+    """
     guest = _Guest({"feed": context.keyring.id, **options})
     with _dialling(context, guest, host, seed):
         return await _answer_to(guest, offline_hint)
@@ -90,7 +106,9 @@ async def redeem(
 async def redeem_code(context: Context, code: PubInvite, offline_hint: str) -> bool:
     """Use a code; return whether it made us a member of a room and not of a pub. Raises ApiError.
 
-    Most pubs answer with their follow. erlbutt answers ``true``, and as a room it follows nobody.
+    A pub stores its members' feeds and follows them; a room only relays connections. Most pubs
+    answer with their follow. erlbutt, a server that can be either, answers ``true``, and as a room
+    it follows nobody. So after that answer the host is asked what it is.
     """
     guest = _Guest({"feed": context.keyring.id})
     with _dialling(context, guest, code.pub, code.seed):
@@ -99,6 +117,7 @@ async def redeem_code(context: Context, code: PubInvite, offline_hint: str) -> b
 
 @contextmanager
 def _dialling(context: Context, guest: _Guest, host: PeerAddress, seed: bytes) -> Iterator[None]:
+    """Dial a host with the key of a seed, and hang up at the end of the block."""
     keyring = context.keyring.for_invite(seed)
     transports = [tunnel_transport(context.shell.relays, keyring.id), *context.shell.transports]
     dialer = Dialer(keyring, guest, Handshakes(), guest.failed, transports)
@@ -112,11 +131,17 @@ def _dialling(context: Context, guest: _Guest, host: PeerAddress, seed: bytes) -
 
 
 async def _answer_to(guest: _Guest, offline_hint: str) -> bytes:
+    """Wait for the answer to a guest's call, and return its JSON; empty if it has no body.
+
+    Raises ApiError. With the slug ``refused``, its cause has the host's own text, or
+    ``NOT_ACCEPTED``.
+    """
     try:
         async with peer_timeout(limits.DIAL_S_MAX + limits.ANSWER_S_MAX):
             result = await guest.results.get()
     except TimeoutError as error:
         raise unreachable(error, offline_hint) from error
+    # ``NOT_ACCEPTED`` means that the host hung up on seeing the key, which counts as a refusal.
     if isinstance(result, str) and result != NOT_ACCEPTED:
         raise unreachable(ConnectionError(result), offline_hint)
     refusal = result.error if isinstance(result, CallEnded) else result
@@ -125,20 +150,27 @@ async def _answer_to(guest: _Guest, offline_hint: str) -> bytes:
     if refusal == REFUSALS["crowded"]:
         hint = N_("Ask your friend to refuse the others, or to make a new link.")
         raise ApiError("limit", N_("Too many people have used this link."), hint)
+    # A host that follows the owner already has done what the invite is for.
     if isinstance(refusal, str) and refusal != "already following":
-        other = N_("The invite was refused: “{words}”.", words=quoted(refusal))
-        words = _REFUSED.get(refusal, other)
-        raise ApiError("refused", words, ASK_FOR_NEW) from ConnectionError(refusal)
+        quotation = N_("The invite was refused: “{words}”.", words=quoted(refusal))
+        message = _REFUSED.get(refusal, quotation)
+        raise ApiError("refused", message, ASK_FOR_NEW) from ConnectionError(refusal)
     return result.body if isinstance(result, AnswerReceived) else b""
 
 
 async def follow_back(context: Context, host: PeerAddress, *contents: JsonValue) -> bool:
-    """Follow the peer that has just followed us, and stay connected.
+    """Follow the peer that has just followed us, and save its address to stay connected.
 
-    Returns False if publishing must wait: this peer may be the one that restores our feed.
+    ``contents`` are published instead of the plain follow, if any are given. Nothing is published
+    if the owner follows the peer already.
+
+    Returns False if the follow has to wait, because the guard is up: after a restore, nothing is
+    signed until other peers have confirmed that the own feed is complete. The address is saved even
+    then, since this peer may be the one that has the own feed.
     """
     follow: JsonValue = {"type": "contact", "contact": host.peer, "following": True}
     try:
+        # The lock keeps two invites from publishing the same follow.
         async with context.lock("join"):
             if context.relation(host.peer) != FOLLOWS:
                 if context.shell.is_guarded:

@@ -1,4 +1,23 @@
-"""Acts on an invite, with one function for each kind in ``feed.invites``."""
+"""Uses somebody else's invite, with one function for each kind in ``feed.invites``.
+
+The API and the pages read a pasted text with ``read_invite``, and pass it to ``join``. The kinds:
+
+    friend link   both people follow each other; a circle link also leads into a circle
+    short link    a room stores the friend link; its maker has to confirm the user by six digits
+    poster        a short link or site link with which many people ask to join a circle
+    site link     the website of a host, who runs the peers of a circle's phone users
+    pub invite    a server that stores feeds follows the owner, who follows it back
+    room          a server that relays connections; joined by a code, an invite or a web link
+    alias         a web address by which a member of a room is reached
+    sign-in       a room's website asks this peer to sign a browser in
+    address       a plain connection, without a follow
+
+An invite is untrusted text, so its hosts are checked before they are dialled (``_check_pasted``). A
+follow is public. While the setting "Public network" is off, a web form has to ask its sender before
+it publishes: ``require_consent`` raises an error, and the form is sent again after a yes. So it is
+called before the invite is used up. ``public_network.joining`` turns that setting off for a new
+user whose first step is into a private circle.
+"""
 
 import time
 from collections.abc import Mapping
@@ -47,18 +66,24 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in", "waiting", "site", "pub-link")
+"""The outcomes of using an invite: the values of ``Joined.kind``, and ``pub-link``."""
 
 
 class JoinNotice(msgspec.Struct, frozen=True):
-    """What a page says about the invite that was just used. ``name`` is that of a room."""
+    """What a page says about the invite that was just used."""
 
     kind: str
+    """One of ``KINDS``."""
     peer: FeedId
     name: str
+    """The name of ``peer`` if that is a joined room; otherwise empty."""
 
 
 def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> JoinNotice | None:
-    """Return the result of the invite just used, from a page's query and the names of rooms."""
+    """Return the outcome that a redirect has put into a page's query; None if there is none.
+
+    ``rooms`` has the name of each joined room.
+    """
     kind = query.get("joined", "")
     peer = query.get("peer")
     if kind not in KINDS or not is_feed_id(peer):
@@ -67,7 +92,11 @@ def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> JoinNoti
 
 
 def notice_kind(invite: object, joined: Joined) -> str:
-    """Return one of ``KINDS``. The API reports a pub's link as a plain connection."""
+    """Return which of ``KINDS`` describes the outcome of an invite.
+
+    It is the API's kind, except for the web invite of a pub, which the API reports as a plain
+    connection. An alias is a web link and a plain connection too, but its result has a name.
+    """
     is_link = isinstance(invite, invites.WebLink | invites.RoomInvite)
     is_alias = bool(joined.name)
     return "pub-link" if is_link and joined.kind == "peer" and not is_alias else joined.kind
@@ -91,7 +120,7 @@ def outcome(kind: str, name: str) -> str:
 
 
 def read_invite(text: str) -> Invite:
-    """Return the invite in a text. Raises ApiError."""
+    """Return the invite in a text. A bare host name is taken for a site. Raises ApiError."""
     invite = invites.parse_invite(text)
     if invite is Flaw.UNKNOWN and is_feed_id(feed := clean_pasted(text)):
         raise id_is_no_address(feed)
@@ -135,8 +164,13 @@ async def join(service: Service, invite: Invite, *, joins_circle: bool = False) 
 
 
 async def open_invite(service: Service, invite: Invite) -> Invite:
-    """Return the friend link behind a short link, and any other invite as it is."""
-    if isinstance(invite, SiteLink):  # a member gets no poster
+    """Return the friend link or poster behind a short link or a site link. Raises ApiError.
+
+    This asks the room or the site, but does not use the invite. Any other invite is returned as it
+    is. So is a site link that has no secret, or whose site gives no poster because the owner is a
+    member.
+    """
+    if isinstance(invite, SiteLink):  # first, since it is a subclass of ``ShortLink``
         opened = await site_calls.open_site(service, invite) if invite.secret else invite
         return opened if isinstance(opened, invites.FriendLink) else invite
     if isinstance(invite, ShortLink):
@@ -156,6 +190,7 @@ async def _look_up(service: Service, url: str) -> Invite:
 
 
 async def _join_at_site(service: Service, link: SiteLink, *, joins_circle: bool) -> Joined:
+    """Ask to join with a site's poster; or connect to the site, if the owner is a member."""
     opened = await site_calls.open_site(service, link)
     if isinstance(opened, invites.FriendLink):
         return await befriend(service, opened, link, joins_circle=joins_circle)
@@ -166,14 +201,17 @@ async def _join_at_site(service: Service, link: SiteLink, *, joins_circle: bool)
 async def befriend(
     service: Service, link: invites.FriendLink, short: ShortLink | None, *, joins_circle: bool
 ) -> Joined:
-    """Accept a friend link or a poster; ``short`` led to it. Raises ApiError."""
+    """Accept a friend link, or ask to join with a poster. Raises ApiError.
+
+    ``short`` is the short link or site link from which ``link`` was fetched; None for a long link.
+    """
     if link.poster is None:
         is_private = bool(joins_circle and link.circle and link.circle.group)
         with service.public_network.joining(is_private=is_private):
-            return await _befriend(service, link, short, joins_circle=joins_circle)
+            return await _use_friend_link(service, link, short, joins_circle=joins_circle)
     if not joins_circle:
         raise ApiError("usage", N_("A poster is only for asking to join its circle."))
-    row = await ask(service, link, short, "", "")
+    row = await ask(service, link, short, name="", note="")
     return Joined("waiting", link.friend.peer, link.name, row.code)
 
 
@@ -187,13 +225,21 @@ async def ask(
     *,
     was_here: bool = False,
 ) -> ApplicationRow:
-    """Ask to join with the poster to which ``short`` has led. Raises ApiError."""
+    """Ask to join the circle of a poster, and return the request's state. Raises ApiError.
+
+    ``short`` is the link as it was entered, and ``link`` what ``open_invite`` has made of it. An
+    empty ``name`` stands for the owner's own, and ``place`` is a house number. ``was_here`` says
+    that the owner was in the circle with another identity. ``Applications`` saves the request, and
+    repeats it until the circle's steward has decided.
+    """
     require_running(service.context)
     if not (isinstance(short, ShortLink) and isinstance(link, invites.FriendLink) and link.poster):
         raise ApiError("usage", N_("This is not the link of a poster."))
     assert link.circle, "a poster has a circle"
+    # A site's poster has no room. Its host is asked directly.
     room = link.room or link.friend
     is_public = link.circle.group is None
+    # The owner's message that joins a public circle will be public.
     if is_public:
         service.public_network.require_consent()
     name = await asking_name(service, name, is_public=is_public)
@@ -202,10 +248,11 @@ async def ask(
         check_peer(service.context, room.peer)  # opening the link has checked its address
     else:
         await _check_pasted(service, room)
-    poster = link.poster.id or service.keyring.for_invite(link.seed).id
+    # A site names the id of its poster. In a room, the id is the key of the link's seed.
+    poster_id = link.poster.id or service.keyring.for_invite(link.seed).id
     place = clean_line(place, PLACE_CHARACTERS_MAX)
     note = note_with_place(place, note)
-    request = service.keyring.sign_request(poster, name, clean_line(note, NOTE_CHARACTERS_MAX))
+    request = service.keyring.sign_request(poster_id, name, clean_line(note, NOTE_CHARACTERS_MAX))
     circle = PendingCircle(
         id=link.circle.id,
         creator=link.circle.creator,
@@ -213,7 +260,7 @@ async def ask(
         name=clean_line(link.circle.name, ASKED_NAME_CHARACTERS_MAX),
         inviter=link.friend.peer,
         accepted_s=time.time(),
-        awaits="door",
+        awaits="door",  # a helper, that is a member who takes requests, has yet to get this one
         code=request.code,
         place=place,
     )
@@ -226,7 +273,7 @@ async def ask(
         tag=link.poster.tag,
         until_ms=link.poster.until_ms,
         doors=link.poster.doors,
-        had_room=room.peer in service.rooms.joined,
+        had_room=room.peer in service.rooms.joined,  # if not, cancelling may leave the room again
         is_at_site=isinstance(short, SiteLink),
     )
     with service.public_network.joining(is_private=not is_public):
@@ -238,13 +285,13 @@ async def asking_name(service: Service, typed: str, *, is_public: bool) -> str:
     name = clean_line(typed, ASKED_NAME_CHARACTERS_MAX)
     name = name or await own_name(service, is_public=is_public)
     if not name:
-        words = N_("Give your name, so that the circle knows who asks.")
-        raise ApiError("usage", words, N_("On the command line, add: --name NAME"))
+        message = N_("Give your name, so that the circle knows who asks.")
+        raise ApiError("usage", message, N_("On the command line, add: --name NAME"))
     return name
 
 
 def application_row(application: Application) -> ApplicationRow:
-    """Return an application without its secrets."""
+    """Return a saved request to join as the API shows it, without its secrets."""
     circle = application.circle
     return ApplicationRow(
         circle=circle.id,
@@ -262,29 +309,37 @@ def application_row(application: Application) -> ApplicationRow:
 async def own_name(service: Service, *, is_public: bool = False) -> str:
     """Return the owner's name as one short line; empty if there is none.
 
-    It may be one that only private circles know, unless it ``is_public`` or the owner is hosted.
+    It may be one that only private circles know. But only a public name is returned if the owner
+    is hosted, or if ``is_public`` says that people outside a private circle will read it. A new
+    user who has not decided about the public network is exempt from ``is_public``.
     """
     peer = service.peer_for("")
     await peer.folded()
     face = (await peer.faces((), is_private=False))[peer.id]
-    is_secret = peer.host or (is_public and not service.public_network.is_newcomer())
-    return clean_line(
-        (face.public_name if is_secret else face.name) or "", ASKED_NAME_CHARACTERS_MAX
-    )
+    needs_public_name = peer.host or (is_public and not service.public_network.is_newcomer())
+    name = face.public_name if needs_public_name else face.name
+    return clean_line(name or "", ASKED_NAME_CHARACTERS_MAX)
 
 
-async def _befriend(
+async def _use_friend_link(
     service: Service, link: invites.FriendLink, short: ShortLink | None, *, joins_circle: bool
 ) -> Joined:
+    """Use a friend link that is no poster: join its room, call its maker, and follow back.
+
+    With a ``short`` link this only makes a request. ``Approvals`` does the rest once it is
+    confirmed.
+    """
     friend = link.friend
     circle = link.circle if joins_circle else None
     if friend.peer == service.keyring.id:
         raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))
     hosted = service.settings.hosted
-    followed = circle.feeds_to_follow(friend.peer) if circle else [friend.peer]
-    if hosted and hosted.host in followed:
-        words = N_("With this link you would follow your host, which everybody can see.")
-        raise ApiError("refused", words, N_("Ask a member for an invitation."))
+    feeds_to_follow = circle.feeds_to_follow(friend.peer) if circle else [friend.peer]
+    # A public follow would hint at who runs the owner's peer.
+    if hosted and hosted.host in feeds_to_follow:
+        message = N_("With this link you would follow your host, which everybody can see.")
+        raise ApiError("refused", message, N_("Ask a member for an invitation."))
+    # The long link of somebody who is followed already publishes nothing, unless it has a circle.
     if circle or short or service.context.relation(friend.peer) != FOLLOWS:
         service.public_network.require_consent("follow")
     await _check_pasted(service, friend)
@@ -294,6 +349,7 @@ async def _befriend(
     if link.room is not None:
         try:
             await _check_pasted(service, link.room)
+            # A restricted room lets a guest in only after seeing the short link.
             if short is not None:
                 await websites.enter_with_link(service.http_client, short, service.keyring.id)
             await service.rooms.join_invited(link.room, link.room_invite)
@@ -301,14 +357,16 @@ async def _befriend(
             room_error = error  # the friend may be reachable without the room
     try:
         if short is not None:
-            name = await own_name(service, is_public=not (circle and circle.group))
-            code = await Approvals.of(service).ask(
-                msgspec.structs.replace(link, circle=circle), name
-            )
+            # The link's maker need not be in any of the owner's private circles.
+            leads_into_group = bool(circle and circle.group)
+            name = await own_name(service, is_public=not leads_into_group)
+            agreed_link = msgspec.structs.replace(link, circle=circle)
+            code = await Approvals.of(service).ask(agreed_link, name)
             return Joined("waiting", friend.peer, link.name, code)
         hint = _offline_hint(service, link)
         await redeem(service.context, _worth_dialling(service, link), link.seed, hint)
     except ApiError as error:
+        # If the room has failed, that is the likely reason why the friend cannot be reached.
         raise (room_error if room_error and error.slug == "unreachable" else error) from None
     is_followed = await follow_back(service.context, friend)
     if circle is not None:
@@ -319,15 +377,20 @@ async def _befriend(
 def _worth_dialling(service: Service, link: invites.FriendLink) -> PeerAddress:
     """Return the friend's address without tunnels through introducers that are not connected.
 
-    Their errors would hide why the other addresses failed.
+    An introducer is a common friend who relays a connection, as a room does. The errors of such
+    tunnels would hide why the other addresses failed. If nothing would be left, all are tried.
     """
-    present = {None, link.room.peer if link.room else None, *service.shell.core.introducers()}
-    parts = [part for part in link.friend.address.split(";") if room_of(part) in present]
+    # ``room_of`` returns None for a part that is no tunnel.
+    usable_relays = {None, link.room.peer if link.room else None, *service.shell.core.introducers()}
+    parts = [part for part in link.friend.address.split(";") if room_of(part) in usable_relays]
     return PeerAddress(";".join(parts), link.friend.peer) if parts else link.friend
 
 
 def _offline_hint(service: Service, link: invites.FriendLink) -> str:
-    """Return what the user can do if no address of a link answers."""
+    """Return what the user can do if no address of a link answers.
+
+    The advice depends on what the link needs: Tor, a common friend, a room, or a direct address.
+    """
     if needs := needs_of(link):
         return needs
     hosts = [part for part in parse_addresses(link.friend.address) if isinstance(part, NetAddress)]
@@ -342,27 +405,36 @@ def _offline_hint(service: Service, link: invites.FriendLink) -> str:
 
 
 async def _join_pub(service: Service, invite: invites.PubInvite) -> Joined:
+    """Use the code of a pub, then follow the pub and publish its address.
+
+    Some rooms issue codes of the same form. Such a room is joined, and nothing is published.
+    """
     pub = invite.pub
     service.public_network.require_consent("follow")
     await _check_pasted(service, pub)
     hint = N_("The pub may be shut down. Try again later, or ask for an invite to another one.")
     if await redeem_code(service.context, invite, hint):
         return await _join_as_member(service, pub)
-    place = parse_net_address(pub.address)
+    net_address = parse_net_address(pub.address)
     contents: list[JsonValue] = [
         {"type": "contact", "contact": pub.peer, "following": True, "autofollow": True},
-        {"type": "pub", "address": {"host": place.host, "port": place.port, "key": pub.peer}},
+        {
+            "type": "pub",
+            "address": {"host": net_address.host, "port": net_address.port, "key": pub.peer},
+        },
     ]
     is_followed = await follow_back(service.context, pub, *contents)
-    return Joined("pub" if is_followed else "followed", pub.peer, place.host)
+    return Joined("pub" if is_followed else "followed", pub.peer, net_address.host)
 
 
 async def _join_as_member(service: Service, room: PeerAddress) -> Joined:
     """Join the room whose code was just used. A follow is public, so the user decides on it."""
-    if room.peer in service.rooms.joined:  # membership is asked for once on a connection
+    # A room is asked about membership only once on a connection, so an open one is dropped.
+    if room.peer in service.rooms.joined:
         service.shell.deliver(events.PeerDismissed(room.peer))
     elif service.shell.is_guarded:
-        # It may store the own feed, and is asked for feeds only if we connect before joining.
+        # The own feed is being restored. The room may store it, but is asked for feeds only if we
+        # connect before joining.
         address = events.Address(room.address, room.peer, source=events.FROM_INVITE)
         with suppress(ApiError):
             await reach(service.context, address)
@@ -370,6 +442,7 @@ async def _join_as_member(service: Service, room: PeerAddress) -> Joined:
 
 
 async def _claim(service: Service, invite: invites.RoomInvite) -> Joined:
+    """Claim a web invite, and join the room. If the server is a pub, only connect to it."""
     room = await service.rooms.claim(invite)
     try:
         return await _join_room(service, room, websites.origin_of(invite.post_to))
@@ -385,6 +458,7 @@ async def _join_room(service: Service, room: PeerAddress, website: str = "") -> 
 
 
 async def _connect_to_alias(service: Service, alias: invites.Alias) -> Joined:
+    """Join the room of an alias, and connect through it to the alias's owner."""
     check_peer(service.context, alias.member)
     await service.http_client.require_public(alias.room.address)
     await service.rooms.join(alias.room)
@@ -395,12 +469,16 @@ async def _connect_to_alias(service: Service, alias: invites.Alias) -> Joined:
 
 
 async def _connect(service: Service, target: PeerAddress) -> Joined:
-    room = room_of(target.address)
-    if room in service.shell.core.introducers():
-        room = None
-    elif room is not None:
-        await service.rooms.enter(service.rooms.find(room))
-    source = events.FROM_ROOM if room else events.FROM_ADDRESS
+    """Connect to an address. If the peer there turns out to be a room, join it.
+
+    A tunnel must lead through a connected introducer, or through a room that is joined already.
+    """
+    room_id = room_of(target.address)
+    if room_id in service.shell.core.introducers():
+        room_id = None  # an introducer is a connected friend, so there is no room to enter
+    elif room_id is not None:
+        await service.rooms.enter(service.rooms.find(room_id))
+    source = events.FROM_ROOM if room_id else events.FROM_ADDRESS
     await reach(service.context, events.Address(target.address, target.peer, source=source))
     if "tunnel:" not in target.address and await _is_room(service.context, target.peer):
         return await _join_room(service, target)
@@ -408,15 +486,22 @@ async def _connect(service: Service, target: PeerAddress) -> Joined:
 
 
 async def _is_room(context: Context, peer: FeedId) -> bool:
+    """Return whether a connected peer is a room, by the call of Rooms 2 or else of Rooms 1."""
     with suppress(OSError):
-        for name in (METADATA, IS_ROOM):
+        for method in (METADATA, IS_ROOM):
             with suppress(RefusalError):
-                return bool(await context.shell.relays.ask(peer, name))
+                return bool(await context.shell.relays.ask(peer, method))
     return False
 
 
 async def _check_pasted(service: Service, target: PeerAddress) -> None:
-    """Refuse a host name that resolves to a private address. A literal local IP is allowed."""
+    """Raise ApiError unless the address in an invite may be dialled.
+
+    The peer must be neither the owner nor blocked. A host name must resolve to public addresses, so
+    that it cannot lead this peer to other programs on this computer or its network. A literal IP
+    address may also be one on a local network, for links between people on one Wi-Fi. A tunnel
+    names no host.
+    """
     check_peer(service.context, target.peer)
     for part in target.address.split(";"):
         if room_of(part) is None and local_address(part, target.peer) is None:

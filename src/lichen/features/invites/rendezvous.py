@@ -1,4 +1,19 @@
-"""Chooses the room or address for a friend link, and finds rooms that friends use."""
+"""Makes friend links, choosing where the friend will reach this peer; and finds friends' rooms.
+
+A friend link makes its user and the owner follow each other. It must name a way to this peer, which
+usually has no public address. The ways are:
+
+- a tunnel through a *room*, a server that relays connections to the peers in it;
+- the *offered* addresses, which the owner has turned on with ``lichen reach``;
+- an address on which this peer listens, or one that the owner gives;
+- for a link into a private circle, the owner's *site*, if they host members' phones.
+
+A joined room is used unless the request asks for a direct way. ``FriendLinks`` saves the link, and
+answers its user. Posters and pages use the same checks and the same ranking of rooms.
+
+An *alias* is a web address of somebody in a room. Those that friends have published show which
+rooms the owner could join.
+"""
 
 import asyncio
 import os
@@ -38,7 +53,10 @@ from lichen.words import N_
 DAYS_MAX = 365
 NAME_CHARACTERS_MAX = friend_links.NAME_CHARACTERS_MAX
 TEXT_BYTES_MAX = 600
-"""Name and note together, in UTF-8. Escaped, they fill most of the largest QR code."""
+"""The limit for a link's name and note together, in UTF-8.
+
+Escaped, that many bytes fill most of the largest QR code.
+"""
 ALIAS_MESSAGES_MAX = 1_000
 """How many of the latest ``room/alias`` messages are searched for the rooms of friends."""
 HISTORY_WARNING = N_(
@@ -46,40 +64,46 @@ HISTORY_WARNING = N_(
     "ever written there, and nobody can take that back."
 )
 _ADMITTING_FEATURES = frozenset({"room1", "alias", "createInvite"})
-"""A room with one of these is open, admits guests, or gives us invites."""
+"""The features by which a room shows that a newcomer can get in.
+
+A room with ``room1`` is open to all, one with ``alias`` admits guests, and one with
+``createInvite`` gives us invites.
+"""
 
 
 async def invite_friend(service: Service, request: InviteFriend) -> IssuedLink:
     """Create a friend link. Raises ApiError."""
     require_running(service.context)
-    own = service.keyring.id
+    own_id = service.keyring.id
     name = request.name
     if name is None:
-        name = (await service.peer_for("").faces(()))[own].public_name or ""
-    name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(request.note, TEXT_BYTES_MAX)
+        name = (await service.peer_for("").faces(()))[own_id].public_name or ""
+    name = clean_line(name, NAME_CHARACTERS_MAX)
+    note = clean_line(request.note, TEXT_BYTES_MAX)
     check_link(service.context, request.days, name + note)
     circle = await _linked_circle(service, request) if request.circle else None
-    replaced = await _replaced(service, request) if request.in_place_of else None
-    place, invite = await _room_for(service, request)
-    if place is None:
+    replaced_id = await _replaced_member(service, request) if request.in_place_of else None
+    room, room_invite = await _room_for(service, request)
+    if room is None:
         address = _direct_address(service, request, circle)
     else:
+        # If the owner has named a room, the link leads only through that room.
         offered = () if request.room else Reach.of(service).addresses.offered
-        address = ";".join((*offered, tunnel_address(place.peer, own)))
+        address = ";".join((*offered, tunnel_address(room.peer, own_id)))
     link = FriendLink(
-        friend=PeerAddress(address, own),
+        friend=PeerAddress(address, own_id),
         seed=os.urandom(32),
-        room=place,
-        room_invite=invite,
+        room=room,
+        room_invite=room_invite,
         name=name,
         note=note,
         circle=circle,
     )
-    shorten = partial(service.rooms.store_link, place.peer, days=request.days) if place else None
-    return await FriendLinks.of(service).make(link, request.days, shorten, replaced)
+    shorten = partial(service.rooms.store_link, room.peer, days=request.days) if room else None
+    return await FriendLinks.of(service).make(link, request.days, shorten, replaced_id)
 
 
-async def _replaced(service: Service, request: InviteFriend) -> FeedId:
+async def _replaced_member(service: Service, request: InviteFriend) -> FeedId:
     """Return the member whose place the user of a link takes. Raises ApiError."""
     circles = service.peer_for("").circles
     if not request.circle:
@@ -90,7 +114,10 @@ async def _replaced(service: Service, request: InviteFriend) -> FeedId:
 
 
 async def _room_for(service: Service, request: InviteFriend) -> tuple[PeerAddress | None, str]:
-    """Return the room of a link, if it has one, and an invite to that room."""
+    """Return the room of a new link and an invite to that room. Raises ApiError.
+
+    The room is None for a direct link. The invite is empty then, or if the room gives us none.
+    """
     is_direct = request.local or request.direct or request.address
     if not request.room and (is_direct or not service.rooms.joined):
         return None, ""
@@ -99,12 +126,17 @@ async def _room_for(service: Service, request: InviteFriend) -> tuple[PeerAddres
         await enter_as_attendant(service, room)
         return PeerAddress(room.address, room.id), await service.rooms.new_invite(room)
     except ApiError:
+        # A room that the owner has not named can be left out, if there are offered addresses.
         if request.room or not Reach.of(service).addresses.offered:
             raise
         return None, ""
 
 
 async def _linked_circle(service: Service, request: InviteFriend) -> LinkedCircle:
+    """Return what a new link says of its circle. Raises ApiError.
+
+    For a private circle, the owner must have agreed that the link's user can read its history.
+    """
     circle = await CircleLinks.of(service).describe(request.circle)
     if circle.group is not None and not request.share_history:
         raise ApiError("refused", HISTORY_WARNING, N_("If you want that, add --share-history."))
@@ -118,10 +150,14 @@ def check_days(days: int) -> None:
 
 
 def check_link(context: Context, days: int, text: str) -> None:
-    """Raise ApiError if the lifetime or text is invalid, or the owner cannot publish."""
+    """Raise ApiError if the lifetime or text is invalid, or the owner cannot publish.
+
+    ``text`` is what the owner has written for the link, such as a name and a note.
+    """
     check_days(days)
     if len(text.encode()) > TEXT_BYTES_MAX:
         raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
+    # ``CERTAIN`` has the reasons that hold for any message, such as a restore that is not finished.
     if context.gate.reason() in CERTAIN:
         raise ApiError(
             "refused",
@@ -142,13 +178,18 @@ async def enter_as_attendant(service: Service, room: JoinedRoom) -> None:
 
 
 def _can_be_reached(context: Context, room: JoinedRoom) -> bool:
+    """Return whether this peer is in a room now, and is a member or the room is open."""
     status = context.shell.core.room(room.id)
     is_open = "room1" in (status.metadata.features or ())
     return status.presence is Presence.PRESENT and (status.metadata.membership or is_open)
 
 
 def best_rooms(service: Service) -> list[JoinedRoom]:
-    """Return the joined rooms, first those in which a newcomer can reach this peer now."""
+    """Return the joined rooms, the best for a link first.
+
+    Rooms in which this peer can be reached now come first. Then it counts whether a newcomer can
+    get in.
+    """
 
     def rank(room: JoinedRoom) -> tuple[bool, bool]:
         features = service.shell.core.room(room.id).metadata.features or ()
@@ -158,53 +199,66 @@ def best_rooms(service: Service) -> list[JoinedRoom]:
 
 
 def own_addresses(service: Service, *, is_local: bool) -> list[str]:
-    """Return the public addresses of this peer, or those on the local network.
+    """Return the public addresses of this peer, or with ``is_local`` the private ones.
 
-    Behind a proxy only an onion is public: the others would reveal what the proxy hides.
+    Behind a proxy, only an offered onion address is returned: the others would reveal what the
+    proxy hides.
     """
-    found = [] if is_local else list(Reach.of(service).addresses.offered)
-    is_hidden = service.route.proxy is not None
-    for address in () if is_hidden else service.addresses():
+    addresses = [] if is_local else list(Reach.of(service).addresses.offered)
+    listening = service.addresses() if service.route.proxy is None else ()
+    for address in listening:
         try:
             host = ip_address(parse_net_address(address).host)
         except ValueError:
             continue
+        # Most homes have an IPv6 address, behind a firewall. So one is used only by choice, not
+        # because the peer listens on all interfaces.
         if isinstance(host, IPv6Address) and service.settings.host in ("", EVERY_IPV6):
-            continue  # most homes have one, behind a firewall: it is offered only by choice
-        if host.is_global != is_local and (
-            service.settings.allows_loopback or not host.is_loopback
-        ):
-            found.append(address)
-    return list(dict.fromkeys(found))
+            continue
+        is_in_scope = host.is_global != is_local
+        if is_in_scope and (service.settings.allows_loopback or not host.is_loopback):
+            addresses.append(address)
+    return list(dict.fromkeys(addresses))
 
 
 def site_addresses(service: Service, circle: LinkedCircle | None) -> list[str]:
-    """Return the address of the owner's public site, for a link into a private circle."""
+    """Return the address of the owner's public site, for a link into a private circle.
+
+    The list is empty for any other link, since a site accepts only the people of its circles.
+    """
     if circle is None or circle.group is None:
         return []
-    sites = (each.hosted_site(service) for each in used_features(service) if each.hosted_site)
-    origins = (each.origin for each in sites if each.origin and not local_host(each.origin))
+    sites = (
+        feature.hosted_site(service) for feature in used_features(service) if feature.hosted_site
+    )
+    origins = (site.origin for site in sites if site.origin and not local_host(site.origin))
     return [site_address(origin, service.keyring.id) for origin in origins]
 
 
 def _direct_address(service: Service, request: InviteFriend, circle: LinkedCircle | None) -> str:
+    """Return the address for a link without a room; alternatives are separated by ``;``.
+
+    Raises ApiError if there is none, with the advice that fits.
+    """
     if request.address:
-        place = request.address.strip().replace("[", "").replace("]", "")
-        given = parse_direct_address(f"{place}:{service.keyring.id}")
-        if given is None:
+        # An IPv6 host may be typed in brackets, which a peer's address does not have.
+        host_and_port = request.address.strip().replace("[", "").replace("]", "")
+        parsed = parse_direct_address(f"{host_and_port}:{service.keyring.id}")
+        if parsed is None:
             raise ApiError("usage", N_("The address must have the form HOST:PORT."))
-        return given.address
+        return parsed.address
     sites = [] if request.local else site_addresses(service, circle)
-    if found := sites + own_addresses(service, is_local=request.local):
-        return ";".join(found)
+    if addresses := sites + own_addresses(service, is_local=request.local):
+        return ";".join(addresses)
     if request.local:
         hint = N_("Connect to a Wi-Fi, without a proxy, or join a room.")
         raise ApiError("unreachable", N_("Your Lichen cannot be reached on a local network."), hint)
     if service.home.server_kind == "pub":
-        words = N_("This is the folder of a pub, which does not have this command.")
-        raise ApiError("unreachable", words, N_("Next: {command}", command="lichen pub invite"))
+        message = N_("This is the folder of a pub, which does not have this command.")
+        raise ApiError("unreachable", message, N_("Next: {command}", command="lichen pub invite"))
+    # A street is a circle with a host. If it has a site, the friend can join there.
     streets = service.circle_feeds.needs.streets
-    if circle and any(each.circle == circle.id and each.sites for each in streets):
+    if circle and any(street.circle == circle.id and street.sites for street in streets):
         hint = N_("Send the link of the circle's poster instead, or ask its host for a link.")
         raise ApiError("unreachable", N_("Friends cannot reach your computer directly."), hint)
     raise ApiError(
@@ -220,6 +274,8 @@ def _direct_address(service: Service, request: InviteFriend, circle: LinkedCircl
 
 
 class _AliasContent(msgspec.Struct, frozen=True):
+    """The content of a ``room/alias`` message. ``action`` is ``registered`` or ``revoked``."""
+
     room: str
     alias: str
     action: str
@@ -231,12 +287,16 @@ class _AliasMessage(msgspec.Struct, frozen=True):
 
 
 async def published_aliases(peer: Peer) -> dict[tuple[FeedId, str, str], str]:
-    """Return the links of aliases that were published and not revoked, by owner, room and name."""
+    """Return the links of aliases that were published and not revoked.
+
+    The key is the alias's owner, the id of the room, and the alias.
+    """
     await peer.folded()
     page = LogPage(limit=ALIAS_MESSAGES_MAX)
-    found = await asyncio.to_thread(peer.views.by_type, "room/alias", page)
+    messages = await asyncio.to_thread(peer.views.by_type, "room/alias", page)
     links = {}
-    for stored in sorted(found, key=lambda stored: stored.sequence):
+    # In the order of writing, so that an author's latest message about an alias decides.
+    for stored in sorted(messages, key=lambda stored: stored.sequence):
         with suppress(ValueError, RecursionError):
             claim = msgspec.json.decode(stored.data, type=_AliasMessage).content
             link = claim.link if claim.action == "registered" else ""
@@ -245,7 +305,10 @@ async def published_aliases(peer: Peer) -> dict[tuple[FeedId, str, str], str]:
 
 
 async def friends_aliases(service: Service) -> list[FriendsAlias]:
-    """Return aliases of followed people in rooms that this peer has not joined."""
+    """Return aliases of followed people in rooms that this peer has not joined.
+
+    An alias whose link is not a plain HTTPS link is left out.
+    """
     peer = service.peer_for("")
     return [
         FriendsAlias(feed, link)

@@ -1,4 +1,15 @@
-"""Methods for invites, friend links and rooms, and those of a newcomer with a poster."""
+"""The API's methods for invites, friend links and rooms, and those of a newcomer with a poster.
+
+Each handler serves the request class in its signature, which ``api.py`` declares and documents.
+``METHODS`` is the table for the whole feature. Pages use the functions at the top directly.
+
+A friend link makes two people follow each other. The user of its short form makes a *request*,
+which the link's maker confirms by a code of six digits. An *application* is the owner's request to
+join a circle, by poster or open invitation. A room is a server that relays connections between its
+*attendants*, and an *alias* is a member's web address there.
+
+``finish`` lets a step run to its end even if the caller disconnects.
+"""
 
 import time
 from collections.abc import Iterable
@@ -44,30 +55,33 @@ _RANKS = {reason: rank for rank, reason in enumerate(REASONS)}
 
 
 def requests_of(service: Service) -> list[api.RequestRow]:
-    """Return the requests to the owner, then the owner's own, each with the newest first."""
+    """Return the requests to the owner, then the owner's own, each with the newest first.
+
+    These are the requests made with short friend links. Only one to the owner has a ``link``.
+    """
     received = [
         api.RequestRow(
-            code=each.code,
+            code=request.code,
             state="asks",
-            peer=each.peer,
-            name=each.name,
-            asked_s=each.asked_s,
+            peer=request.peer,
+            name=request.name,
+            asked_s=request.asked_s,
             circle=link.circle,
             link=link.id,
         )
-        for link, each in FriendLinks.of(service).requests()
+        for link, request in FriendLinks.of(service).requests()
     ]
     sent = [
         api.RequestRow(
-            code=each.code,
-            state=each.state,
-            peer=each.link.friend.peer,
-            name=clean_line(each.link.name, NAME_CHARACTERS_MAX),
-            asked_s=each.asked_s,
-            circle=each.link.circle.id if each.link.circle else None,
+            code=request.code,
+            state=request.state,
+            peer=request.link.friend.peer,
+            name=clean_line(request.link.name, NAME_CHARACTERS_MAX),
+            asked_s=request.asked_s,
+            circle=request.link.circle.id if request.link.circle else None,
             link=None,
         )
-        for each in own_requests(service.context)
+        for request in own_requests(service.context)
     ]
     return sorted(received + sent, key=lambda row: (row.link is None, -row.asked_s))
 
@@ -89,7 +103,10 @@ def room_state(service: Service, room: JoinedRoom) -> api.RoomState:
 
 
 def attendants_of(service: Service, room: FeedId) -> list[api.Attendant]:
-    """Return who is in a room or tried to connect through it, except blocked people."""
+    """Return who is in a room or tried to connect through it, except blocked people.
+
+    They are in the order of ``REASONS``.
+    """
     core = service.shell.core
     peer = service.peer_for("")
     status = core.room(room)
@@ -105,14 +122,15 @@ def attendants_of(service: Service, room: FeedId) -> list[api.Attendant]:
             return "followed"
         if feed in refused:
             return "asked"
+        # Hops are the distance by follows, and are negative for somebody who is unfollowed.
         return "known" if hops.get(feed, -1) > 0 else "stranger"
 
-    found = [
+    attendants = [
         api.Attendant(feed, tunnel_address(room, feed), reason(feed))
         for feed in dict.fromkeys((*status.attendants, *status.refused))
         if relations.get(feed) != BLOCKS
     ]
-    return sorted(found, key=lambda each: _RANKS[each.reason])
+    return sorted(attendants, key=lambda attendant: _RANKS[attendant.reason])
 
 
 async def use_invite(service: Service, request: api.Join) -> api.Joined:
@@ -122,7 +140,7 @@ async def use_invite(service: Service, request: api.Join) -> api.Joined:
 
 
 async def preview_link(service: Service, request: api.PreviewLink) -> api.LinkPreview | None:
-    """Return what a friend link says."""
+    """Return what a friend link or a poster says; None for any other invite."""
     link = await join.open_invite(service, join.read_invite(request.invite))
     if not isinstance(link, FriendLink):
         return None
@@ -137,7 +155,7 @@ async def invite_friend(service: Service, request: api.InviteFriend) -> api.Frie
 
 async def list_links(service: Service, _request: api.ListLinks) -> list[api.FriendLinkRow]:
     """Return the friend links, newest first."""
-    return [_link_row(each) for each in reversed(FriendLinks.of(service).given.values())]
+    return [_link_row(issued) for issued in reversed(FriendLinks.of(service).given.values())]
 
 
 async def revoke_link(service: Service, request: api.RevokeLink) -> api.FriendLinkRow:
@@ -146,19 +164,19 @@ async def revoke_link(service: Service, request: api.RevokeLink) -> api.FriendLi
     return _link_row(await links.revoke(links.find(request.id)))
 
 
-def _link_row(given: IssuedLink) -> api.FriendLinkRow:
+def _link_row(issued: IssuedLink) -> api.FriendLinkRow:
     return api.FriendLinkRow(
-        id=given.id,
-        link=given.link,
-        note=given.note,
-        created_s=given.created_s,
-        expires_s=given.expires_s,
-        used_by=given.used_by,
-        uses_left=given.uses_left,
-        circle=given.circle,
-        awaits=given.awaits,
-        short_link=given.short_link,
-        state=given.state(time.time()),
+        id=issued.id,
+        link=issued.link,
+        note=issued.note,
+        created_s=issued.created_s,
+        expires_s=issued.expires_s,
+        used_by=issued.used_by,
+        uses_left=issued.uses_left,
+        circle=issued.circle,
+        awaits=issued.awaits,
+        short_link=issued.short_link,
+        state=issued.state(time.time()),
     )
 
 
@@ -174,7 +192,7 @@ async def confirm(service: Service, request: api.Confirm) -> api.ConfirmedReques
 
 
 async def refuse(service: Service, request: api.Refuse) -> api.RefusedRequest:
-    """Refuse a newcomer's request, or drop one of the owner's."""
+    """Drop the owner's own request with a code; or else refuse a newcomer's."""
     if sent := await Approvals.of(service).forget(parse_code(request.code)):
         return api.RefusedRequest(sent.code, sent.link.friend.peer)
     received = await FriendLinks.of(service).answer(request.code, confirms=False)
@@ -185,14 +203,23 @@ async def ask_to_join(service: Service, request: api.AskToJoin) -> api.Applicati
     """Ask to join the circle of a poster."""
     short = join.read_invite(request.link)
     link = await join.open_invite(service, short)
+    # A site link with a secret stays unopened only if the site knows the owner as a member.
     if isinstance(link, SiteLink) and link.secret:
         raise ApiError("refused", STATES["joined"], N_("Use it with: lichen join"))
-    texts = request.name, request.note, request.place
-    return await finish(join.ask(service, link, short, *texts, was_here=request.was_here))
+    asking = join.ask(
+        service,
+        link,
+        short,
+        name=request.name,
+        note=request.note,
+        place=request.place,
+        was_here=request.was_here,
+    )
+    return await finish(asking)
 
 
 async def note_moved_out(service: Service, _request: api.NoteMovedOut) -> bool:
-    """Record the owner's word that they have moved out of their host."""
+    """Record the owner's word that their former host has stopped running their peer."""
     sites.note_moved_out(service.context)
     return True
 
@@ -200,34 +227,39 @@ async def note_moved_out(service: Service, _request: api.NoteMovedOut) -> bool:
 async def list_applications(
     service: Service, _request: api.ListApplications
 ) -> list[api.ApplicationRow]:
-    """Return the requests that the owner has made with posters."""
-    waiting = (each for each in applications(service.context) if not each.has_joined)
+    """Return the owner's requests to join circles, except for circles that are joined."""
+    waiting = (
+        application for application in applications(service.context) if not application.has_joined
+    )
     is_removed = Applications.of(service).is_removed
     return [
         replace(
-            join.application_row(asked),
-            is_removed=is_removed(asked.circle),
-            unreached=why_unreached(service, asked.circle),
+            join.application_row(application),
+            is_removed=is_removed(application.circle),
+            unreached=why_unreached(service, application.circle),
         )
-        for asked in waiting
+        for application in waiting
     ]
 
 
 async def cancel_application(
     service: Service, request: api.CancelApplication
 ) -> api.ApplicationRow:
-    """Stop waiting for a circle."""
-    text = request.circle.removesuffix("…")
-    waiting = [each for each in applications(service.context) if not each.has_joined]
-    named = [each for each in waiting if each.circle.name.casefold().startswith(text.casefold())]
-    exact = [each for each in named if len(each.circle.name) == len(text)]
-    found = exact or named or [each for each in waiting if each.circle.id.startswith(text)]
-    if not found:
+    """Stop waiting for a circle, and return the request as it was.
+
+    The circle is found by its whole name, or else by the start of its name, or else of its id.
+    """
+    text = request.circle.removesuffix("…")  # as a shortened id ends
+    waiting = [saved for saved in applications(service.context) if not saved.has_joined]
+    named = [saved for saved in waiting if saved.circle.name.casefold().startswith(text.casefold())]
+    exact = [saved for saved in named if len(saved.circle.name) == len(text)]
+    matches = exact or named or [saved for saved in waiting if saved.circle.id.startswith(text)]
+    if not matches:
         raise ApiError("not-found", N_("There is no such circle here."))
-    if len(found) > 1:
+    if len(matches) > 1:
         raise ApiError("usage", N_("Several circles have this name."))
-    await finish(Applications.of(service).cancel(found[0]))
-    return join.application_row(found[0])
+    await finish(Applications.of(service).cancel(matches[0]))
+    return join.application_row(matches[0])
 
 
 async def list_rooms(service: Service, _request: api.ListRooms) -> list[api.RoomState]:
@@ -248,7 +280,7 @@ async def list_attendants(service: Service, request: api.ListAttendants) -> list
 
 
 async def leave_room(service: Service, request: api.LeaveRoom) -> api.AffectedRoom:
-    """Leave a room."""
+    """Leave a room, and publish the revocation of the aliases that were published for it."""
     room = service.rooms.find(request.room)
     await _require_consent_to_revoke(service, room.id, room.aliases)
     await service.rooms.leave(room)
@@ -261,6 +293,7 @@ async def register_alias(service: Service, request: api.RegisterAlias) -> api.Re
     """Register an alias."""
     room = service.rooms.find(request.room)
     alias = request.alias.lower()
+    # A web form may have to ask before it publishes. It should do so before the room is changed.
     if request.publish:
         service.public_network.require_consent()
     link = await service.rooms.register_alias(room, alias)
@@ -280,7 +313,11 @@ async def revoke_alias(service: Service, request: api.RevokeAlias) -> api.Revoke
 
 
 async def _require_consent_to_revoke(service: Service, room: FeedId, names: Iterable[str]) -> None:
-    """Let a form ask before the room forgets an alias whose revocation is to be published."""
+    """Raise ApiError if a web form has to ask before a revocation is published.
+
+    Call it before the room forgets the aliases, so that nothing has changed if the answer is no.
+    Only an alias that was published gets a public revocation.
+    """
     peer = service.peer_for("")
     for alias in names:
         if (peer.id, room, alias) in await rendezvous.published_aliases(peer):
@@ -314,7 +351,7 @@ SSB_INVITE = {
     "invite.accept": answer(later("lichen.features.invites.ssb_invite:accept")),
     "invite.create": answer(later("lichen.features.invites.ssb_invite:create")),
 }
-"""The methods that imitate a plug-in of ssb-server."""
+"""The methods that imitate a plug-in of ssb-server. They have no request classes."""
 METHODS = SSB_INVITE | own_methods(
     use_invite,
     invite_friend,

@@ -1,4 +1,10 @@
-"""The methods of ssb-invite. Codes are stored and listed with the friend links."""
+"""The methods ``invite.create`` and ``invite.accept``, for programs written for ssb-server.
+
+They imitate its plug-in ssb-invite. A code contains this peer's address and a random seed, and
+whoever dials with the key of that seed is followed, as by a pub. Codes are stored and listed with
+the friend links. ssb-invite has no argument for a lifetime, but a code here expires after
+``DAYS_MAX``, in case it is lost.
+"""
 
 import os
 from base64 import b64encode
@@ -28,43 +34,59 @@ async def create(call: OwnCall) -> JsonValue:
     uses, note, external, modern = arguments(call, "uses", "note", "external", "modern")
     count = parse_count("uses", uses, 1) or 1
     require_running(service.context)
+    # A pub answers guests with its own invites, so a code from here would not work.
     if service.shell.guests is None or service.shell.guests.host is not FriendLinks.of(service):
         raise ApiError("refused", N_("A pub makes its invites with: lichen pub invite"))
     note = clean_line(note if isinstance(note, str) else "", rendezvous.NAME_CHARACTERS_MAX)
     rendezvous.check_link(service.context, rendezvous.DAYS_MAX, note)
-    place = _place(service, external, "ws" if modern else "net")
+    address = _own_address(service, external, "ws" if modern else "net")
     seed = os.urandom(32)
-    start = f"{encode_address(place)}:" if modern else f"{place.host}:{place.port}:{place.key}~"
-    code = start + b64encode(seed).decode()
-    await FriendLinks.of(service).add(seed, code, note, rendezvous.DAYS_MAX, 1 if modern else count)
+    # A ``modern`` code is a multiserver address followed by the seed, and works once.
+    prefix = (
+        f"{encode_address(address)}:" if modern else f"{address.host}:{address.port}:{address.key}~"
+    )
+    code = prefix + b64encode(seed).decode()
+    await FriendLinks.of(service).add(
+        seed, code, note, days=rendezvous.DAYS_MAX, uses=1 if modern else count
+    )
     return code
 
 
-def _place(service: Service, external: JsonValue, transport: str) -> NetAddress:
-    """Return the most widely reachable own address, preferring this transport."""
+def _own_address(service: Service, external: JsonValue, transport: str) -> NetAddress:
+    """Return the own address for a code, with ``external`` as its host if that is given.
+
+    An address with this transport is preferred, then one that is not IPv6, then the most widely
+    reachable. Raises ApiError.
+    """
     scopes = ("public", "local", "device")
-    found = [parse_net_address(each) for scope in scopes for each in addresses_in(service, scope)]
-    if not found or (service.route.proxy and not external):  # it would reveal what a proxy hides
-        words = N_("There is no place to meet: you are in no room and have no public address.")
-        raise ApiError("unreachable", words)
-    place = min(found, key=lambda each: (each.transport != transport, ":" in each.host))
+    addresses = [
+        parse_net_address(text) for scope in scopes for text in addresses_in(service, scope)
+    ]
+    # Behind a proxy, an own host would reveal what the proxy hides.
+    if not addresses or (service.route.proxy and not external):
+        message = N_("There is no place to meet: you are in no room and have no public address.")
+        raise ApiError("unreachable", message)
+    best = min(addresses, key=lambda address: (address.transport != transport, ":" in address.host))
     if not external:
-        return place
+        return best
     if not isinstance(external, str) or not is_host(external):
         raise ApiError(
             "usage", N_("{address} is not a valid peer address.", address=repr(external))
         )
-    return msgspec.structs.replace(place, host=external)
+    return msgspec.structs.replace(best, host=external)
 
 
 async def accept(call: OwnCall) -> Item:
     """Use an invite; return the ``contact`` and ``pub`` messages that were published for it."""
     (text,) = arguments(call, "invite")
     log = call.service.store.log
-    own = call.peer.id
-    before = log.received(own)
+    own_id = call.peer.id
+    length_before = log.received(own_id)
     # An invite works once, so this goes on even if the caller leaves.
     joined = await finish(join.join(call.service, join.read_invite(str(text or ""))))
-    new = (log.at(own, sequence + 1) for sequence in range(before, log.received(own)))
-    about = [encode_key_value(each) for each in new if each and joined.peer.encode() in each.data]
-    return Encoded(b"[%b]" % b",".join(about))
+    new = (log.at(own_id, sequence + 1) for sequence in range(length_before, log.received(own_id)))
+    # Other messages may have been published meanwhile, so only those that name the peer count.
+    about_peer = [
+        encode_key_value(stored) for stored in new if stored and joined.peer.encode() in stored.data
+    ]
+    return Encoded(b"[%b]" % b",".join(about_peer))

@@ -1,12 +1,16 @@
 """How a steward and a newcomer agree on six digits that neither can choose.
 
+Anybody on a Wi-Fi can fake a steward's open invitation to a circle, or claim a newcomer's name. So
+both people compare six digits before the steward admits the newcomer. The digits are a hash of both
+feed ids and a random nonce from each side. ``newcomer.py`` calls, and ``steward.py`` answers:
+
     newcomer   sends a hash of its nonce, the commitment
     steward    answers with its own nonce and the circle: an ``Offer``
     newcomer   reveals its nonce, and signs the request together with the digits
     newcomer   repeats that call until the steward has decided
 
-Somebody in the middle has to do this with each side, and gets the same digits from both once in a
-million attempts.
+Each side is bound to its nonce before it sees the other. Somebody in the middle has to do this with
+each side, and gets the same digits from both once in a million attempts.
 """
 
 from lichen.feed.boxes.hidden import Hidden
@@ -20,3 +24,4 @@ class Offer(Hidden, frozen=True, omit_defaults=True):
     nonce: str = ""
     circle: LinkedCircle | None = None
     refusal: Refusal | None = None
+    """``revoked`` if the invitation has ended, or ``full`` after too many commitments."""

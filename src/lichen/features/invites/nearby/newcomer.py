@@ -1,5 +1,11 @@
 """The newcomer's first step with an open invitation: agrees on the six digits, and asks.
 
+An open invitation is a broadcast on a Wi-Fi by the steward of a private circle. It is not signed,
+so both people compare six digits before the steward admits anybody. These are a hash of a random
+nonce from each side. The newcomer first sends only a hash of its nonce, the *commitment*, so that
+neither side can choose them. The request is then handed to ``Applications``, which sends it, and
+repeats it like that of a poster until the steward has decided.
+
 The digits are agreed once for each time that the owner asks. If the peer began again by itself, a
 faked invitation could go on until it got digits that suit it.
 """
@@ -32,10 +38,15 @@ _UNREACHABLE = N_("Try again. If it keeps failing, check the inviter's firewall,
 
 
 async def ask(service: Service, heard: HeardInvitation, name: str, note: str) -> ApplicationRow:
-    """Ask to join the circle of an invitation. Raises ApiError."""
+    """Ask to join the circle of an invitation, and return the request's state. Raises ApiError.
+
+    An empty ``name`` stands for the owner's own.
+    """
     steward = PeerAddress(heard.address, heard.invitation.steward)
     seed = heard.invitation.seed
     name = await join.asking_name(service, name, is_public=False)
+    # Joining is signed later, in the background. So if it would be the first message after a
+    # restore, the owner has to accept the warning about that now.
     require_warning(service.store)
     check_peer(service.context, steward.peer)
 
@@ -46,7 +57,7 @@ async def ask(service: Service, heard: HeardInvitation, name: str, note: str) ->
     await CircleLinks.of(service).check(linked)
     code = code_of(steward.peer, service.keyring.id, stewards_nonce, nonce)
 
-    key = service.keyring.for_invite(seed).id
+    invitation_key = service.keyring.for_invite(seed).id
     note = clean_line(note, NOTE_CHARACTERS_MAX)
     now_s = time.time()
     circle = PendingCircle(
@@ -56,13 +67,16 @@ async def ask(service: Service, heard: HeardInvitation, name: str, note: str) ->
         name=shown_name(linked.name),
         inviter=steward.peer,
         accepted_s=now_s,
-        awaits="door",
+        awaits="door",  # the request has not been delivered yet
         code=code,
         is_nearby=True,
     )
+    # ``Application`` is shaped for posters. Here there is no link and no tag, and the steward is
+    # both the ``room`` to dial and the only one who takes requests (``doors``). ``had_room`` says
+    # that there is no room to leave afterwards, and ``until_ms`` is when the owner stops waiting.
     application = Application(
         circle=circle,
-        request=service.keyring.sign_request(key, name, note, agreed_code=code),
+        request=service.keyring.sign_request(invitation_key, name, note, agreed_code=code),
         short=ShortLink("", ""),
         seed=seed,
         room=steward,
@@ -72,6 +86,7 @@ async def ask(service: Service, heard: HeardInvitation, name: str, note: str) ->
         had_room=True,
         nonce=nonce,
     )
+    # This turns the setting "Public network" off for a new user.
     with service.public_network.joining(is_private=True):
         return join.application_row(await Applications.of(service).begin(application))
 
@@ -85,7 +100,8 @@ def _read_offer(answer: bytes) -> tuple[str, LinkedCircle]:
     if offer.refusal:
         raise refusal_error(offer.refusal, is_nearby=True)
     circle = offer.circle
-    # Only a private circle is accepted: joining a public one would publish the owner's name.
+    # Only a private circle, which has the (cloaked) id of a group, is accepted: joining a public
+    # one would publish the owner's name.
     if (
         circle
         and is_msg_id(circle.id)

@@ -1,4 +1,9 @@
-"""Lists the open invitations that arrive on the local network. It never answers one."""
+"""Lists the open invitations that arrive on the local network. It never answers one.
+
+An open invitation is a steward's broadcast that lets computers ask to join a private circle. It is
+put on the service's ``invitation_board``, from which pages and the API show it. Nothing is sent
+until the owner asks; see ``newcomer.py``.
+"""
 
 from lichen.node.net.http import is_wifi_host
 from lichen.node.runtime.feature import Part
@@ -7,7 +12,10 @@ from lichen.wire.invitations import parse_invitation
 
 
 class InvitationReceiver(Part):
-    """Reads the datagrams on the port that invitations share with beeps."""
+    """Reads the datagrams on the port that invitations share with beeps.
+
+    Beeps are the broadcasts by which a circle's computers find each other. They are ignored here.
+    """
 
     def __init__(self, service: Service) -> None:
         super().__init__(service)
@@ -24,5 +32,6 @@ class InvitationReceiver(Part):
         invitation = parse_invitation(data)
         if invitation is None or invitation.steward == self._context.keyring.id:
             return
+        # The sender's address is what the owner would dial, so it must be one on a home network.
         if is_wifi_host(sender, allows_loopback=self._context.settings.allows_loopback):
             self._board.hear(invitation, sender)

@@ -1,4 +1,10 @@
-"""The methods for open invitations. Those of posters list and answer the requests."""
+"""The API's methods for open invitations. Those of posters list and answer the requests.
+
+With an open invitation, the steward of a private circle broadcasts for ten minutes that the
+computers on a Wi-Fi may ask to join. The steward opens, shows and ends it (``steward.py``). A
+newcomer lists the invitations that this peer has heard, and asks (``newcomer.py``). A broadcast is
+not signed, so anybody can claim any title or steward in one.
+"""
 
 import asyncio
 
@@ -23,11 +29,15 @@ async def open_invitation(service: Service, request: api.OpenInvitation) -> api.
     require_running(service.context)
     circle = await stewarded_circle(service, request.circle)
     if circle.group is None:
-        words = N_("Only a private circle can have an open invitation.")
-        raise ApiError("refused", words, N_("Make a poster or a link instead."))
+        message = N_("Only a private circle can have an open invitation.")
+        raise ApiError("refused", message, N_("Make a poster or a link instead."))
+    # ``CERTAIN`` has the reasons that hold for any message, such as a restore that is not finished.
     if service.gate.reason() in CERTAIN:
         raise ApiError("refused", N_("You cannot publish yet, so you could not admit anybody."))
+    # Requests are recorded later, in the background. So if that would be the first message after a
+    # restore, the owner has to accept the warning about it now.
     require_warning(service.store)
+    # Raises if a newcomer to this circle would not get the newest key of its group.
     await asyncio.to_thread(service.peer_for("").circles.check_poster_keys, circle)
     linked = await CircleLinks.of(service).describe(circle.id)
     await OpenInvitations.of(service).open(linked, await join.own_name(service))
@@ -47,6 +57,10 @@ async def end_invitation(service: Service, request: api.EndInvitation) -> api.In
 
 
 def _row_of(service: Service, circle: Circle) -> api.InvitationRow:
+    """Return the state of the owner's invitation to a circle.
+
+    ``full`` means that it is still broadcast, but that too many have tried to ask.
+    """
     invitation = OpenInvitations.of(service).get(circle.id)
     state = "none"
     if invitation is not None:
@@ -84,12 +98,17 @@ async def ask_nearby(service: Service, request: api.AskNearby) -> api.Applicatio
 
 
 def _find_heard(service: Service, text: str) -> HeardInvitation:
-    """Return the only invitation whose id, steward or title begins with a text. Raises ApiError."""
+    """Return the only invitation whose id, steward or title begins with a text. Raises ApiError.
+
+    A whole id decides first, then the steward's id, and then the start of an id or a title.
+    """
     heard_by_id = service.invitation_board.heard()
     beginning = text.casefold()
-    steward = text.removesuffix("…")
+    steward_prefix = text.removesuffix("…")
     of_steward = [
-        heard for heard in heard_by_id.values() if heard.invitation.steward.startswith(steward)
+        heard
+        for heard in heard_by_id.values()
+        if heard.invitation.steward.startswith(steward_prefix)
     ]
     matches = of_steward or [
         heard
@@ -100,11 +119,13 @@ def _find_heard(service: Service, text: str) -> HeardInvitation:
     # A whole id comes first, since a faked invitation could take it as its title.
     if text in heard_by_id:
         return heard_by_id[text]
-    if not (steward and matches):
+    if not (steward_prefix and matches):  # an empty text would match every invitation
         hint = N_("Ask whoever invited you to do so again.")
         raise ApiError("not-found", N_("No such invitation is open on this Wi-Fi."), hint)
     if len(matches) > 1:
         hint = N_("Choose one by the steward's id: lichen invitation list")
+        # Several invitations claim the same steward, so the steward's id cannot choose between
+        # them.
         if len({heard.invitation.steward for heard in matches}) < len(matches):
             hint = N_("Choose one by its id: lichen invitation list --json")
         raise ApiError("usage", N_("Several invitations have this name."), hint)

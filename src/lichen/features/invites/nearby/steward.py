@@ -1,5 +1,15 @@
 """The steward's side of open invitations: broadcasts them, and takes their requests.
 
+For ten minutes, the peer of a private circle's steward broadcasts an *invitation* with its port and
+a random seed. A newcomer dials with the key of that seed, as a *guest*, and calls ``invite.use``:
+
+1. with a *commitment*, the hash of a random nonce. The answer is an ``Offer`` with our own nonce.
+2. with that nonce and a signed *request*, which has the six digits that follow from both nonces. It
+   is recorded as a private message to the owner, and repeated until the owner has decided.
+
+The two people compare the digits, which neither can choose. The owner answers requests in the same
+list as those of posters, and ``Helper`` tells the newcomer the result.
+
 An invitation is open only in memory, and only on the networks on which the owner opened it. So it
 ends with a restart or a move to another Wi-Fi, but outlasts a short loss of the connection. Its key
 is saved, so that a newcomer who has asked in time can fetch the answer later.
@@ -38,31 +48,39 @@ from lichen.words import N_
 
 OPEN_S = 600.0
 REPEAT_S = 2.0
-"""Between two broadcasts of an invitation."""
+"""The pause between two broadcasts of an invitation."""
 GAP_S_MAX = 20.0
-"""How long a network may be gone. Later, the same address could be one on another Wi-Fi."""
+"""How long a network may be gone before an invitation gives it up.
+
+After a longer gap, the same address could be one on another Wi-Fi.
+"""
 ATTEMPTS_MAX = 100
-"""Commitments to one invitation. Each is one guess at the digits, and one request at most."""
+"""The most commitments to one invitation.
+
+Each is one guess at the digits, and leads to one request at most.
+"""
 KEYS_SETTING = "invitation-keys"
 KEYS_MAX = 100
-"""The latest invitations whose newcomers can still fetch their answer."""
+"""How many of the latest invitations keep their key, so that newcomers can fetch an answer."""
 _COMMITMENT_CHARACTERS = 64
 
 
 @dataclass(kw_only=True, repr=False)
 class OpenInvitation:
-    """An invitation that is being broadcast."""
+    """An invitation that is being broadcast. It has no ``repr``, since it holds secrets."""
 
     key: FeedId
-    """The public key of its seed."""
+    """The public key of the invitation's seed."""
     circle: LinkedCircle
     datagram: bytes
     networks: dict[Network, float]
-    """Where it may be sent, and when this computer was last there, by ``since_boot_s``."""
+    """The networks on which the invitation may be sent, each with the time when this computer was
+    last there. That is by ``since_boot_s``, which goes on during sleep.
+    """
     until_s: float
-    """Its end in Unix time. That clock goes on while the computer sleeps."""
+    """The invitation's end in Unix time. That clock goes on while the computer sleeps."""
     monotonic_until_s: float
-    """Its end on the monotonic clock, which nobody can set back."""
+    """The same end on the monotonic clock, which nobody can set back."""
     nonces: dict[tuple[FeedId, str], str] = field(default_factory=dict[tuple[FeedId, str], str])
     """The own nonce for each feed and commitment; empty once its request is recorded.
 
@@ -80,7 +98,11 @@ class OpenInvitation:
         return time.time() >= self.until_s or time.monotonic() >= self.monotonic_until_s
 
     def update_networks(self, present: list[Network], now_s: float) -> None:
-        """Give up each network that has been gone for too long, or that another has replaced."""
+        """Give up each network that has been gone for too long, or that another has replaced.
+
+        ``present`` has the networks that the computer is on now. One that is present is given up
+        too if it was last seen too long ago, as after sleep. No network is ever added.
+        """
         has_new_network = any(network not in self.networks for network in present)
         for network, seen_s in [*self.networks.items()]:
             is_gone = network not in present
@@ -99,12 +121,13 @@ class OpenInvitations(Part):
         self._peer = service.peer_for("")
         self._helper = Helper.of(service)
         self._open: dict[MsgId, OpenInvitation] = {}
-        service.invitation_board.own = self._open
+        service.invitation_board.own = self._open  # the same dict, from which pages read
         self._circle_ids: dict[FeedId, MsgId] = {}
         """The circle of each open or ended invitation, by its key."""
         with suppress(msgspec.ValidationError):  # never set
             saved = self._context.store.local.setting(KEYS_SETTING)
             self._circle_ids = msgspec.convert(saved, dict[FeedId, MsgId])
+        # With this, the helper keeps taking its steps, such as sending keys, even without a poster.
         self._helper.has_invitations = bool(self._circle_ids)
         FriendLinks.of(service).guests.invitations = self
 
@@ -116,18 +139,29 @@ class OpenInvitations(Part):
         return None if invitation is None or invitation.is_over else invitation
 
     async def open(self, circle: LinkedCircle, name: str) -> None:
-        """Broadcast an invitation, unless one is open and takes requests. Raises ApiError."""
+        """Begin to broadcast an invitation under the owner's ``name``. Raises ApiError.
+
+        An invitation that is open on the present networks and takes requests stays as it is, and is
+        not extended. Any other is replaced by one with a new seed.
+        """
         async with self._context.lock(KEYS_SETTING):
             networks = self._require_networks()
-            present = self.get(circle.id)
-            if present and not present.is_full and present.networks.keys() == set(networks):
+            current = self.get(circle.id)
+            if current and not current.is_full and current.networks.keys() == set(networks):
                 return
             seed = os.urandom(SEED_BYTES)
             key = self._context.keyring.for_invite(seed).id
             await self._save_key(key, circle.id)
+            # After a restore, background work signs nothing unless the owner has asked for it.
             self._context.shell.automatic.allow_link(key)
             port = self._context.port
-            claim = Invitation(self._peer.id, port, seed, shown_name(name), shown_name(circle.name))
+            claim = Invitation(
+                steward=self._peer.id,
+                port=port,
+                seed=seed,
+                name=shown_name(name),
+                title=shown_name(circle.name),
+            )
             invitation = OpenInvitation(
                 key=key,
                 circle=circle,
@@ -148,18 +182,19 @@ class OpenInvitations(Part):
     def _require_lan(self) -> Lan:
         """Return the local network. Raises ApiError with the reason if nothing may be sent there.
 
-        Being hidden is no reason, since the owner asks for this broadcast.
+        That the owner has chosen to stay hidden there is no reason, since they ask for this
+        broadcast.
         """
         lan = self._service.local_network
         if lan is None:
             raise ApiError("refused", N_("This Lichen does not use the local network."))
         if self._context.route.proxy is not None:
-            words = N_("While a proxy is set, Lichen does not join through the local network.")
-            raise ApiError("refused", words, N_("Check the proxy: lichen proxy"))
+            message = N_("While a proxy is set, Lichen does not join through the local network.")
+            raise ApiError("refused", message, N_("Check the proxy: lichen proxy"))
         if self._service.lan.choice == OFF:
-            words = N_("The local network is turned off.")
+            message = N_("The local network is turned off.")
             raise ApiError(
-                "refused", words, N_("Turn it on in Settings, or with: lichen lan circles")
+                "refused", message, N_("Turn it on in Settings, or with: lichen lan circles")
             )
         if not lan.circle_port.is_open:
             raise self._cannot_send()
@@ -177,6 +212,7 @@ class OpenInvitations(Part):
         return ApiError("unreachable", N_("The invitation could not be sent."), problem)
 
     async def _save_key(self, key: FeedId, circle_id: MsgId) -> None:
+        """Save which circle the key of a new invitation is for. Raises ApiError."""
         circle_ids = dict([*self._circle_ids.items(), (key, circle_id)][-KEYS_MAX:])
         with store_errors():
             value = msgspec.to_builtins(circle_ids)
@@ -191,7 +227,11 @@ class OpenInvitations(Part):
             await self.broadcast()
 
     async def broadcast(self) -> None:
-        """Send each invitation once more, and end those that the owner's consent does not cover."""
+        """Send each invitation once more, or end it.
+
+        An invitation ends when its time is over, when the owner has ceased to be the steward, when
+        nothing may be sent on the local network, or when none of its networks is left.
+        """
         for circle_id in [*self._open]:
             circle = await asyncio.to_thread(self._peer.circles.get, circle_id)
             invitation = self.get(circle_id)
@@ -213,7 +253,10 @@ class OpenInvitations(Part):
         """Broadcast once, and return whether that has worked on some network."""
         lan = self._service.local_network
         assert lan is not None, "only a peer with a local network has networks"
-        were_sent = [lan.circle_port.broadcast(invitation.datagram, each) for each in networks]
+        # A list, so that ``any`` does not stop at the first network that works.
+        were_sent = [
+            lan.circle_port.broadcast(invitation.datagram, network) for network in networks
+        ]
         return any(were_sent)
 
     # Guests
@@ -223,7 +266,11 @@ class OpenInvitations(Part):
         return key in self._circle_ids
 
     async def use(self, key: FeedId, feed: FeedId, options: Options) -> bytes:
-        """Answer a commitment with an ``Offer``, and a request with its state."""
+        """Serve a guest's ``invite.use``, and return the answer as JSON. Raises ApiError.
+
+        ``key`` is the one that the guest has dialled with, and ``feed`` the id that they claim. A
+        commitment is answered with an ``Offer``, and a signed request with its state.
+        """
         if "signature" not in options:
             return msgspec.json.encode(self._offer(key, feed, options.get("commitment")))
         request = posters.parse_nearby_request(key, options)
@@ -235,15 +282,19 @@ class OpenInvitations(Part):
         except ApiError as error:  # its text is only for the owner
             raise ApiError("failed", REFUSALS["failed"]) from error
 
-    def _with_key(self, key: FeedId) -> OpenInvitation | None:
+    def _open_with_key(self, key: FeedId) -> OpenInvitation | None:
         """Return the invitation with a key, if it is still open."""
-        invitations = (each for each in self._open.values() if not each.is_over)
+        invitations = (invitation for invitation in self._open.values() if not invitation.is_over)
         return next((invitation for invitation in invitations if invitation.key == key), None)
 
     def _offer(self, key: FeedId, feed: FeedId, commitment: object) -> Offer:
+        """Answer a commitment with a nonce.
+
+        The same feed and commitment get the same nonce again.
+        """
         if not isinstance(commitment, str) or len(commitment) != _COMMITMENT_CHARACTERS:
             raise ApiError("refused", REFUSALS["refused"])
-        invitation = self._with_key(key)
+        invitation = self._open_with_key(key)
         if invitation is None:
             return Offer(refusal="revoked")
         if invitation.is_full:
@@ -253,11 +304,19 @@ class OpenInvitations(Part):
         )
 
     async def _reply(self, request: SignedRequest, options: Options) -> HelperReply:
+        """Record a request if it is new, or withdraw it; and return its state.
+
+        The option ``wants`` is ``withdrawal`` if the newcomer takes the request back, or ``news``
+        if the answer may be held back for a while, until the owner has decided. ``request.poster``
+        is the key of the invitation.
+        """
         circles = self._peer.circles
+        # The lock under which the requests of posters are recorded, too.
         async with self._context.lock("helper"):
             await circles.folded()
             circle_id = self._circle_ids.get(request.poster, "")
             circle = await asyncio.to_thread(circles.get, circle_id)
+            # Until the own feed is indexed, a request that is recorded already could be overlooked.
             if circle is None or not await asyncio.to_thread(circles.has_feed, self._peer.id):
                 raise ApiError("failed", REFUSALS["failed"])
             if options.get("wants") == "withdrawal":
@@ -266,27 +325,38 @@ class OpenInvitations(Part):
                     await self._peer.private.publish(record, [self._peer.id])
                 return HelperReply("revoked")
             is_known = await asyncio.to_thread(self._is_known, circle, request)
-            if not is_known and (
-                refusal := await self._take(circle, request, options.get("nonce"))
-            ):
-                return HelperReply(refusal)
+            if not is_known:
+                refusal = await self._take(circle, request, options.get("nonce"))
+                if refusal:
+                    return HelperReply(refusal)
         return await self._helper.report(circle, request, waits=options.get("wants") == "news")
 
     def _is_known(self, circle: Circle, request: SignedRequest) -> bool:
-        """Return whether a request is in the owner's list, or needs no decision. Blocks."""
+        """Return whether a request is in the owner's list, or needs no decision.
+
+        No decision is needed for a member, or for somebody who is blocked or can never get the
+        circle's key. This reads the database, so call it in a thread.
+        """
         if request.feed in circle.members or self._peer.circles.is_barred(circle, request.feed):
             return True
         return self._is_waiting(circle, request)
 
     def _is_waiting(self, circle: Circle, request: SignedRequest) -> bool:
-        """Return whether a request is in the owner's list, even as a declined one. Blocks."""
+        """Return whether a request is in the owner's list, even as a declined one.
+
+        It reads the database, so call it in a thread.
+        """
         recorded = self._peer.circles.forwarded(circle)
         waiting = posters.open_requests(circle, recorded, time.time() * 1000)
         return request.feed in waiting and waiting[request.feed].request == request
 
     async def _take(self, circle: Circle, request: SignedRequest, nonce: object) -> Refusal | None:
-        """Record a request whose digits come from a commitment; or return why it is refused."""
-        invitation = self._with_key(request.poster)
+        """Record a new request, and return None; or return why it is refused.
+
+        The invitation must still be open, and the request's digits must follow from a commitment of
+        the same feed that has not led to a request yet.
+        """
+        invitation = self._open_with_key(request.poster)
         if invitation is None or circle.steward != self._peer.id or not isinstance(nonce, str):
             return "revoked"
         attempt = request.feed, commitment_to(nonce)
