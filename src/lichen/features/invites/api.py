@@ -11,9 +11,9 @@ its user only makes a request, which the link's maker confirms by a six-digit co
 many people ask to join a circle: its helpers (``door`` in JSON) forward each request to the
 steward, who admits or declines. A host runs the peers of people who have only a phone.
 
-The members of the results are snake_case in JSON (``rename=None``); those of requests are
-camelCase. Times are Unix times in seconds. A ``Hidden`` result shows no members in its ``repr``,
-and so in no log.
+In JSON, the members of a result with ``rename=None`` are snake_case; those of other results and of
+requests are camelCase. Times are Unix times in seconds. A ``Hidden`` result shows no members in its
+``repr``, and so in no log.
 """
 
 from collections.abc import Sequence

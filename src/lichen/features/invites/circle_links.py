@@ -1,15 +1,16 @@
 """Takes the user of a circle link into the circle, once both sides have agreed.
 
 A *circle link* is a friend link that also names a circle. Its maker, the inviter, may be any
-member, but only the circle's *steward* admits people, by an entry in the minutes. A private circle
-lives in a group with a shared key. Outsiders cannot write there, and only the group's *creator* can
-give the key to somebody who does not follow the creator. (In a public circle, the creator is the
-founder.) So after the link is used, both peers take these steps by themselves:
+member, but only the circle's *steward* admits people, by an entry in the *minutes*, the circle's
+record of its members. A private circle lives in a group with a shared key, and outsiders cannot
+write there. Other members give that key only to somebody who follows the group's *creator*, unless
+the creator was removed for good. (In a public circle, the creator is the founder.) So after the
+link is used, both peers take these steps by themselves:
 
     newcomer   follows inviter and creator, unless the creator was removed for good
     inviter    sends the key of the group, if the circle is private
     newcomer   accepts the key, and asks to join
-    inviter    admits the newcomer as steward, or else names them to the steward
+    inviter    admits the newcomer as steward; or else, if the circle is public, tells the steward
 
 The user of a link in place of a member is admitted by the app ``circles``, which replaces members.
 

@@ -109,7 +109,7 @@ class ShortForm(msgspec.Struct, frozen=True):
 
 
 class Reply(msgspec.Struct, frozen=True):
-    """The answer to ``invite.use`` for a short link. An empty one means that the request waits."""
+    """The answer to ``invite.use`` for a short link. With no field set, the request waits."""
 
     nonce: str = ""
     """The owner's nonce, in the answer to a commitment."""
@@ -186,7 +186,7 @@ class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
             used_by=feed,
             uses_left=uses_left,
             awaits="follows" if self.circle else None,
-            # Somebody who uses the link that was to replace them is simply admitted.
+            # Nobody takes their own place. For that member, this is an ordinary circle link.
             in_place_of=None if feed == self.in_place_of else self.in_place_of,
             used_after=own_length,
         )

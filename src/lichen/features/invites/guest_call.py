@@ -5,8 +5,9 @@ dials the invite's *host* (a friend, a pub, or whoever takes requests to join) w
 of their own, and names their real feed in the call. The host knows the invite by the key. Such a
 connection has a dialler of its own, takes no part in replication, and is closed after the answer.
 
-Friend links, pub codes, posters and open invitations all use this call. After a friend link or a
-pub code, ``follow_back`` saves the host's address, so that the peer connects under its own key.
+Friend links, pub codes, posters in a room and open invitations all use this call. After a friend
+link or a pub code, ``follow_back`` saves the host's address, so that the peer connects under its
+own key.
 """
 
 import asyncio
@@ -45,7 +46,10 @@ _REFUSED = {
     missing_method(INVITE_USE): _UNKNOWN,
     NOT_ACCEPTED: _UNKNOWN,
 }
-"""What the owner is told for each known refusal. Any other is quoted."""
+"""What the owner is told for a refusal after which a new invite is needed.
+
+An unknown refusal is quoted instead.
+"""
 
 
 class _Guest(LinkOwner):
@@ -150,7 +154,8 @@ async def _answer_to(guest: _Guest, offline_hint: str) -> bytes:
     if refusal == REFUSALS["crowded"]:
         hint = N_("Ask your friend to refuse the others, or to make a new link.")
         raise ApiError("limit", N_("Too many people have used this link."), hint)
-    # A host that follows the owner already has done what the invite is for.
+    # ssb-invite refuses a guest whom its host follows already. That is what the invite is for, so
+    # it counts as success.
     if isinstance(refusal, str) and refusal != "already following":
         quotation = N_("The invite was refused: “{words}”.", words=quoted(refusal))
         message = _REFUSED.get(refusal, quotation)

@@ -12,11 +12,13 @@ The API and the pages read a pasted text with ``read_invite``, and pass it to ``
     sign-in       a room's website asks this peer to sign a browser in
     address       a plain connection, without a follow
 
-An invite is untrusted text, so its hosts are checked before they are dialled (``_check_pasted``). A
-follow is public. While the setting "Public network" is off, a web form has to ask its sender before
-it publishes: ``require_consent`` raises an error, and the form is sent again after a yes. So it is
-called before the invite is used up. ``public_network.joining`` turns that setting off for a new
-user whose first step is into a private circle.
+An invite is untrusted text, so its hosts are checked before they are dialled, mostly by
+``_check_pasted``. A plain address is dialled as it is.
+
+A follow is public. While the setting "Public network" is off, a web form has to ask its sender
+before it publishes: ``require_consent`` raises an error, and the form is sent again after a yes. So
+it is called before the invite is used up. ``public_network.joining`` turns that setting off for a
+new user whose first step is into a private circle.
 """
 
 import time
@@ -167,8 +169,8 @@ async def open_invite(service: Service, invite: Invite) -> Invite:
     """Return the friend link or poster behind a short link or a site link. Raises ApiError.
 
     This asks the room or the site, but does not use the invite. Any other invite is returned as it
-    is. So is a site link that has no secret, or whose site gives no poster because the owner is a
-    member.
+    is. So is a site link that has no secret, or whose site gives no poster but accepts the owner's
+    connection, as it does for a member.
     """
     if isinstance(invite, SiteLink):  # first, since it is a subclass of ``ShortLink``
         opened = await site_calls.open_site(service, invite) if invite.secret else invite
@@ -357,7 +359,7 @@ async def _use_friend_link(
             room_error = error  # the friend may be reachable without the room
     try:
         if short is not None:
-            # The link's maker need not be in any of the owner's private circles.
+            # The link's maker reads this name, and may be in none of the owner's private circles.
             leads_into_group = bool(circle and circle.group)
             name = await own_name(service, is_public=not leads_into_group)
             agreed_link = msgspec.structs.replace(link, circle=circle)
@@ -416,6 +418,7 @@ async def _join_pub(service: Service, invite: invites.PubInvite) -> Joined:
     if await redeem_code(service.context, invite, hint):
         return await _join_as_member(service, pub)
     net_address = parse_net_address(pub.address)
+    # The same two messages that ssb-invite publishes, including its ``autofollow``.
     contents: list[JsonValue] = [
         {"type": "contact", "contact": pub.peer, "following": True, "autofollow": True},
         {

@@ -8,8 +8,8 @@ usually has no public address. The ways are:
 - an address on which this peer listens, or one that the owner gives;
 - for a link into a private circle, the owner's *site*, if they host members' phones.
 
-A joined room is used unless the request asks for a direct way. ``FriendLinks`` saves the link, and
-answers its user. Posters and pages use the same checks and the same ranking of rooms.
+A joined room is preferred unless the request asks for a direct way. ``FriendLinks`` saves the link,
+and answers its user. Posters use the same ranking of rooms, and the same limit on days.
 
 An *alias* is a web address of somebody in a room. Those that friends have published show which
 rooms the owner could join.

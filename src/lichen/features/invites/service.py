@@ -203,7 +203,7 @@ async def ask_to_join(service: Service, request: api.AskToJoin) -> api.Applicati
     """Ask to join the circle of a poster."""
     short = join.read_invite(request.link)
     link = await join.open_invite(service, short)
-    # A site link with a secret stays unopened only if the site knows the owner as a member.
+    # A site link with a secret stays unopened if the site already accepts the owner, as a member.
     if isinstance(link, SiteLink) and link.secret:
         raise ApiError("refused", STATES["joined"], N_("Use it with: lichen join"))
     asking = join.ask(

@@ -41,7 +41,7 @@ async def create(call: OwnCall) -> JsonValue:
     rendezvous.check_link(service.context, rendezvous.DAYS_MAX, note)
     address = _own_address(service, external, "ws" if modern else "net")
     seed = os.urandom(32)
-    # A ``modern`` code is a multiserver address followed by the seed, and works once.
+    # As in ssb-invite, a ``modern`` code is a multiserver address and the seed, and works once.
     prefix = (
         f"{encode_address(address)}:" if modern else f"{address.host}:{address.port}:{address.key}~"
     )

@@ -38,8 +38,8 @@ def steward_addresses(service: Service, application: Application) -> list[str]:
     if last_known.address in announced:
         return [last_known.address]
     addresses = announced[:ANNOUNCED_MAX]
-    # The last address may be somebody else's by now, or on this network. So it is dialled only
-    # while a request counts, and not for the months in which an answer is awaited.
+    # By now, or on another network, the last address may lead to somebody else. So it is dialled
+    # only while the request counts, and not for the months in which an answer is awaited.
     is_recent = (time.time() - application.circle.accepted_s) * 1000 < NEARBY_REQUEST_MS
     if is_recent and _is_on_own_network(service, last_known.address):
         addresses.append(last_known.address)

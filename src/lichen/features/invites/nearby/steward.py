@@ -290,7 +290,8 @@ class OpenInvitations(Part):
     def _offer(self, key: FeedId, feed: FeedId, commitment: object) -> Offer:
         """Answer a commitment with a nonce.
 
-        The same feed and commitment get the same nonce again.
+        Until the invitation is full, the same feed and commitment get the same nonce again, or an
+        empty one once their request is recorded.
         """
         if not isinstance(commitment, str) or len(commitment) != _COMMITMENT_CHARACTERS:
             raise ApiError("refused", REFUSALS["refused"])
