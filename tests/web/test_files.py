@@ -126,6 +126,11 @@ def test_a_missing_picture_says_what_it_shows_and_how_it_stands() -> None:
     assert f'<a href="{PATH}">Get it</a>' in strange
 
 
+@pytest.mark.parametrize("text", [f"![plan.pdf]({BLOB})", f"[plan.pdf]({BLOB})"])
+def test_a_file_that_is_not_requested_keeps_its_label_for_when_it_arrives(text: str) -> None:
+    assert 'data-label="plan.pdf"' in shown(text, FakeFiles(is_kept=False))
+
+
 @pytest.mark.parametrize("unbox", ["", KEY])
 def test_an_open_page_names_files_by_marks_that_fit_into_an_address(unbox: str) -> None:
     mark = mark_of(BLOB, unbox)

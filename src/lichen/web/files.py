@@ -268,8 +268,8 @@ def _placeholder(path: str, label: str, words: Words, *, is_embedded: bool, is_a
         state = words.gettext("not here yet")
         shown = f'{escaped} <span class="hint">({html.escape(state)})</span>'
     if not is_asked:
-        label = words.gettext("Get it")
-        shown += f' <a href="{path}">{html.escape(label)}</a>'
+        action = words.gettext("Get it")
+        shown += f' <a href="{path}">{html.escape(action)}</a>'
     kind, embedded = ("pic", " data-embedded") if is_embedded else ("file", "")
     return (
         f'<span class="{kind} waiting" data-each="web.files"'
