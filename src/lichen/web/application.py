@@ -1,9 +1,21 @@
 """The ASGI application that serves the pages of all apps and the web app's own.
 
-``PageServer`` is what the listeners on loopback and for devices have in common. On loopback, a
-request that passes the guard needs a session. Without one it gets the signed-out page, which
-retains a form's input so that it can be sent again after signing in. Atom feeds and the JSON twins
-of pages take a token instead.
+Apps do not handle HTTP. A *page* is a function from a *visit* (one request) to an *answer*:
+``Shown`` (a template with data), ``Moved`` (a redirect, which says that a form was accepted),
+``Sent`` (bytes) or ``Download``. This module checks who asks, builds the visit, and turns the
+answer into a response. The *frame* around a page has the menu and notices, which are private.
+
+``PageServer`` is what three servers have in common. ``Application`` serves the owner's browser on
+loopback. The other two serve *devices*: paired phones, and the browsers of members whose peers run
+on a host's computer. Several people may use such a browser in turn.
+
+On loopback, a request that passes the guard (``guard.py``) needs a session. Without one it gets the
+signed-out page, which retains a form's input so that it can be sent again after signing in. Atom
+feeds, git, the HTTP API and *twins* take a token instead. A twin is a page's data as JSON.
+
+An open page stays current through *watches*, which are queries that ``live.py`` runs again after
+changes. An *item* is a form that a browser's outbox repeats until it has a result (``items.py``). A
+*kept* page is one that a device fetches to show when it is offline (``kept_pages.py``).
 """
 
 import asyncio
@@ -88,18 +100,22 @@ OF_ANOTHER = (
     N_("Nothing was sent, since somebody else is now signed in on this browser."),
     N_("Open the page again."),
 )
+"""The message and the hint for a form from a page of the browser's previous user."""
 WORKER = "worker.js"
+"""The service worker. It is in the static folder, but is allowed to control all pages."""
 
 _LINKS = (LinkShape("/enter", 43, is_base64=True),)
+"""The links that are repaired if they arrive damaged: the login link, with its 43 characters."""
 _match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
 _accepts_gzip = re.compile(r"\bgzip\b(?!\s*;\s*q=0[.0]*\s*(,|$))", re.IGNORECASE).search
+"""Finds gzip in ``Accept-Encoding``, unless it is refused with ``q=0``."""
 
 _TURNS_TO_CLOSE = 4
 """The turns of the event loop in which asyncio reads the end of a connection, and reports it."""
 
 
 class Site(msgspec.Struct, frozen=True):
-    """The parts that the listener on loopback shares with the one for paired devices."""
+    """The parts with which one peer's pages are served. Its servers share them."""
 
     apps: Sequence[App]
     frames: FrameBuilder
@@ -116,11 +132,12 @@ class PageServer(ABC):
         self._live = site.live
         self._forms = FormDeduplicator()
         self._accepted_notes: deque[str] = deque(maxlen=limits.ONCE_MAX)
+        """The ids (``FORM_NOTE``) of the latest accepted forms, about which ``_poll`` is asked."""
         self._form_questions = FormQuestions()
         self._kept_list = Page(
             kept_pages.LIST_PATH, partial(kept_pages.send_list, secrets.token_hex(8))
         )
-        """For the servers of devices to route."""
+        """The page that lists the pages to keep. Only the servers of devices route it."""
         self.starlette = Starlette(
             routes=[
                 Route("/static/{digest}/{file:path}", self._static),
@@ -164,30 +181,39 @@ class PageServer(ABC):
         return self._frames.visit(request)
 
     def _is_of_another(self, request: Request, owner: str | None = None) -> bool:
-        """Return whether a request is from a page that the browser's previous user left open."""
+        """Return whether a request is from a page that the browser's previous user left open.
+
+        Such a page would otherwise send its forms with the new user's cookie, and so in their name.
+        ``owner`` is the form's field, if it has one. A request that names nobody passes.
+        """
         owner = owner or request.headers.get(PAGE_OWNER) or request.query_params.get(PAGE_OWNER)
         return owner is not None and owner != segment_of(self._visit(request).peer.id)
 
-    def _read_clock(self, request: Request) -> None:
-        """Record the time that a signed-in device tells. The owner's browser has this clock."""
-        told_s = phone_time_s(request)
-        if told_s is not None and (visit := self._visit(request)).device:
-            phone = visit.service.devices.id_of(self._session_of(request))
-            visit.service.shell.phone_clocks.record(phone, told_s)
+    def _record_device_time(self, request: Request) -> None:
+        """Record the time that a signed-in device tells, as a check on this computer's clock.
+
+        The owner's browser on loopback has the same clock, so it does not count.
+        """
+        device_time_s = phone_time_s(request)
+        if device_time_s is not None and (visit := self._visit(request)).device:
+            device_id = visit.service.devices.id_of(self._session_of(request))
+            visit.service.shell.phone_clocks.record(device_id, device_time_s)
 
     # Pages
 
     def _endpoint(self, page: Page, app: App) -> Handler:
+        """Return the handler of a page for clients with a session."""
+
         async def endpoint(request: Request) -> Response:
             if not self._is_signed_in(request):
                 return await self._signed_out(request)
             if self._is_of_another(request):
                 return _closed_to_script()
-            self._read_clock(request)
+            self._record_device_time(request)
             if page.method != "POST":
-                return await self._run_page(page, app, request, ({}, {}))
+                return await self._run_page(page, app, request, form=({}, {}))
             async with open_form(request, self._spool_folder()) as form:
-                if not self._is_signed_in(request):  # it ended during a slow upload
+                if not self._is_signed_in(request):  # the session ended during a slow upload
                     return await self._closed(request)
                 return await self._run_page(page, app, request, form)
 
@@ -198,40 +224,49 @@ class PageServer(ABC):
         return None
 
     async def _run_page(self, page: Page, app: App, request: Request, form: Form) -> Response:
+        """Run a page for a signed-in client, and return its response.
+
+        An ApiError becomes a page.
+        """
         fields, uploads = form
         is_form = page.method == "POST"
         if self._is_of_another(request, fields.pop(PAGE_OWNER, None)):
             visit = self._visit(request)
             refusal = _error_page(ApiError("refused", *OF_ANOTHER), visit)
             return await self._show(refusal, visit, request)
-        note = fields.pop(FORM_NOTE, "")[:NOTE_CHARACTERS_MAX]
+        note_id = fields.pop(FORM_NOTE, "")[:NOTE_CHARACTERS_MAX]
         visit = msgspec.structs.replace(self._visit(request), form=fields, uploads=uploads)
         if visit.device:
-            # A phone gives up on a peer that stalls. The late page would mark a chat as read.
+            # A phone gives up on a peer that stalls. If the page ran afterwards, it would mark a
+            # chat as read that nobody has seen.
             if not is_form and await _has_left(request):
                 return Response(status_code=HTTPStatus.REQUEST_TIMEOUT)
             device_id = visit.service.devices.id_of(self._session_of(request))
             is_kept = not is_form and kept_pages.VERSION in request.headers
             visit = msgspec.structs.replace(visit, device_id=device_id, is_kept=is_kept)
         if is_form and items.ITEM in request.headers:
-            return await self._take_item(page, app, visit, request)
-        saved = visit.service.store.local.changes
+            return await self._answer_item(page, app, visit, request)
+        changes_before = visit.service.store.local.changes
         try:
             answer: Answer
+            # While the peer catches up on its circles, a progress bar stands in for their pages.
             if waiting := await waiting_page(page, visit):
                 answer = waiting
             elif is_form:
-                answer = await self._take_form(page, app, visit, request, note)
-            elif visit.service.gate.is_handing_over:
+                answer = await self._answer_form(page, app, visit, request, note_id)
+            elif visit.service.gate.is_handing_over:  # the peer is about to get another identity
                 answer = Shown("web/recovery/restarting.html", {"path": path_of(request)}, 503)
             else:
+                # A page that needs a catch-up to end fails soon, since a browser can try again.
                 with waiting_briefly():
                     answer = await page.function(kept_pages.visit_for(visit, app))
         except (ApiError, StoreError) as error:
             answer = _error_page(_as_api_error(error, visit), visit)
             drop_tracebacks([error])
-        # Other windows may show a read mark or a setting, but no draft.
-        if visit.service.store.local.changes != saved and not isinstance(answer, Sent):
+        # The page may have saved something locally, such as a read mark or a setting, which other
+        # windows may show. They show no drafts, and saving a draft is answered with ``Sent``. The
+        # parameter ``part`` comes from the script of a chat, whose read mark affects fewer watches.
+        if visit.service.store.local.changes != changes_before and not isinstance(answer, Sent):
             self._live.refresh(is_chat="part" in visit.query)
         response = await self._show(answer, visit, request)
         if visit.is_kept and isinstance(answer, Shown | Moved):
@@ -243,30 +278,37 @@ class PageServer(ABC):
                 response.headers["cache-control"] = "no-store"
         return response
 
-    async def _take_form(
-        self, page: Page, app: App, visit: OwnVisit, request: Request, note: str
+    async def _answer_form(
+        self, page: Page, app: App, visit: OwnVisit, request: Request, note_id: str
     ) -> Answer:
-        """Answer a form. A browser that misses the answer can ask later whether it was accepted."""
+        """Answer a form, once even if it is sent twice, and after any questions to its sender.
+
+        If it is accepted, ``note_id`` is remembered. A browser that misses the answer can then ask
+        about it.
+        """
         handle = partial(_handle_form, page, app)
         guarded = partial(self._form_questions.answer, visit, path_of(request), handle, app.name)
         answer = await self._forms.answer(request.url.path, visit.form, visit.uploads, guarded)
-        if note and isinstance(answer, Moved):
-            self._accepted_notes.append(note)
+        if note_id and isinstance(answer, Moved):
+            self._accepted_notes.append(note_id)
         return answer
 
-    async def _take_item(self, page: Page, app: App, visit: OwnVisit, request: Request) -> Response:
+    async def _answer_item(
+        self, page: Page, app: App, visit: OwnVisit, request: Request
+    ) -> Response:
         """Answer a form from the browser's outbox."""
 
         async def attempt(item: Item) -> Answer:
+            # An outbox cannot show the progress page. It gets an error instead, and tries later.
             if needs_circles(page, visit):
                 with waiting_briefly():
                     await visit.service.context.catch_up.require()
             handle = partial(_handle_form, page, app, item=item)
             return await self._form_questions.answer(visit, path_of(request), handle, app.name)
 
-        saved = visit.service.store.local.changes
+        changes_before = visit.service.store.local.changes
         outcome = await items.carry_out(request, visit, attempt)
-        if visit.service.store.local.changes != saved:
+        if visit.service.store.local.changes != changes_before:
             self._live.refresh(is_chat="part" in visit.query)
         if outcome.shown is None:
             response = Response(status_code=HTTPStatus.NO_CONTENT)
@@ -278,18 +320,26 @@ class PageServer(ABC):
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None
     ) -> Response:
+        """Return the response for an answer. A template is rendered within its frame.
+
+        Without ``request``, the frame has no menu and no notices, as for a client that is not
+        signed in.
+        """
         if not isinstance(answer, Shown):
             return respond(answer, request)
         path = path_of(request) if request is not None else ""
         is_form = request is not None and request.method == "POST"
         if is_form:
+            # The errors that the page shows would keep the form's files in memory.
             drop_tracebacks(answer.variables.values())
         faces = answer.variables.get("faces")
         frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
         data = {**answer.variables, "answers_form": is_form}
-        is_read = not (answer.is_part or visit.is_kept)
-        if is_read and (warned := self._form_questions.take_warning(visit, path)):
-            data["sealed_for"] = warned
+        # The warning that old keys can read a sent form is given once, so it waits for a whole page
+        # that somebody looks at.
+        is_seen = not (answer.is_part or visit.is_kept)
+        if is_seen and (old_keys := self._form_questions.take_warning(visit, path)):
+            data["sealed_for"] = old_keys
         html = await asyncio.to_thread(self._renderer.render, answer.template, data, frame)
         # A banner may name people, also on a page that is otherwise public.
         headers = {"cache-control": "no-store"} if frame.notices.banner else None
@@ -312,9 +362,11 @@ class PageServer(ABC):
             ),
         }.get(error.status_code, unreadable)
         data = {"message": visit.words.translate(message), "hint": visit.words.translate(hint)}
+        # The form was not read, so the page cannot show its text. The user has to go back to it.
         is_unread = error.status_code not in {HTTPStatus.NOT_FOUND, HTTPStatus.METHOD_NOT_ALLOWED}
         shown = Shown("web/fault.html", {**data, "is_unread": is_unread}, error.status_code)
         response = await self._show(shown, visit, request)
+        # An outbox repeats an item until it has a result. Only a full disk is a temporary error.
         if items.ITEM in request.headers and not self._is_of_another(request):
             is_full = error.status_code == HTTPStatus.INSUFFICIENT_STORAGE
             items.report(items.Outcome("later" if is_full else "refused", message), visit, response)
@@ -325,7 +377,7 @@ class PageServer(ABC):
         if not self._is_signed_in(request):
             return await self._closed(request, HTTPStatus.INTERNAL_SERVER_ERROR)
         visit = self._visit(request)
-        if is_replaced():  # so were the templates
+        if is_replaced():  # after an update on disk, the templates may not fit this code
             return PlainTextResponse("\n".join(replaced_error().translate(visit.words)), 503)
         data = {
             "message": visit.words.gettext("This is a bug in Lichen."),
@@ -337,14 +389,19 @@ class PageServer(ABC):
 
     async def _static(self, request: Request) -> Response:
         file = self._renderer.assets.find(**request.path_params)
-        # Do not reveal which apps are installed to a client without a session.
+        # An app's files are named APP/FILE. They would reveal which apps are installed, so they
+        # need a session.
         is_open = "/" not in request.path_params["file"] or self._is_signed_in(request)
         if file is None or not is_open:
             raise HTTPException(404)
         return await send_static(file, request)
 
     async def _listen(self, request: Request) -> Response:
-        """Open the stream of server-sent events for a page."""
+        """Open the stream of server-sent events for a page.
+
+        The page chooses an id as ``stream``, with which it then sends its watches to
+        ``_subscribe``.
+        """
         if not self._is_signed_in(request) or self._is_of_another(request):
             return _closed_to_script()
         if request.method == "HEAD":
@@ -356,6 +413,7 @@ class PageServer(ABC):
         response = StreamingResponse(
             self._live.events(questions, lambda: self._is_signed_in(request), key),
             media_type="text/event-stream",
+            # The second header keeps nginx from holding events back.
             headers={"cache-control": "no-store", "x-accel-buffering": "no"},
         )
         self._renew_cookie(request, response)
@@ -365,27 +423,35 @@ class PageServer(ABC):
         """Replace the watches of a stream that this session has opened with the same ``stream``."""
         if not self._is_signed_in(request) or self._is_of_another(request):
             return _closed_to_script()
-        self._read_clock(request)
+        self._record_device_time(request)
         questions = self._questions(request, await _read_subscription(request))
         is_open = self._live.subscribe(self._stream_key(request), questions)
         return Response(status_code=HTTPStatus.NO_CONTENT if is_open else HTTPStatus.NOT_FOUND)
 
     async def _poll(self, request: Request) -> Response:
-        """Send the results that a page lacks as one response. HEAD is for a sign of life."""
+        """Send the results of watches that a page lacks, as one response.
+
+        This is for a page whose stream does not get through. HEAD only asks whether the peer is
+        there. Its response also has the epoch for the outbox, and repeats the header ``FORM_NOTE``
+        if that form was accepted.
+        """
         if not self._is_signed_in(request) or self._is_of_another(request):
             return _closed_to_script()
-        self._read_clock(request)
+        self._record_device_time(request)
+        # An open page notices from ``static-folder`` that Lichen has been updated.
         headers = {"cache-control": "no-store", "static-folder": self._renderer.assets.path("")}
         if request.method == "HEAD":
             headers[items.EPOCH] = self._visit(request).service.store.local.epoch()
-            if (note := request.headers.get(FORM_NOTE, "")) in self._accepted_notes:
-                headers[FORM_NOTE] = note
+            if (note_id := request.headers.get(FORM_NOTE, "")) in self._accepted_notes:
+                headers[FORM_NOTE] = note_id
             return Response(media_type="application/json", headers=headers)
-        asked = await _read_subscription(request)
+        subscription = await _read_subscription(request)
         is_signed_in = partial(self._is_signed_in, request)
-        polling = self._live.poll(self._questions(request, asked), is_signed_in, asked)
+        polling = self._live.poll(
+            self._questions(request, subscription), is_signed_in, subscription
+        )
         updates = await _while_connected(request, polling)
-        if not is_signed_in():  # it ended meanwhile
+        if not is_signed_in():  # the session ended during the wait
             return await self._closed(request)
         response = Response(
             msgspec.json.encode(updates), media_type="application/json", headers=headers
@@ -393,12 +459,13 @@ class PageServer(ABC):
         self._renew_cookie(request, response)
         return response
 
-    def _questions(self, request: Request, asked: Subscription) -> Questions:
+    def _questions(self, request: Request, subscription: Subscription) -> Questions:
         """Return a request's watches. The pages of release 0.3.0 have them in the URL."""
-        watches = asked.watches or request.query_params.getlist("watch")
+        watches = subscription.watches or request.query_params.getlist("watch")
         return self._live.questions(watches, self._visit(request))
 
     def _stream_key(self, request: Request) -> tuple[str, str]:
+        """Return what identifies a stream. It includes the session, so no other can change it."""
         return self._session_of(request), request.query_params.get("stream", "")
 
 
@@ -406,16 +473,18 @@ class Application(PageServer):
     """The routes on loopback. ``asgi`` is the entry point, wrapped in the guard."""
 
     def __init__(self, site: Site, access: Access, port: int, secret_name: str = "") -> None:
-        """With a ``secret_name`` (``system.loopback``), browsers are signed in only under it.
+        """With a ``secret_name``, browsers are signed in only under that host name.
 
-        Under other names, tokens work and browsers get the signed-out page. That includes a tab
-        with the name of an earlier run.
+        That is for Android, where any app could listen on another port of 127.0.0.1 and get the
+        cookie; see ``system/loopback.py``. Under other names, tokens work and browsers get the
+        signed-out page. That includes a tab with the name of an earlier run.
         """
         self._access = access
         self._secret_name = secret_name
         self._plain_origin = origin_of(HOST, port)
         super().__init__(site)
-        # The guard is outermost, because Starlette handles errors outside of its middleware.
+        # The guard is outermost, because Starlette handles errors outside of its middleware. Error
+        # pages would otherwise lack the guard's headers.
         self.asgi: ASGIApp = Guard(self._serve, port, accepts_subdomains=bool(secret_name))
 
     async def _serve(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -423,12 +492,13 @@ class Application(PageServer):
         await self.starlette(scope, receive, send)
 
     def _visit(self, request: Request) -> OwnVisit:
-        # Pages use the origin in addresses for other apps, such as a feed reader.
+        # Pages use the origin in addresses for other programs, such as a feed reader, which must
+        # not learn the secret name.
         return self._frames.visit(request, origin=self._plain_origin if self._secret_name else "")
 
     def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[BaseRoute]:
-        of_pages = [PageRoute(page, app, self._open) for page, app in pages]
-        of_twins = [
+        page_routes = [PageRoute(page, app, self._open) for page, app in pages]
+        twin_routes = [
             PageRoute(page, app, self._twin, twin_path(page.path))
             for page, app in pages
             if has_twin(page)
@@ -438,7 +508,9 @@ class Application(PageServer):
             Route("/leave", self._leave, methods=["POST"]),
             *api_routes(self._visit),
             # Twins come first, or a page's last path parameter would match their suffix.
-            *sorted(of_pages + of_twins, key=lambda route: not route.path.endswith(".json")),
+            *sorted(page_routes + twin_routes, key=lambda route: not route.path.endswith(".json")),
+            # This twin answers all other paths, so that a client without a token cannot discover
+            # pages.
             Route(twin_path(NOWHERE.path), self._twin(NOWHERE, App("", ""))),
         ]
 
@@ -454,22 +526,23 @@ class Application(PageServer):
         token = request.path_params["token"]
         path = self._access.path_of(token)
         if path and request.headers.get("sec-fetch-site") == "cross-site":
-            # The browser has withheld its cookie. It sends it if it comes from this page.
+            # The browser has withheld any cookie that it has, so it would get a second session. The
+            # page opens the same link again from this site, and the cookie is then sent.
             return await self._show(Shown("web/enter.html", {"path": path_of(request)}), visit)
-        value = self._access.use_link(token, request.cookies.get(self._access.cookie))
-        if value is None and self._is_signed_in(request):
+        cookie = self._access.use_link(token, request.cookies.get(self._access.cookie))
+        if cookie is None and self._is_signed_in(request):
             return await self._show(Shown("web/enter.html"), visit)  # a reload of this page
-        if value is None:
+        if cookie is None:
             return await self._show(Shown("web/closed.html", {"is_stale": True}, 403), visit)
         # Not a redirect: the browser would treat it as coming from the page that held the link, and
         # withhold the SameSite cookie.
         response = await self._show(Shown("web/enter.html", {"path": path}), visit)
-        self._set_cookie(response, value)
+        self._set_cookie(response, cookie)
         return response
 
-    def _set_cookie(self, response: Response, value: str) -> None:
+    def _set_cookie(self, response: Response, cookie: str) -> None:
         response.set_cookie(
-            self._access.cookie, value, max_age=COOKIE_AGE_S, httponly=True, samesite="strict"
+            self._access.cookie, cookie, max_age=COOKIE_AGE_S, httponly=True, samesite="strict"
         )
 
     def _renew_cookie(self, request: Request, response: Response) -> None:
@@ -483,6 +556,8 @@ class Application(PageServer):
         cookie = request.cookies.get(self._access.cookie)
         if fields.get("others"):
             try:
+                # Success is reported only once it is saved, or a restart would bring the sessions
+                # back.
                 with track_writes() as writes:
                     self._access.end_others(cookie)
                 await writes.done(with_drafts=False)
@@ -514,7 +589,10 @@ class Application(PageServer):
         return await self._show(shown, self._visit(request))
 
     async def _signed_out(self, request: Request) -> Response:
-        """Show the signed-out page, retaining a form's input unless it may hold a key."""
+        """Show the signed-out page, retaining a form's input.
+
+        The forms under ``/recovery`` are not read or retained, since they may hold a secret key.
+        """
         is_form = request.method == "POST"
         is_secret = is_form and request.url.path.startswith("/recovery")
         typed = await read_fields(request) if is_form and not is_secret else {}
@@ -527,6 +605,7 @@ class Application(PageServer):
     # Tokens
 
     def _open(self, page: Page, app: App) -> Handler:
+        """Return the handler of a page on loopback, where git and feed readers need no session."""
         with_session = self._endpoint(page, app)
 
         async def endpoint(request: Request) -> Response:
@@ -539,6 +618,7 @@ class Application(PageServer):
         return endpoint
 
     async def _fetch(self, page: Page, app: App, request: Request) -> Response:
+        """Answer a request from git. ``answer_fetch`` checks its token."""
         visit = self._visit(request)
         answer = await answer_fetch(page, app, visit, request)
         assert not isinstance(answer, Shown), "the frame shows private data"
@@ -553,7 +633,7 @@ class Application(PageServer):
         try:
             answer = await page.function(visit.for_app(app.name))
             if isinstance(answer, Sent):
-                return _sent(answer, request)
+                return _bytes_response(answer, request)
             api_error = ApiError("not-found", N_("This page does not exist."))
         except (ApiError, StoreError) as error:
             api_error = _as_api_error(error, visit)
@@ -561,11 +641,14 @@ class Application(PageServer):
         return PlainTextResponse(f"{text}\n", STATUSES.get(api_error.slug, 500))
 
     def _twin(self, page: Page, app: App) -> Handler:
+        """Return the handler of a page's JSON form, which takes a token or a session."""
+
         async def endpoint(request: Request) -> Response:
             visit = self._visit(request)
-            given = bearer_of(request, visit.query.get("token"))
-            token = find_token(visit.service.store.local, given or "", visit.now)
-            if token is None and (given is not None or not self._is_signed_in(request)):
+            secret = bearer_of(request, visit.query.get("token"))
+            token = find_token(visit.service.store.local, secret or "", visit.now)
+            # A wrong token is refused even if the client has a session.
+            if token is None and (secret is not None or not self._is_signed_in(request)):
                 return ask_for_token(visit)
             try:
                 if token is not None:
@@ -590,6 +673,7 @@ MEDIA_TYPES = {
 
 
 def _closed_to_script() -> Response:
+    """Return the response for a script whose page is not signed in."""
     return PlainTextResponse("closed\n", HTTPStatus.UNAUTHORIZED)
 
 
@@ -603,7 +687,10 @@ async def _read_subscription(request: Request) -> Subscription:
 
 
 async def _while_connected[Result](request: Request, work: Awaitable[Result]) -> Result:
-    """Await something for a request whose body is read. Raises ClientDisconnect if it ends."""
+    """Await something for a request whose body is read. Raises ClientDisconnect if it ends.
+
+    The work is then cancelled, so that an abandoned poll does not go on counting as a stream.
+    """
     working = asyncio.ensure_future(work)
     leaving = asyncio.ensure_future(request.receive())
     try:
@@ -627,18 +714,20 @@ async def send_static(file: Path, request: Request) -> Response:
         body = await asyncio.to_thread(compressed, file, request.path_params["digest"])
     else:
         body = await asyncio.to_thread(file.read_bytes)
-    kind = MEDIA_TYPES.get(file.suffix, "application/octet-stream")
-    return Response(body, media_type=kind, headers=headers)
+    media_type = MEDIA_TYPES.get(file.suffix, "application/octet-stream")
+    return Response(body, media_type=media_type, headers=headers)
 
 
 def respond(answer: Moved | Sent | Download, request: Request | None) -> Response:
     """Return the response for an answer that needs no template."""
     if isinstance(answer, Moved):
         return RedirectResponse(answer.to, HTTPStatus.SEE_OTHER)
-    return _sent(answer, request) if isinstance(answer, Sent) else _download(answer, request)
+    return (
+        _bytes_response(answer, request) if isinstance(answer, Sent) else _download(answer, request)
+    )
 
 
-def _sent(answer: Sent, request: Request | None) -> Response:
+def _bytes_response(answer: Sent, request: Request | None) -> Response:
     """Return bytes, or the requested range of them, which media players need for seeking."""
     headers = {**answer.headers, "accept-ranges": "bytes"}
     if answer.is_immutable:
@@ -650,19 +739,26 @@ def _sent(answer: Sent, request: Request | None) -> Response:
     part = find_part(request.headers.get("range", "") if request else "", len(body))
     if part is not None:
         headers["content-range"] = f"bytes {part.start}-{part.stop - 1}/{len(body)}"
-        body, status = body[part.start : part.stop], HTTPStatus.PARTIAL_CONTENT
+        body = body[part.start : part.stop]
+        status = HTTPStatus.PARTIAL_CONTENT
     return Response(body, status, headers, answer.media_type)
 
 
-def find_part(asked: str, size: int) -> range | None:
-    """Parse a ``Range`` header (RFC 9110). None means all bytes, also for multiple ranges."""
-    found = _match_part(asked)
-    if found is None or found[1] == found[2] == "":
+def find_part(header: str, size: int) -> range | None:
+    """Return the bytes that a ``Range`` header (RFC 9110) asks for, of a body of this size.
+
+    None means the whole body. That is also the result for several ranges, and for an invalid or
+    empty one.
+    """
+    match = _match_part(header)
+    if match is None or match[1] == match[2] == "":
         return None
-    if not found[1]:
-        part = range(max(0, size - int(found[2])), size)
+    if not match[1]:  # "bytes=-N" asks for the last N
+        part = range(max(0, size - int(match[2])), size)
     else:
-        part = range(int(found[1]), min(int(found[2]) + 1 if found[2] else size, size))
+        first = int(match[1])
+        stop = int(match[2]) + 1 if match[2] else size
+        part = range(first, min(stop, size))
     return part or None
 
 
@@ -677,10 +773,11 @@ def _download(answer: Download, request: Request | None) -> Response:
 
 
 def _too_large(request: Request, visit: OwnVisit) -> tuple[str, str]:
-    """Return the message and the hint for a form that is too large."""
+    """Return the message and the hint for a form that is too large: for its files, or its text."""
     length = request.headers.get("content-length", "")
     if length.isdecimal() and int(length) > upload_limit(request):
-        bytes_max = file_bytes_max(visit.service.blobs, is_private=True)  # this fits everywhere
+        # The advice names the limit for private files, since such a file fits everywhere.
+        bytes_max = file_bytes_max(visit.service.blobs, is_private=True)
         error = form_too_large(int(length), upload_limit(request), bytes_max)
         return error.message, error.hint
     hint = N_("Go back: your browser still has what you typed. Make it shorter.")
@@ -688,9 +785,10 @@ def _too_large(request: Request, visit: OwnVisit) -> tuple[str, str]:
 
 
 async def _handle_form(page: Page, app: App, visit: OwnVisit, item: Item | None = None) -> Answer:
-    """Handle a form and, unless it is shown again, wait until its changes are saved.
+    """Run a form's page and, unless the form is shown again, wait until its changes are saved.
 
-    A draft is waited for only if it is all that was sent: the browser stores it if the peer cannot.
+    So a failed write is reported instead of success. A draft is waited for only if it is all that
+    was sent, which is answered with ``Sent``: the browser stores it if the peer cannot.
     """
     with track_writes() as writes, sent_item(item), waiting_briefly():
         answer = await page.function(visit.for_app(app.name))
@@ -700,7 +798,7 @@ async def _handle_form(page: Page, app: App, visit: OwnVisit, item: Item | None 
 
 
 def _as_api_error(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
-    """Convert an error to ApiError. A store error is also recorded by the store."""
+    """Convert an error to ApiError. A store error is also recorded in the store's health."""
     if isinstance(error, ApiError):
         return error
     visit.service.store.health.note_error(error)
@@ -715,6 +813,7 @@ async def _has_left(request: Request) -> bool:
 
 
 def _error_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:
+    """Return the page for an error. It shows the form's text, so that this is not lost."""
     error = from_store_error(error) if isinstance(error, StoreError) else error
     message, hint = error.translate(visit.words)
     data = {"message": message, "hint": hint, "typed": dict(visit.form)}

@@ -1,6 +1,9 @@
-"""The static files of the web app and of all apps, under content-addressed paths.
+"""The static files of the web app and of all apps, under paths that change with their content.
 
-The files refer to each other, so all paths share one digest. Browsers may cache them forever.
+A path is ``/static/DIGEST/NAME``, so browsers may cache a file forever. The files refer to each
+other by relative paths, so all share one digest. It is computed once, from all of them.
+
+Templates get paths and icons from ``Assets``, and ``application.py`` serves the files.
 """
 
 import gzip
@@ -18,23 +21,30 @@ STYLES = "styles.css"
 DIRECTED = frozenset({"back", "reply", "thread", "undo"})
 """Icons that are mirrored in right-to-left languages."""
 TEXT_SUFFIXES = frozenset({".css", ".js", ".svg", ".webmanifest"})
-"""The files that are sent compressed. Pages are not: their size could then reveal private text."""
+"""The files that are sent compressed. Pages are not, as their size could reveal private text."""
 
 
 @cache
 def compressed(file: Path, _digest: str) -> bytes:
-    """Return one version of a static file in gzip. All peers of a process share the result."""
+    """Return a static file in gzip. All peers of a process share the result.
+
+    ``_digest`` is only a part of the cache's key, so that a changed file is compressed again.
+    """
     return gzip.compress(file.read_bytes(), mtime=0)
 
 
 class Assets:
-    """All static files by name: ``FILE`` is Lichen's own, ``APP/FILE`` an app's."""
+    """All static files by name: ``FILE`` is Lichen's own, ``APP/FILE`` an app's.
+
+    ``folders`` has each app's static folder by the app's name. Lichen's own files are those of the
+    app "web" and of the features, which are parts of the peer itself, such as invites.
+    """
 
     def __init__(self, folders: Mapping[str, Path]) -> None:
-        of_features = [("web", features.FOLDER / name / "static") for name in features.NAMES]
+        feature_folders = [("web", features.FOLDER / name / "static") for name in features.NAMES]
         self._files = {
             file.name if app == "web" else f"{app}/{file.name}": file
-            for app, folder in [*folders.items(), *of_features]
+            for app, folder in [*folders.items(), *feature_folders]
             if folder.is_dir()
             for file in sorted(folder.iterdir())
             if file.is_file()
@@ -52,17 +62,21 @@ class Assets:
         return f"/static/{self._digest}/{name}"
 
     def find(self, digest: str, file: str) -> Path | None:
-        """Return the file at a path, or None if it is unknown or the digest is stale."""
+        """Return the file for the two parts of a path, or None if it is unknown.
+
+        An outdated digest also gives None, since a path must never stand for two contents.
+        """
         return self._files.get(file) if digest == self._digest else None
 
     def _icon(self, name: str, *, flip: bool = False) -> Markup:
         """Return a decorative icon: ``NAME``, or an app's ``APP:NAME``.
 
-        ``flip`` mirrors it in right-to-left languages.
+        It refers to the symbol ``i-NAME`` in the ``icons.svg`` of Lichen or of that app. ``flip``
+        mirrors it in right-to-left languages.
         """
-        app, _, picture = name.rpartition(":")
+        app, _, symbol = name.rpartition(":")
         file = self.path(f"{app}/icons.svg" if app else "icons.svg")
-        kind = "icon flip" if flip or name in DIRECTED else "icon"
+        classes = "icon flip" if flip or name in DIRECTED else "icon"
         return Markup('<svg class="{}" aria-hidden="true"><use href="{}#i-{}"/></svg>').format(
-            kind, file, picture
+            classes, file, symbol
         )

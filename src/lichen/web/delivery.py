@@ -1,4 +1,21 @@
-"""The texts under the owner's messages on who has them, and the warnings that some may not."""
+"""The texts under the owner's messages on who has them, and the warnings that some may not.
+
+The *owner* is the person whose key this peer holds. Their messages travel from peer to peer, so the
+peer knows only what others have confirmed. The texts must claim no more than that. A *copy* is
+another peer's confirmation that it has the owner's feed up to a message. A private message also has
+*readers*, who are ``reached`` if they are known to have it, and otherwise ``pending``. The states
+are:
+
+    waiting      no other computer is known to have the message
+    on-its-way   it has left this computer, but is public or has pending readers
+    delivered    every reader has it
+
+Two things weaken the evidence. Radio sends without any confirmation. And the peer of a *hosted*
+person runs on a host's computer, so its confirmation says nothing about their phone.
+
+Templates get these texts through the page's frame (``frame.py``). An open page keeps them current
+with ``watch_copies`` and ``watch_route``, which ``live.py`` runs again after each change.
+"""
 
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
@@ -24,12 +41,13 @@ from lichen.store.views.rows import decode_value
 WATCHED_MAX = 500
 """The most messages or people that one page can watch: more than any page shows."""
 NAMES_MAX = 20
-"""The people named in one sentence; the others are counted."""
+"""The most people that one sentence names; the others are counted."""
 _DIGITS_MAX = 16
+"""The longest sequence number to accept from a page."""
 
 
 def broadcast_of(service: Service) -> Broadcast:
-    """Return the state of the peer's modems. Most peers have none."""
+    """Return the state of the peer's radio modems. Most peers have none, and get all False."""
     for feature in used_features(service):
         if feature.broadcast is not None:
             return feature.broadcast(service)
@@ -37,7 +55,10 @@ def broadcast_of(service: Service) -> Broadcast:
 
 
 class DeliveryTexts:
-    """The texts for one page, or for one round of a watch."""
+    """The texts for one page, or for one run of a watch. Its methods block.
+
+    It caches names, keys and hosts without ever renewing them, so it must not be kept longer.
+    """
 
     __slots__ = ("_broadcast", "_hosts", "_names", "_peer", "_second_keys", "_words")
 
@@ -46,7 +67,9 @@ class DeliveryTexts:
         self._words = visit.words
         self._names: dict[FeedId, str] = {}
         self._second_keys: dict[str, dict[FeedId, FeedId]] = {}
+        """By private group: the replaced keys among its readers, each with the new key."""
         self._hosts: Mapping[FeedId, FeedId] | None = None
+        """The host of each hosted person. None until it is needed."""
         self._broadcast = (
             broadcast_of(visit.service) if isinstance(visit, OwnVisit) else Broadcast()
         )
@@ -55,6 +78,7 @@ class DeliveryTexts:
         """Return a text on how many peers have the owner's message with this sequence."""
         count = self._peer.copies(sequence)
         words = self._words
+        # With radio or a host, another computer may have the message without having said so.
         if not count and (self._broadcast.sends_public or self._peer.host):
             return words.gettext("No copy confirmed yet")
         if not count:
@@ -65,34 +89,43 @@ class DeliveryTexts:
         return text.format(n=words.number(count))
 
     def state(self, stored: Stored | None) -> JsonValue:
-        """Return the ``state`` of an own message, its word ``text``, and its sentence ``title``.
+        """Return how far one of the owner's messages has come, for templates and scripts.
 
-        The word is "Delivered" only if every reader has the message on their own computer, so
-        never for a public message. ``mark`` names another state whose icon the message gets.
-        Returns None for a note to oneself, and for no message.
+        Returns None for a note to oneself, and for no message. Otherwise the keys are:
+
+            state       "waiting", "on-its-way" or "delivered"
+            text        a word to show under the message
+            title       the sentences that explain the word
+            mayChange   whether an open page should watch the message
+            mark        if present, the state whose icon is shown instead
+
+        The word is "Delivered" only if every reader has the message on their own computer, so never
+        for a public message, or for one to a hosted reader.
         """
         if stored is None:
             return None
+        # An encrypted content is a string, and a public one is an object.
         if not isinstance(decode_value(stored.signed.data).get("content"), str):
             return self._public_state(stored.sequence)
         delivery = self._peer.delivery(stored.key)
-        delivery = delivery and self._by_person(delivery, stored.key)
+        delivery = delivery and self._without_replaced_keys(delivery, stored.key)
         if delivery is None:
             return None
-        hosted = self._hosted(delivery.reached)
+        hosted = self._hosted_among(delivery.reached)
         if hosted:
             text, title = self._describe_hosted(delivery, hosted)
         else:
             text, title = self._describe(delivery, stored.sequence)
-        told: dict[str, JsonValue] = {
+        status: dict[str, JsonValue] = {
             "state": delivery.state,
             "text": text,
             "title": title,
             "mayChange": bool(delivery.pending),
         }
-        return {**told, "mark": "on-its-way"} if hosted else told
+        return {**status, "mark": "on-its-way"} if hosted else status
 
     def _public_state(self, sequence: int) -> JsonValue:
+        """Return ``state`` for a public message. It can gain copies at any time."""
         words = self._words
         if self._peer.copies(sequence):
             state = "on-its-way"
@@ -105,8 +138,12 @@ class DeliveryTexts:
             text = words.gettext("Waiting")
         return {"state": state, "text": text, "title": self.copies(sequence), "mayChange": True}
 
-    def _by_person(self, delivery: Delivery, key: MsgId) -> Delivery | None:
-        """Leave out the old keys of a circle's members; return None if no other reader remains."""
+    def _without_replaced_keys(self, delivery: Delivery, key: MsgId) -> Delivery | None:
+        """Count each member of a private circle once; return None if no reader remains.
+
+        A circle can admit a member's new key in place of a lost one, which is still among the
+        readers. A message would then wait for the lost key for ever.
+        """
         peer = self._peer
         opened = peer.private.get(key)
         if opened is None or opened.group is None:
@@ -125,13 +162,16 @@ class DeliveryTexts:
             return None
         return Delivery(delivery.state if pending else "delivered", reached, pending)
 
-    def _hosted(self, readers: Sequence[FeedId]) -> list[FeedId]:
+    def _hosted_among(self, readers: Sequence[FeedId]) -> list[FeedId]:
         if readers and self._hosts is None:
             self._hosts = self._peer.hosts()
-        return [each for each in readers if each in (self._hosts or ())]
+        return [reader for reader in readers if reader in (self._hosts or ())]
 
     def _describe_hosted(self, delivery: Delivery, hosted: Sequence[FeedId]) -> tuple[str, str]:
-        """Describe a message that hosts have confirmed. Nobody records when a phone fetches it."""
+        """Return the word and its explanation for a message that has reached hosted readers.
+
+        Nobody records when a phone fetches a message from its host, so the word is only "Sent".
+        """
         words = self._words
         direct = [reader for reader in delivery.reached if reader not in hosted]
         sentences = (
@@ -142,10 +182,15 @@ class DeliveryTexts:
             ),
             (words.gettext("{people} may already have it."), delivery.pending),
         )
-        title = " ".join(each.format(people=self._list(who)) for each, who in sentences if who)
+        title = " ".join(
+            sentence.format(people=self._list_names(people))
+            for sentence, people in sentences
+            if people
+        )
         return words.pgettext("one message", "Sent"), title
 
     def _describe(self, delivery: Delivery, sequence: int) -> tuple[str, str]:
+        """Return the word and its explanation for a private message; see ``state``."""
         words = self._words
         reached = delivery.reached
         pending = delivery.pending
@@ -158,36 +203,49 @@ class DeliveryTexts:
                 "No other computer has confirmed it yet. Lichen passes it on when it is connected "
                 "to one that takes your messages."
             )
+        # The message has left this computer, yet no peer has confirmed it. So it went by radio.
         if not reached and not self._peer.copies(sequence):
             return words.gettext("Sent by radio"), words.gettext(
                 "Radio confirms nothing. It counts as delivered once an answer arrives."
             )
         if not reached:
             title = words.gettext("Another computer has it. {people} may already have it.")
-            return words.pgettext("one message", "Sent"), title.format(people=self._list(pending))
-        title = words.gettext("Delivered to {people}.").format(people=self._list(reached))
+            return words.pgettext("one message", "Sent"), title.format(
+                people=self._list_names(pending)
+            )
+        title = words.gettext("Delivered to {people}.").format(people=self._list_names(reached))
         if not pending:
             return words.gettext("Delivered"), title
-        rest = words.gettext("{people} may already have it.").format(people=self._list(pending))
+        rest = words.gettext("{people} may already have it.").format(
+            people=self._list_names(pending)
+        )
         return words.pgettext("one message", "Sent"), f"{title} {rest}"
 
     def route_warning(self, readers: Collection[FeedId], is_group: bool = False) -> JsonValue:
-        """Return ``text`` on the readers who may not get a message, or None if there are none.
+        """Return a warning about the readers who may not get a message; None if there are none.
 
-        ``watched`` are the people to ask about again, and ``can_invite`` says whether an invite
-        would help. A group gets a warning only if no member is reached, because members who have
-        joined are unknown until they write. A fork and the owner's public block are certain, so
-        they are always named.
+        A *route* to somebody is a sign that their peer wants the owner's messages. The keys are:
+
+            text         the warning
+            watched      the ids, joined by commas, that an open page passes to ``watch_route``;
+                         empty if the page is not to update the warning
+            can_invite   whether an invite would help
+
+        A group is warned of missing routes only if no member is reached, because members who have
+        joined are unknown until they write. The owner's public block, and a *fork* (a feed that has
+        split into two versions), stop messages for certain, so they are always named.
         """
         words = self._words
-        of_forks = fork_warnings(self._peer, apart_among(self._peer, readers), words, self._list)
-        found = self._peer.unreachable(readers)
-        withheld = withheld_from(self._peer, found)
-        if is_group and len(found) < len({*readers} - {self._peer.id}):
-            found = {feed: found[feed] for feed in withheld}
-        if not (found or of_forks):
+        fork_texts = fork_warnings(
+            self._peer, apart_among(self._peer, readers), words, self._list_names
+        )
+        obstacles = self._peer.unreachable(readers)
+        withheld = withheld_from(self._peer, obstacles)
+        if is_group and len(obstacles) < len({*readers} - {self._peer.id}):  # somebody is reached
+            obstacles = {feed: obstacles[feed] for feed in withheld}
+        if not (obstacles or fork_texts):
             return None
-        reasons = {**found, **dict.fromkeys(withheld, "withheld")}
+        reasons = {**obstacles, **dict.fromkeys(withheld, "withheld")}
         sentences = {
             "withheld": words.gettext(
                 "You block {people} in public, so this will not arrive until you unblock them."
@@ -201,22 +259,23 @@ class DeliveryTexts:
                 "Ask them to follow you, or send them an invite."
             ),
         }
-        of_routes = [
-            sentence.format(people=self._list(people))
+        route_texts = [
+            sentence.format(people=self._list_names(people))
             for obstacle, sentence in sentences.items()
-            if (people := [feed for feed in found if reasons[feed] == obstacle])
+            if (people := [feed for feed in obstacles if reasons[feed] == obstacle])
         ]
-        text = " ".join([*of_forks, *of_routes])
-        watched = ",".join(found) if len(found) <= NAMES_MAX and not of_forks else ""
-        return {"text": text, "watched": watched, "can_invite": "no-route" in found.values()}
+        text = " ".join([*fork_texts, *route_texts])
+        watched = ",".join(obstacles) if len(obstacles) <= NAMES_MAX and not fork_texts else ""
+        return {"text": text, "watched": watched, "can_invite": "no-route" in obstacles.values()}
 
-    def _list(self, feeds: Sequence[FeedId]) -> str:
+    def _list_names(self, feeds: Sequence[FeedId]) -> str:
+        """Return people's names as "A, B and C". Those beyond ``NAMES_MAX`` are only counted."""
         peer = self._peer
         words = self._words
         named = feeds[:NAMES_MAX]
         if unknown := [feed for feed in named if feed not in self._names]:
-            found = member_faces(peer, unknown)
-            self._names |= {feed: distinct_name(feed, found[feed], words) for feed in unknown}
+            faces = member_faces(peer, unknown)
+            self._names |= {feed: distinct_name(feed, faces[feed], words) for feed in unknown}
         names = [words.isolate(self._names[feed]) for feed in named]
         if more := len(feeds) - len(named):
             names.append(
@@ -224,23 +283,32 @@ class DeliveryTexts:
             )
         if len(names) == 1:
             return names[0]
-        both = words.gettext("{some} and {last}")
-        return both.format(some=", ".join(names[:-1]), last=names[-1])
+        pattern = words.gettext("{some} and {last}")
+        return pattern.format(some=", ".join(names[:-1]), last=names[-1])
 
 
 async def watch_copies(visit: Visit) -> JsonValue:
-    """Return the state of each own message whose sequence a page lists."""
+    """Return ``DeliveryTexts.state`` by sequence, for the own messages listed in ``of``."""
     listed = visit.query.get("of", "").split(",")[:WATCHED_MAX]
-    # Oldest first, so that one search for references covers all of them.
-    asked = sorted({int(each) for each in listed if each.isdecimal() and len(each) <= _DIGITS_MAX})
+    # A reply that refers to a message shows that its author has it. The oldest message comes first,
+    # so that one search for such references covers all of them.
+    sequences = sorted(
+        {int(digits) for digits in listed if digits.isdecimal() and len(digits) <= _DIGITS_MAX}
+    )
+    # Wait until the newest references and groups are indexed.
     await visit.peer.private.folded(ReferencesView.name, "groups")
     state = DeliveryTexts(visit).state
-    own = partial(visit.peer.log.at, visit.peer.id)
-    return await asyncio.to_thread(lambda: {str(each): state(own(each)) for each in asked})
+    own_message = partial(visit.peer.log.at, visit.peer.id)
+    return await asyncio.to_thread(
+        lambda: {str(sequence): state(own_message(sequence)) for sequence in sequences}
+    )
 
 
 async def watch_route(visit: Visit) -> JsonValue:
-    """Return the warning about the people in ``to``, or null once routes to them are known."""
+    """Return the warning about the people in ``to``, or null once routes to them are known.
+
+    The parameter ``group`` says that they are the readers of a group.
+    """
     readers = [*filter(is_feed_id, visit.query.get("to", "").split(",")[:WATCHED_MAX])]
     warning = DeliveryTexts(visit).route_warning
     return await asyncio.to_thread(warning, readers, "group" in visit.query)

@@ -1,9 +1,13 @@
 """Forms: reading them within limits, and handling duplicates.
 
+``application.py`` reads each POST with ``open_form``, and runs its page through a
+``FormDeduplicator``. A form with files is first *spooled*: received into a temporary file. It is
+parsed into memory only when it gets a share of the budget for uploads (``upload_budget.py``).
+
 A form carries a random token (``once``). If it is sent twice, by a double click or a reload, the
-second request gets the first one's response. This applies only to identical content: going back and
-changing a field makes a new form. A form without a token is deduplicated only while it is being
-handled.
+second request gets the first one's response, so nothing is published twice. This applies only to
+identical content: going back and changing a field makes a new form. A form without a token is
+deduplicated only while it is being handled, since it may be sent again on purpose.
 """
 
 import asyncio
@@ -31,11 +35,14 @@ ONCE_FIELD = "once"
 FORM_NOTE = "form-note"
 """The field and header with the id of one sending of a form; see ``static/unsent_notes.js``."""
 NOTE_CHARACTERS_MAX = 40
+"""The longest such id to keep."""
 TOO_LARGE = 413
 DISK_FULL = 507
 _UPLOAD_LIMIT = "lichen.upload_limit"
+"""The key in a request's ASGI scope under which ``limit_uploads`` stores its limit."""
 
 Form = tuple[dict[str, str], dict[str, Upload]]
+"""A form's text fields and its files, each by name."""
 
 
 def draw_once() -> str:
@@ -44,7 +51,7 @@ def draw_once() -> str:
 
 
 class FormDeduplicator:
-    """The responses to the forms of this run, by a digest of their content."""
+    """The answers to the latest forms, by a digest of their content. A restart forgets them."""
 
     __slots__ = ("_answers",)
 
@@ -58,38 +65,40 @@ class FormDeduplicator:
         uploads: Mapping[str, Upload],
         handle: Callable[[], Awaitable[Answer]],
     ) -> Answer:
-        """Handle a form, or return the earlier response if it is a duplicate.
+        """Handle a form, or return the earlier answer if it is a duplicate.
 
-        Only accepted forms are remembered. One that came back with an error may be sent again.
+        Only accepted forms are remembered, which are those that redirect (``Moved``). One that came
+        back with an error may be sent again.
         """
         # Hashing a photograph would block the event loop for too long.
-        form = (
+        digest = (
             await asyncio.to_thread(_digest, path, fields, uploads)
             if uploads
             else _digest(path, fields, uploads)
         )
-        earlier = self._answers.get(form)
+        earlier = self._answers.get(digest)
         if earlier is not None:
+            # The shield keeps a cancelled duplicate from cancelling the future that others share.
             return await asyncio.shield(earlier)
         future: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
-        self._answers[form] = future
+        self._answers[digest] = future
         try:
             answer = await handle()
         except BaseException as error:
-            self._answers.pop(form, None)
+            self._answers.pop(digest, None)
             future.set_exception(error)
-            future.exception()  # mark the exception as retrieved
+            future.exception()  # or asyncio would log it as unretrieved, if no duplicate waits
             raise
         future.set_result(answer)
         if not isinstance(answer, Moved) or not fields.get(ONCE_FIELD):
-            self._answers.pop(form, None)
+            self._answers.pop(digest, None)
         while len(self._answers) > limits.ONCE_MAX:
             self._answers.popitem(last=False)
         return answer
 
 
 def limit_uploads(scope: Scope, bytes_max: int) -> None:
-    """Give a request a lower limit for a form with files."""
+    """Give a request a lower limit for a form with files, as a host does for its members."""
     scope[_UPLOAD_LIMIT] = bytes_max
 
 
@@ -118,21 +127,25 @@ async def open_form(request: Request, folder: Path | None = None) -> AsyncIterat
     length = request.headers.get("content-length", "")
     if length.isdecimal() and int(length) > bytes_max:
         raise HTTPException(TOO_LARGE)  # before reading any of it
+    # A request need not state its length, so the bytes are also counted as they arrive.
     body = limit_body(request, bytes_max)
-    async with AsyncExitStack() as share:
+    async with AsyncExitStack() as cleanup:
         try:
-            form = await (_spool_and_parse(body, folder, share) if has_files else _parse(body))
+            form = await (_spool_and_parse(body, folder, cleanup) if has_files else _parse(body))
         except OSError as error:
             raise HTTPException(DISK_FULL) from error
-        share.callback(form[1].clear)  # see ``drop_tracebacks``
+        # A rendered page may still refer to the files; see ``drop_tracebacks``.
+        _fields, uploads = form
+        cleanup.callback(uploads.clear)
         yield form
 
 
 def drop_tracebacks(values: Iterable[object]) -> None:
-    """Drop the tracebacks of handled errors, each given as such or as the ``fault`` of a value.
+    """Drop the tracebacks of the errors among ``values``, and of any value's ``fault``.
 
-    They refer to a form's files, and a rendered page refers to them from reference cycles. So the
-    files would stay in memory until a full garbage collection, which a host postpones.
+    The frames of a traceback refer to a form's files, and a rendered page refers to the error from
+    reference cycles. So the files would stay in memory until a full garbage collection, which a
+    host (a computer that runs the peers of many members) postpones.
     """
     for value in values:
         error = getattr(value, "fault", value)
@@ -147,18 +160,19 @@ async def read_fields(request: Request) -> dict[str, str]:
         return fields
 
 
-async def _spool_and_parse(body: Request, folder: Path | None, share: AsyncExitStack) -> Form:
-    """Receive a whole body, add its memory to ``share``, and parse it.
+async def _spool_and_parse(body: Request, folder: Path | None, cleanup: AsyncExitStack) -> Form:
+    """Receive a whole body, wait for memory in the budget if it is large, and parse it.
 
-    Starlette's own spooling would not do: it keeps each file of up to 1 MiB in memory.
+    The memory stays reserved until ``cleanup`` closes. Starlette's own spooling would not do: it
+    keeps each file of up to 1 MiB in memory.
     """
-    place = str(folder) if folder else None
-    with SpooledTemporaryFile(limits.SMALL_FORM_BYTES_MAX, dir=place) as file:
+    directory = str(folder) if folder else None
+    with SpooledTemporaryFile(limits.SMALL_FORM_BYTES_MAX, dir=directory) as file:
         spool = UploadFile(cast("BinaryIO", file))  # it uses a thread once the file is on disk
         async for piece in body.stream():
             await spool.write(piece)
         if (size := file.tell()) > limits.SMALL_FORM_BYTES_MAX:
-            await share.enter_async_context(upload_budget().reserve(size))
+            await cleanup.enter_async_context(upload_budget().reserve(size))
         await spool.seek(0)
 
         async def receive() -> Message:
@@ -169,6 +183,7 @@ async def _spool_and_parse(body: Request, folder: Path | None, share: AsyncExitS
 
 
 async def _parse(body: Request) -> Form:
+    """Read a form into memory, as ``open_form`` describes. Raises HTTPException."""
     fields: dict[str, str] = {}
     uploads: dict[str, Upload] = {}
     try:
@@ -182,19 +197,21 @@ async def _parse(body: Request) -> Form:
                     # A browser sends line breaks as CR LF; messages have LF.
                     fields[name] = value.replace("\r\n", "\n")
                 elif value.size or value.filename:  # else no file was chosen
-                    place = name
+                    upload_name = name
                     number = 1
-                    while place in uploads:
+                    while upload_name in uploads:
                         number += 1
-                        place = f"{name} {number}"
-                    uploads[place] = await _read_upload(value, value.size or 0)
+                        upload_name = f"{name} {number}"
+                    uploads[upload_name] = await _read_upload(value, value.size or 0)
     except HTTPException as error:
         if "maximum size" not in error.detail:
             raise
         # Starlette reports an oversized field only in its message.
         raise HTTPException(TOO_LARGE) from error
+    # The limits above count encoded bytes. This one counts the characters of all fields together.
     if sum(map(len, fields.values())) > limits.FORM_BYTES_MAX:
         raise HTTPException(TOO_LARGE)
+    # A composer shows the file links at the end of its text apart from it. Pages get one text.
     return join_fields(fields), uploads
 
 
@@ -207,11 +224,11 @@ async def _read_upload(file: UploadFile, size: int) -> Upload:
 
 def _digest(path: str, fields: Mapping[str, str], uploads: Mapping[str, Upload]) -> bytes:
     """Return a hash of a form's content, without copying its files."""
-    form = hashlib.sha256(msgspec.msgpack.encode((path, fields)))
+    digest = hashlib.sha256(msgspec.msgpack.encode((path, fields)))
     for name, upload in uploads.items():
-        form.update(msgspec.msgpack.encode((name, upload.name, len(upload.data))))
-        form.update(upload.data)
-    return form.digest()
+        digest.update(msgspec.msgpack.encode((name, upload.name, len(upload.data))))
+        digest.update(upload.data)
+    return digest.digest()
 
 
 def limit_body(request: Request, bytes_max: int) -> Request:

@@ -1,6 +1,14 @@
 """Build the visit for a request, and the frame around its page: language, theme, status.
 
+A *visit* is a request as the function of a page gets it. The *frame* is what the layout needs
+besides the page's own data: the menu, notices, the connection status, and the *face* (name and
+picture) of the *owner*, whose key the peer holds. ``application.py`` asks for both.
+
 Language and appearance are settings of this machine. If unset, the browser's preference applies.
+
+The ``watch_`` functions are the queries with which an open page keeps its frame current;
+``live.py`` runs them again after changes. *Folding* means indexing messages into *views*, which are
+database tables. A *device* is a browser that is not on the peer's computer, such as a phone's.
 """
 
 import time
@@ -71,30 +79,42 @@ class FrameBuilder:
         )
 
     async def frame(
-        self, visit: OwnVisit, path: str, known: object = None, *, is_part: bool = False
+        self, visit: OwnVisit, path: str, page_faces: object = None, *, is_part: bool = False
     ) -> Frame:
-        """Return the frame of a page. An empty path gives that for a signed-out client.
+        """Return the frame of the page at a path.
 
-        ``known`` holds the faces that the page has already read. A part of a page has no counters
-        and no notices. Neither has a page that a device keeps.
+        An empty path is for a client that may not be signed in, and gives no menu and no notices.
+        ``page_faces`` is the page's variable ``faces``, if it has one, which may spare looking up
+        the owner's face.
+
+        ``is_part`` is for a piece of a page, which has no counters in the menu and no notices.
+        Neither has a page that a device keeps for when it is offline (``is_kept``), or each message
+        would change it.
         """
         is_unconfirmed = awaits_confirmation(self._service.context)
         state: dict[str, JsonValue] = {
             "is_demo": bool(self._service.store.local.setting(DEMO_SETTING)),
+            # Nothing is signed, because the data folder is a copy or the own feed has forked.
             "is_paused": bool(path) and self._service.gate.reason() is Reason.PAUSED,
+            # The peer publishes nothing by itself until the owner confirms their newest message.
             "is_unconfirmed": is_unconfirmed,
+            # A host has to say whether it was set up elsewhere, or its backup lacks a removal.
             "is_held": self._service.gate.facts().question is not None and not is_unconfirmed,
+            # Messages of the owner's circles have stopped arriving, so counts may be too low.
             "lacks_messages": self._service.context.catch_up.is_interrupted(),
             "is_kept": visit.is_kept,
         }
         if path and visit.device and not is_part:
             state["device_id"] = visit.device_id
-            if not visit.is_kept:  # no cache has a device's other pages
+            # The browser encrypts its unsent texts with this key, so the key must not be in a
+            # stored page. A device stores no page but those that it keeps.
+            if not visit.is_kept:
                 state["browser_key"] = visit.peer.private.drafts.browser_key().hex()
         is_current = not (is_part or visit.is_kept)
         state["call_sign_warning"] = call_sign_warning(self._service, visit.words)
+        # The setting "Public network" is off, so pages hide what is public.
         state["is_private"] = not visit.has_public_network
-        own_face = self._own_face(known)
+        own_face = self._own_face(page_faces)
         state["lacks_public_name"] = not state["is_private"] and self._is_unnamed(own_face)
         delivery = DeliveryTexts(visit)
         receiving = self._service.catching_up()
@@ -125,9 +145,10 @@ class FrameBuilder:
             notices=await arrange(visit, path) if path and is_current else Arrangement(),
         )
 
-    def _own_face(self, known: object) -> Face:
+    def _own_face(self, page_faces: object) -> Face:
+        """Return the owner's face. If it has no name, the one from their circles stands in."""
         own = self._service.keyring.id
-        if isinstance(known, dict) and isinstance(face := known.get(own), Face):
+        if isinstance(page_faces, dict) and isinstance(face := page_faces.get(own), Face):
             return face
         try:
             face = faces(self._service.store, own, [own])[own]
@@ -136,6 +157,7 @@ class FrameBuilder:
                 face = msgspec.structs.replace(face, name=private_name)
         except StoreError:
             return NOBODY  # the page that reports the store's error must still render
+        # Without its picture, a face gets the generated avatar instead of a broken image.
         if face.image is not None and self._service.blobs.size(face.image) is None:
             return msgspec.structs.replace(face, image=None)
         return face
@@ -144,21 +166,25 @@ class FrameBuilder:
         """Return whether the owner sees a name that the readers of their next post would not."""
         if not face.name or face.public_name:
             return False
+        # An undecided owner has begun neither in public nor in private. Their name is published
+        # along with their first public message.
         try:
             return not self._service.public_network.is_undecided()
         except StoreError:
             return False
 
-    def _words(self, accepted: str) -> Words:
-        if chosen := LANGUAGE.read(self._service.store.local):
-            return words_for_browser(accepted, chosen)
-        return words_for_browser(accepted)
+    def _words(self, accept_language: str) -> Words:
+        """Return the translator for the chosen language, or else for the browser's."""
+        if language := LANGUAGE.read(self._service.store.local):
+            return words_for_browser(accept_language, language)
+        return words_for_browser(accept_language)
 
 
 def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
-    """Return the connection status as a text and a ``mood`` that selects its colour.
+    """Return the connection status as a ``text`` and a ``mood`` that selects its colour.
 
-    ``mood`` is ``on``, ``wait`` (catching up) or ``off`` (no peers, a disk error or a pause).
+    ``mood`` is ``on``, ``wait`` (catching up, or only radio) or ``off`` (no peers, a disk error or
+    a pause). For a disk error or a pause, ``place`` is the path of the page that explains it.
     """
     trouble = service.store.trouble
     if trouble is not None:
@@ -171,28 +197,36 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
     if service.store.pause is not None:
         text = words.gettext("Publishing is paused")
         return {"text": text, "mood": "off", "place": "/publishing"}
+    # A hosted member's peer runs on a host's computer, and has no sockets of its own.
     if hosted := service.settings.hosted:
         text = words.gettext("Hosted by {host}").format(host=hosted.host_name)
         return {"text": text, "mood": "on"}
     status = service.shell.core.snapshot()
-    count = sum(not service.rooms.is_only_room(each) for each in status.peers)
+    # A room (a relay server) does not count as a connection unless it also exchanges messages.
+    count = sum(not service.rooms.is_only_room(peer_status) for peer_status in status.peers)
     if not status.peers and broadcast_of(service).is_open:
         return {"text": words.gettext("Radio only"), "mood": "wait"}
     own = service.keyring.id
+    # A host without connections still passes messages between the members whom it runs.
     if count == 0 and (hosted_count := len(service.shell.core.hosting.running - {own})):
         text = words.ngettext("Hosting {n} neighbour", "Hosting {n} neighbours", hosted_count)
         return {"text": text.format(n=hosted_count), "mood": "on", "is_hosting": True}
     if count == 0:
         text = words.gettext("In a room") if status.peers else words.gettext("Not connected")
         return {"text": text, "mood": "off"}
-    near = words.ngettext("{n} connection", "{n} connections", count).format(n=count)
+    connections = words.ngettext("{n} connection", "{n} connections", count).format(n=count)
     if status.feeds_behind:
-        return {"text": words.gettext("{near}, catching up").format(near=near), "mood": "wait"}
-    return {"text": words.gettext("{near}, up to date").format(near=near), "mood": "on"}
+        text = words.gettext("{near}, catching up").format(near=connections)
+        return {"text": text, "mood": "wait"}
+    return {"text": words.gettext("{near}, up to date").format(near=connections), "mood": "on"}
 
 
 def call_sign_warning(service: Service, words: Words) -> str | None:
-    """Return what to say before an encrypted message is published, if a modem cannot send it."""
+    """Return the warning to show before an encrypted message is published; None if there is none.
+
+    A radio modem with an amateur call sign must not send anything encrypted. A feed can only be
+    received in order, so such a message also holds up the later ones.
+    """
     if not broadcast_of(service).has_call_sign:
         return None
     return words.gettext(
@@ -218,17 +252,19 @@ async def watch_state(visit: OwnVisit) -> JsonValue:
 def folding_state(
     service: Service, words: Words, *views: str, receiving: Backlog | None = None
 ) -> JsonValue:
-    """Return the indexing progress as text, value and max, or None if indexing is complete.
+    """Return the indexing progress as text, value and max, or None if there is none to show.
 
     ``views`` are those that the page reads; by default all but search. ``receiving`` is the
-    progress of a sync, during which only that has an estimate. Thread-safe.
+    progress of fetching messages from other peers. Its estimate is shown if indexing has none.
+    Thread-safe.
     """
     behind = service.store.views.behind(*(views or service.store.main_views()))
+    # A small backlog is gone before anybody could read about it, unless the store cannot write.
     if behind is None or (behind.messages < limits.BEHIND_TOLD_MIN and not service.store.trouble):
         return None
-    folded = behind.total - behind.messages
+    indexed_count = behind.total - behind.messages
     text = words.gettext("{have} of {all} messages are indexed.").format(
-        have=words.number(folded), all=words.number(behind.total)
+        have=words.number(indexed_count), all=words.number(behind.total)
     )
     if behind.left_s is not None:
         left = words.duration(behind.left_s)
@@ -236,7 +272,7 @@ def folding_state(
     elif receiving and receiving.left_s is not None:
         left = words.duration(receiving.left_s)
         text += " " + words.gettext("More will arrive for about {left}.").format(left=left)
-    return {"text": text, "value": folded, "max": behind.total}
+    return {"text": text, "value": indexed_count, "max": behind.total}
 
 
 async def watch_folding(visit: OwnVisit) -> JsonValue:
@@ -246,7 +282,11 @@ async def watch_folding(visit: OwnVisit) -> JsonValue:
 
 
 def waiting_state(service: Service, words: Words) -> JsonValue:
-    """Return a text on what the guard waits for. None if it is lifted, or a pause overrides it."""
+    """Return a text on what the guard waits for. None if it is lifted, or a pause overrides it.
+
+    The *guard* keeps a peer from signing while some of its own messages may be missing, as after a
+    restore.
+    """
     if service.gate.reason() is not Reason.GUARDED:
         return None
     return {"text": words.translate(guard_progress(service.context))}
@@ -266,3 +306,4 @@ FRAME_WATCHES = everyday(
     Watch("web.publishing", watch_publishing),
     Watch("web.route", watch_route),
 )
+"""The watches of the frame. ``everyday`` opens them to devices."""

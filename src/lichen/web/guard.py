@@ -1,8 +1,12 @@
 """The Host and Origin checks that every request must pass first.
 
-Another site may point its own name at 127.0.0.1 (DNS rebinding), which ``Host`` reveals. It may
-submit forms or load resources from here, which ``Origin`` and ``Sec-Fetch-Site`` reveal. Every
-response carries a policy that forbids scripts, styles, images and frames from other origins.
+Any website that the user has open can make their browser send requests here. It may point its own
+name at 127.0.0.1 (DNS rebinding), which ``Host`` reveals. It may submit forms or load resources
+from here, which ``Origin`` and ``Sec-Fetch-Site`` reveal. Every response also carries a policy that
+forbids scripts, styles, images and frames from other origins.
+
+``Guard`` wraps the application on loopback. The listeners for phones and for a host's site subclass
+it with their own names. It does not check who is signed in; ``application.py`` does.
 """
 
 from collections.abc import Iterable
@@ -19,7 +23,7 @@ HTTPS_PORT = 443
 _DEFAULT_PORTS = {"http": f":{HTTP_PORT}", "https": f":{HTTPS_PORT}"}
 SAFE_METHODS = frozenset({"GET", "HEAD"})
 OWN_SITES = frozenset({"same-origin", "none"})
-"""``Sec-Fetch-Site`` of requests from this peer's own pages or from the user."""
+"""The ``Sec-Fetch-Site`` of requests from this peer's pages, or of an address that is typed in."""
 
 HEADERS = {
     "content-security-policy": "default-src 'self'; script-src 'self'; style-src 'self'; "
@@ -34,6 +38,7 @@ HEADERS = {
     "permissions-policy": "camera=(), geolocation=(), microphone=(), payment=(), usb=()",
     "cache-control": "private, no-cache",
 }
+"""Added to every response, except where it already has a header of that name."""
 
 OWN_FAULT = "answered-by"
 """Marks a response with a status from 500, so that scripts can tell it from a reverse proxy's."""
@@ -47,7 +52,10 @@ class Guard:
     __slots__ = ("_accepts_subdomains", "_app", "_hosts")
 
     def __init__(self, app: ASGIApp, port: int, *, accepts_subdomains: bool = False) -> None:
-        """``accepts_subdomains`` adds every name directly under ``localhost``."""
+        """``accepts_subdomains`` adds every name directly under ``localhost``.
+
+        That is for Android, where the browser signs in under a secret name of this kind.
+        """
         self._app = app
         self._hosts = hosts_of(port)
         self._accepts_subdomains = accepts_subdomains
@@ -59,6 +67,8 @@ class Guard:
             return
         reason = self._object_to(scope) if scope["type"] == "http" else "Only HTTP is spoken here."
         app = self._app
+        # The host may only be spelt unusually. If so, the request is checked again, and a redirect
+        # replaces the application where one is needed.
         if reason and scope["type"] == "http":
             app = _respell_host(scope) or app
             reason = self._object_to(scope)
@@ -78,6 +88,7 @@ class Guard:
         await app(scope, receive, send_with_headers)
 
     def _object_to(self, scope: Scope) -> str:
+        """Return why a request is rejected, or "" if it is accepted. Subclasses replace it."""
         headers = Headers(scope=scope)
         host = headers.get("host", "")
         is_subdomain = self._accepts_subdomains and self._is_under_localhost(host)
@@ -92,8 +103,9 @@ class Guard:
         return domain.startswith("localhost") and domain in self._hosts
 
     def _add_headers(self, sent: MutableHeaders) -> None:
+        """Add those of ``HEADERS`` that a response lacks."""
         present = {name for name, _ in sent.raw}
-        sent.raw.extend(each for each in _RAW_HEADERS if each[0] not in present)
+        sent.raw.extend(header for header in _RAW_HEADERS if header[0] not in present)
 
 
 def _respell_host(scope: Scope) -> ASGIApp | None:
@@ -102,9 +114,9 @@ def _respell_host(scope: Scope) -> ASGIApp | None:
     To a browser, the name with the dot is another site, with cookies of its own.
     """
     headers = MutableHeaders(scope=scope)
-    sent = headers.get("host", "")
-    headers["host"] = plain_host(sent)
-    if not sent.partition(":")[0].endswith("."):
+    sent_host = headers.get("host", "")
+    headers["host"] = plain_host(sent_host)
+    if not sent_host.partition(":")[0].endswith("."):
         return None
     target = b"?".join(filter(None, (scope["raw_path"], scope["query_string"]))).decode("latin-1")
     location = f"//{headers['host']}/{target.removeprefix('/')}"
@@ -124,7 +136,10 @@ def hosts_of(port: int) -> frozenset[str]:
 
 
 def _is_from_program(method: str, headers: Headers) -> bool:
-    """Return whether a request comes from git or a script. It has no cookie, so no session."""
+    """Return whether a POST comes from git or a script, which cannot name a page of origin.
+
+    Such a request has no cookie, so it cannot use a browser's session, and needs a token instead.
+    """
     is_git = headers.get("content-type") == "application/x-git-upload-pack-request"
     return (
         method == "POST"
@@ -143,14 +158,17 @@ def find_objection(
     origin = headers.get("origin")
     if origin is not None and origin != f"{scheme}://{host}".removesuffix(_DEFAULT_PORTS[scheme]):
         return "A page of another origin asked for this."
-    site = headers.get("sec-fetch-site")
+    fetch_site = headers.get("sec-fetch-site")
+    # A request that can change something must show, in at least one of the two headers, that it is
+    # from one of this peer's pages.
     if method not in SAFE_METHODS and not _is_from_program(method, headers):
-        if origin is None and site != "same-origin":
+        if origin is None and fetch_site != "same-origin":
             return "This form does not say which page it was on. A script must send its token."
-        return "" if site in {None, "same-origin"} else "A page elsewhere sent this form."
-    if site is None or site in OWN_SITES:
+        return "" if fetch_site in {None, "same-origin"} else "A page elsewhere sent this form."
+    # Programs and older browsers send no ``Sec-Fetch-Site``.
+    if fetch_site is None or fetch_site in OWN_SITES:
         return ""
-    # The only cross-site request allowed is a top-level navigation.
+    # The only cross-site request allowed is a top-level navigation, so that links lead here.
     is_link = (
         headers.get("sec-fetch-mode") == "navigate"
         and headers.get("sec-fetch-dest") == "document"

@@ -1,5 +1,9 @@
 """Render messages with the ``Kind`` that an app has registered for their type.
 
+Every message has a type, such as "post". An app declares a ``Kind`` to say how messages of one type
+are named, linked and shown, so that the pages of other apps can show them too. Templates use
+``Kinds`` as the variable ``kinds``.
+
 Apps' functions and templates read untrusted content. If one fails on a message, the error is logged
 and the message is shown as one of an unknown type, so the page still renders.
 """
@@ -19,13 +23,17 @@ from lichen.sdk.entries import Entry
 from lichen.text.lines import clean_line
 
 TITLE_CHARACTERS_MAX = 200
-"""Characters of a title: a line."""
+"""The longest title: about one line."""
 SHARED = ("frame", "faces", "now", "hosted", "kept_card", "kept_texts")
 """The variables that a message's template inherits from the page."""
 
 
 class Kinds:
-    """The kinds of all apps. Results are empty if a type has no kind, or if it fails."""
+    """The kinds of all apps. Results are empty if a type has no kind, or if it fails.
+
+    If two apps declare a type, the later one counts. ``peer_for`` returns the peer for an app's
+    name; without it, templates get no ``state``.
+    """
 
     def __init__(self, apps: Sequence[App], peer_for: Callable[[str], Peer] | None = None) -> None:
         self._peer_for = peer_for
@@ -39,7 +47,10 @@ class Kinds:
         return self._kinds.get(type_)
 
     def label(self, type_: str | None, content: Mapping[str, JsonValue]) -> str:
-        """Return the phrase for what a content is called."""
+        """Return what a message is called, such as "Repository", as a phrase to translate.
+
+        The kind's general label stands in if it has no better one for this content.
+        """
         kind = self._kinds.get(type_)
         if kind is None:
             return ""
@@ -53,16 +64,19 @@ class Kinds:
         return clean_line(_or_none(kind, lambda: kind.title(content)) or "", TITLE_CHARACTERS_MAX)
 
     def path(self, type_: str | None, key: MsgId) -> str:
-        """Return the path of an app's page for a message."""
+        """Return the path of an app's page for a message; empty if it has no page of its own."""
         kind = self._kinds.get(type_)
         if kind is None or kind.path is None:
             return ""
-        show = kind.path
-        return _or_none(kind, lambda: show(key)) or ""
+        path_of = kind.path
+        return _or_none(kind, lambda: path_of(key)) or ""
 
     @jinja2.pass_context
     def body(self, context: Context, entry: Entry, *, in_chat: bool = False) -> Markup:
-        """Render a message with its kind's template, or as its title if there is none."""
+        """Render a message with its kind's template, or as its title if there is none.
+
+        ``in_chat`` is passed on, and tells the template that the message is a line of a chat.
+        """
         kind = self._kinds.get(entry.type)
         if kind is None:
             return Markup()
@@ -81,15 +95,20 @@ class Kinds:
         return Markup(html or "")  # noqa: S704 (templates escape)
 
     def _state(self, kind: Kind, key: MsgId) -> object:
-        """Read a message's state. It is not among a page's data, so no twin or feed has it."""
+        """Return a message's current state as its app reads it, or None if there is none to read.
+
+        It is read while the page is rendered. So it is not among the page's data, which scripts and
+        news readers can get too.
+        """
         if kind.read is None or self._peer_for is None:
             return None
         return kind.read(self._peer_for(self._apps[kind.type]), key)
 
 
-def _or_none[Result](kind: Kind, show: Callable[[], Result]) -> Result | None:
+def _or_none[Result](kind: Kind, call_app: Callable[[], Result]) -> Result | None:
+    """Return the result of an app's code, or log its error and return None."""
     try:
-        return show()
+        return call_app()
     except Exception:
         log.exception("kind-failed", type=kind.type)
         return None

@@ -1,7 +1,16 @@
 """HTTP or HTTPS for the network: the listener of paired devices, and public websites.
 
 uvicorn handles HTTP, but connections are accepted here, because uvicorn would accept any number of
-them and wait forever for a request.
+them and wait forever for a request. The parts are:
+
+    listen           opens the listening socket
+    accept_all       passes each new connection to a ``ConnectionPool``
+    ConnectionPool   decides which connection gives way at a limit; see ``connections.py``
+    HttpServer       speaks TLS and HTTP on one connection, for an ASGI application
+    WebListener      joins the last three
+
+A connection counts as a *stranger's*, which other strangers can displace, until the application
+calls ``mark_known`` for one of its requests.
 """
 
 import asyncio
@@ -31,14 +40,18 @@ from lichen.web.connections import TICK_S, Connection, ConnectionPool
 from lichen.words import N_
 
 _CONNECTION = "lichen.connection"
+"""The key of a request's ``Connection`` in the ``state`` of its ASGI scope."""
 
 
 def listen(host: str, port: int, flag: str) -> socket.socket:
-    """Listen on a host, or everywhere if it is empty. Raises ApiError that names the flag."""
+    """Listen on a host, or everywhere if it is empty. Raises ApiError.
+
+    ``flag`` is the option of the command that sets the port, which the error names.
+    """
     is_dual = not host and socket.has_dualstack_ipv6()
     family = socket.AF_INET6 if is_dual or ":" in host else socket.AF_INET
     try:
-        made = socket.create_server(
+        bound = socket.create_server(
             (host, port), family=family, backlog=limits.BACKLOG_MAX, dualstack_ipv6=is_dual
         )
     except OSError as error:
@@ -52,19 +65,21 @@ def listen(host: str, port: int, flag: str) -> socket.socket:
             ),
             N_("Choose another {flag}. Ports below 1024 need a privilege.", flag=flag),
         ) from error
-    # asyncio sets TCP_NODELAY only if the socket's protocol is IPPROTO_TCP.
-    listener = socket.socket(family, socket.SOCK_STREAM, socket.IPPROTO_TCP, made.detach())
+    # asyncio sets TCP_NODELAY only if the socket's protocol is IPPROTO_TCP, and ``create_server``
+    # leaves it at 0.
+    listener = socket.socket(family, socket.SOCK_STREAM, socket.IPPROTO_TCP, bound.detach())
     listener.setblocking(False)
     return listener
 
 
 class Certificate:
-    """A certificate and its key, reloaded when the files change."""
+    """A certificate and its key, reloaded when the files change, so a renewal needs no restart."""
 
     def __init__(self, chain: str, key: str | None) -> None:
+        """Load two PEM files; with ``key`` None, ``chain`` holds both. Raises ApiError."""
         self._files = (Path(chain), Path(key or chain))
         try:
-            self._read_at = self._changed_at()
+            self._loaded_times = self._file_times()
             self._context = self._read()
         except OSError as error:
             raise ApiError(
@@ -73,20 +88,22 @@ class Certificate:
                 N_("--certificate and --key need PEM files that match and have no password."),
             ) from error
 
-    def _changed_at(self) -> list[tuple[int, int]]:
-        # On Windows, ctime is the time of creation.
-        return [(each.st_ctime_ns, each.st_mtime_ns) for each in map(Path.stat, self._files)]
+    def _file_times(self) -> list[tuple[int, int]]:
+        # Both times are needed, because on Windows ctime is the time of creation.
+        return [(stat.st_ctime_ns, stat.st_mtime_ns) for stat in map(Path.stat, self._files)]
 
     def _read(self) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        # Without a password, OpenSSL would ask for one on the terminal if the key is encrypted.
         context.load_cert_chain(*self._files, password="")
         return context
 
     def context(self) -> ssl.SSLContext:
         """Return the TLS context for the newest pair that could be loaded."""
         try:
-            if (changed_at := self._changed_at()) != self._read_at:
-                self._read_at = changed_at
+            if (file_times := self._file_times()) != self._loaded_times:
+                # Noted first, so that a broken pair is tried again only when a file changes.
+                self._loaded_times = file_times
                 self._context = self._read()
         except OSError as error:
             log.warning("certificate-not-renewed", words=str(error))
@@ -94,7 +111,12 @@ class Certificate:
 
 
 class HttpProtocol(H11Protocol):
-    """HTTP that ignores what arrives after a refusal. The event loop of Windows delivers it."""
+    """uvicorn's HTTP, with two corrections for Windows.
+
+    Its event loop still delivers data after a request was refused and the connection is closing,
+    which would raise an error. And it keeps the buffer of a lost connection until the next garbage
+    collection.
+    """
 
     def data_received(self, data: bytes) -> None:
         """Read data unless the connection is closing."""
@@ -108,7 +130,7 @@ class HttpProtocol(H11Protocol):
 
 
 class _Http(HttpProtocol):
-    """HTTP on one connection. It sets an event at its end."""
+    """HTTP on one connection of a pool. It sets ``end`` when the connection is lost."""
 
     def __init__(
         self, config: uvicorn.Config, state: ServerState, connection: Connection, end: asyncio.Event
@@ -120,7 +142,8 @@ class _Http(HttpProtocol):
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
         super().connection_made(transport)
         self._accepted.transport = transport
-        self.client = (self._accepted.ip, 0)  # the other end of the socket may be a room
+        # The other end of the socket may be a room, a server that relays the visitor.
+        self.client = (self._accepted.ip, 0)
 
     def connection_lost(self, exc: Exception | None) -> None:
         super().connection_lost(exc)
@@ -128,7 +151,10 @@ class _Http(HttpProtocol):
 
 
 class _Tls(SSLProtocol):
-    """asyncio's TLS with a small buffer. It sets an event at its end."""
+    """asyncio's TLS with a small buffer, since each connection has one.
+
+    It sets ``end`` too, because ``_Http`` never hears of a connection whose handshake fails.
+    """
 
     max_size = limits.TLS_BUFFER_BYTES
 
@@ -147,7 +173,8 @@ class _Tls(SSLProtocol):
 def mark_known(scope: Scope, who: str) -> bool:
     """Note that a request is signed in, so that no stranger displaces its connection.
 
-    Return False if ``who`` has too many requests running; the answer should then be 429.
+    ``who`` identifies the device or member. Return False if they have too many requests running;
+    the answer should then be 429. A request that has come through no pool is always allowed.
     """
     connection: Connection | None = scope.get("state", {}).get(_CONNECTION)
     return connection is None or connection.pool.mark_known(connection, who)
@@ -157,8 +184,9 @@ def mark_known(scope: Scope, who: str) -> bool:
 def switched_protocol(scope: Scope, protocol: asyncio.BaseProtocol) -> Iterator[None]:
     """Give the connection of a request to another protocol, and close it after the block.
 
-    uvicorn's own upgrade needs headers that nginx drops by default. Here, it only sees a request
-    whose client leaves without a response. Raises ``ClientDisconnect`` if that has happened.
+    A host's site uses it for WebSockets. uvicorn's own upgrade needs headers that nginx drops by
+    default. Here, uvicorn only sees a request whose client leaves without a response. Raises
+    ``ClientDisconnect`` if the client has already left.
     """
     transport: asyncio.Transport = scope["state"][_CONNECTION].transport
     if transport.is_closing():
@@ -171,6 +199,7 @@ def switched_protocol(scope: Scope, protocol: asyncio.BaseProtocol) -> Iterator[
         yield
     finally:
         transport.abort()
+        # The transport reports its end to the new protocol, so HTTP has to be told here.
         http.connection_lost(ConnectionAbortedError())
 
 
@@ -178,7 +207,10 @@ class HttpServer:
     """Serves an application on the connections that it is given."""
 
     def __init__(self, app: ASGIApp, *, trusts_proxy: bool, idle_s_max: int = 5) -> None:
-        """With ``trusts_proxy``, the forwarded headers of requests from loopback count."""
+        """With ``trusts_proxy``, the forwarded headers of requests from loopback count.
+
+        ``idle_s_max`` is how long a connection stays open between two requests.
+        """
         self._config = uvicorn.Config(
             app,
             ws="none",
@@ -193,7 +225,7 @@ class HttpServer:
         self._serving: set[asyncio.Task[None]] = set()
 
     async def serve(self, connection: Connection, context: ssl.SSLContext | None) -> None:
-        """Answer until a connection ends."""
+        """Answer requests until a connection ends. Without a ``context`` it has no TLS."""
         self._serving.add(connection.task)
         connection.task.add_done_callback(self._serving.discard)
         end = asyncio.Event()
@@ -205,7 +237,7 @@ class HttpServer:
             try:
                 await end.wait()
             finally:
-                if not end.is_set():
+                if not end.is_set():  # the task was cancelled, as when the pool displaces it
                     transport.abort()
 
     async def aclose(self) -> None:
@@ -227,9 +259,11 @@ async def accept_all(listener: socket.socket, pool: ConnectionPool, *, queues: b
             accepted, address = await asyncio.get_running_loop().sock_accept(listener)
         except OSError as error:
             log.warning("web-accept-failed", words=str(error))
-            await asyncio.sleep(TICK_S)
+            await asyncio.sleep(TICK_S)  # the error may last, as when no file descriptor is free
             continue
         pool.add(accepted, address[0])
+        # ``sock_accept`` does not yield while connections are waiting, so a flood would keep other
+        # tasks from running.
         await (pool.wait_for_space() if queues else asyncio.sleep(0))
 
 
@@ -247,8 +281,14 @@ class WebListener:
         loops: Loops | None = None,
         is_proxied: bool = False,
     ) -> None:
-        """See ``HttpServer``, ``accept_all`` and ``ConnectionPool`` for the options."""
+        """Start to accept connections. See ``HttpServer`` and ``accept_all`` for the options.
+
+        Without a ``listener``, it serves only the sockets that are passed to ``accept``. Without a
+        ``certificate``, it speaks plain HTTP. ``loops`` is the supervisor that reports a failing
+        loop, and ``is_proxied`` raises the limits for a reverse proxy.
+        """
         self.origin = ""
+        """The scheme, address and port of the listening socket; empty without one."""
         self._certificate = certificate
         self._http = HttpServer(app, trusts_proxy=trusts_proxy)
         self._pool = ConnectionPool(self._serve, is_proxied=is_proxied)

@@ -1,17 +1,23 @@
 """Live updates for open pages, as server-sent events or by long polling.
 
-A page names its watches (``NAME?ARGUMENTS``). They run at once, and again whenever the log grows or
-the peer's state changes. A result is sent if it differs from the previous one. Under load, and
-while views are indexed or signatures audited, they run once a second. They wait for the views to
-include the newest message; otherwise a stale result would never be corrected.
+A *watch* is a named query of an app. A page names its watches (``NAME?ARGUMENTS``), and
+``application.py`` gives it a *stream* for them. They run at once, and again after each *notice*:
+the peer's report of a new message or another change. A *round* runs those that are due, and sends
+each result that differs from the previous one.
 
-A poll is a stream that ends with its first results. The page says which ones it has, so nothing is
-kept between polls, and a lost response loses nothing.
+A round first waits for the *views* (the indexes of messages) to include the newest message;
+otherwise a stale result would never be corrected. Under load, and while views are indexed or
+signatures verified in the background, watches run once a second.
 
-What somebody waits for runs at once: the delivery marks after a receipt, and the page's other
-watches after any other change. The rest runs a moment later, so the counters of the menu, which
-cost most, take a message, its receipts and its read mark in one round. A watch may read anything,
-so it is left out only if it declares ``ignores_chat``.
+A *poll* is a stream that ends with its first results, for a page whose events do not get through a
+proxy. The page says which results it has, so nothing is kept between polls, and a lost response
+loses nothing.
+
+What somebody waits for runs at once. After a *receipt*, by which another peer confirms own
+messages, that is the delivery marks under them. After any other change, it is the page's other
+watches. The rest runs a moment later, so the *counters* of the menu, which cost most, take a
+message, its receipts and its read mark in one round. A watch may read anything, so it is left out
+only if it declares ``ignores_chat``, and the change is no more than chatting.
 """
 
 import asyncio
@@ -45,9 +51,12 @@ COPIES = "web.copies"
 CATCH_UP = "web.catch_up"
 """The watch of the progress bar. Counters would delay it, since they wait for the views."""
 MEMBER_STREAMS_MAX = 8
-"""The streams of a hosted member: a few tabs, and those that a sleeping phone has left open."""
+"""The most streams for a peer that runs on a host's computer, beside many others.
+
+That allows a few tabs, and the streams that a sleeping phone has left open.
+"""
 DIGEST_BYTES = 8
-"""Enough to tell a watch's result from its previous one."""
+"""The size of a result's digest: enough to tell a watch's result from its previous one."""
 
 Questions = Mapping[str, tuple[Watch, Visit]]
 """The watches of a page with their arguments, by the text that requested each."""
@@ -58,7 +67,7 @@ class Subscription(msgspec.Struct, frozen=True):
 
     watches: list[str] = []
     digests: dict[str, str] = {}
-    """For a poll: those of the results that the page has, by watch."""
+    """For a poll: the digests of the results that the page has, by watch."""
     waits: bool = False
     """For a poll: if no result differs, it waits for a change."""
 
@@ -67,7 +76,9 @@ class Update(msgspec.Struct, frozen=True):
     """A new result of a watch."""
 
     watch: str
+    """The text with which the page has named the watch."""
     answer: msgspec.Raw
+    """The result as JSON."""
     digest: str
 
 
@@ -80,37 +91,49 @@ class _Stream:
         """The digest of each watch's last result."""
         self.woken = asyncio.Event()
         self._due_at: dict[str, float] = {}
+        """When each watch runs next, by the event loop's clock; infinite if it is not planned."""
         self._clock = asyncio.get_running_loop().time
         self.subscribe(questions)
 
     def subscribe(self, questions: Questions) -> None:
         """Replace the watches. The new ones are due at once."""
         self.questions = questions
-        self.sent = {text: sent for text, sent in self.sent.items() if text in questions}
+        self.sent = {text: digest for text, digest in self.sent.items() if text in questions}
         self._due_at = {text: self._due_at.get(text, self._clock()) for text in questions}
         self.woken.set()
 
     def affected(self, *, is_chat: bool) -> dict[str, Watch]:
-        """Return the watches whose results a change can affect."""
+        """Return the watches whose results a change can affect.
+
+        ``is_chat`` says that the change is only a chat message, its read mark or a receipt.
+        """
         watches = ((text, watch) for text, (watch, _visit) in self.questions.items())
         return {text: watch for text, watch in watches if not (is_chat and watch.ignores_chat)}
 
     def schedule(self, text: str, delay_s: float) -> None:
-        """Make a watch due within a delay: with a round that is planned anyway, if there is one."""
+        """Make a watch due within a delay, or with an earlier round that is planned anyway."""
         now = self._clock()
-        planned = (each for each in self._due_at.values() if each > now)
+        planned = (due_at for due_at in self._due_at.values() if due_at > now)
         self._due_at[text] = min(self._due_at[text], now + delay_s, *planned)
         self.woken.set()
 
     def take_due(self) -> Questions:
         """Return the watches that are due. A change from now on makes them due again."""
-        soon = self._clock() + limits.LIVE_CALM_S_MIN  # the next round would be late for these
-        due = {text: each for text, each in self.questions.items() if self._due_at[text] <= soon}
+        # The next round comes only after a pause, and would be late for those due within it.
+        soon = self._clock() + limits.LIVE_CALM_S_MIN
+        due = {
+            text: question
+            for text, question in self.questions.items()
+            if self._due_at[text] <= soon
+        }
         self._due_at |= dict.fromkeys(due, math.inf)
         return due
 
     def schedule_polled(self, is_unsettled: bool) -> None:
-        """Schedule all watches if their results can change without a notice."""
+        """Schedule all watches for a second from now if results can change without a notice.
+
+        They can while the peer is unsettled (``Live._is_unsettled``), or if a watch ``is_polled``.
+        """
         if is_unsettled or any(watch.is_polled for watch, _visit in self.questions.values()):
             for text in self.questions:
                 self.schedule(text, limits.LIVE_FLOOD_S_MIN)
@@ -135,12 +158,14 @@ class Live:
         self._streams: dict[_Stream, Hashable] = {}
         """The open streams, each with the key by which its page can change it, or None."""
         self._is_flood = False
+        """The latest notice was of a large batch of messages."""
         self._is_closed = False
         self.changes = 0
-        """A number that grows with each notice."""
+        """A number that grows with each change. The menu's cached counters depend on it."""
         service.hub.listen(self._on_notice)
-        service.shell.copies.on_change = partial(self._change, is_chat=True, is_receipt=True)
-        service.devices.on_revoke = self._change
+        service.shell.copies.on_change = partial(self._on_change, is_chat=True, is_receipt=True)
+        # This wakes the streams, so that those of the revoked device end.
+        service.devices.on_revoke = self._on_change
 
     @property
     def is_full(self) -> bool:
@@ -151,46 +176,52 @@ class Live:
     def close(self) -> None:
         """End all streams."""
         self._is_closed = True
-        self._change()
+        self._on_change()
 
     def add(self, watch: Watch) -> None:
-        """Add a counter of Lichen's own."""
+        """Add the watch of a counter that no app declares, such as the sum of two others."""
         self._watches[watch.name] = (watch, OWN_PAGES)
         self._counters.add(watch.name)
 
     def refresh(self, *, is_chat: bool) -> None:
-        """Run the watches of all pages again soon, after a change that has no notice."""
+        """Run the watches of all pages again soon, after a change that has no notice.
+
+        Such a change is a saved setting or read mark. See ``_Stream.affected`` for ``is_chat``.
+        """
         for stream in self._streams:
             for text in stream.affected(is_chat=is_chat):
                 stream.schedule(text, limits.LIVE_LATER_S)
 
-    def questions(self, asked: Sequence[str], visit: OwnVisit) -> Questions:
-        """Return a page's watches by the text that requested each, except unknown or closed ones.
+    def questions(self, texts: Sequence[str], visit: OwnVisit) -> Questions:
+        """Return a page's watches by the text that requested each.
 
-        The text is ``NAME?ARGUMENTS``, as in a link. Counters come last.
+        The text is ``NAME?ARGUMENTS``, as in a link. Unknown watches are left out, and so are those
+        that are closed to a paired device (not ``is_everyday``). Counters come last, so that they
+        do not delay the page's own results.
         """
-        found = {}
-        for text in sorted(asked[: limits.WATCHES_PER_PAGE_MAX], key=self._counters.__contains__):
+        questions = {}
+        for text in sorted(texts[: limits.WATCHES_PER_PAGE_MAX], key=self._counters.__contains__):
             name, _, arguments = text.partition("?")
             watch, app = self._watches.get(name, (None, ""))
             if watch is not None and (watch.is_everyday or not visit.device):
-                asked_for = msgspec.structs.replace(visit, query=dict(parse_qsl(arguments)))
-                found[text] = (watch, asked_for.for_app(app))
-        return found
+                watch_visit = msgspec.structs.replace(visit, query=dict(parse_qsl(arguments)))
+                questions[text] = (watch, watch_visit.for_app(app))
+        return questions
 
     def subscribe(self, key: Hashable, questions: Questions) -> bool:
         """Replace the watches of the stream with this key, and return whether there is one."""
-        found = [stream for stream, its_key in self._streams.items() if its_key == key]
-        for stream in found:
+        streams = [stream for stream, stream_key in self._streams.items() if stream_key == key]
+        for stream in streams:
             stream.subscribe(questions)
-        return bool(found)
+        return bool(streams)
 
     async def events(
         self, questions: Questions, is_signed_in: Callable[[], bool], key: Hashable = None
     ) -> AsyncIterator[bytes]:
         """Yield the events of one stream until it is closed or its session ends.
 
-        Without watches it begins with a ping, by which the page sees that events get through.
+        Without watches it begins with a ping, by which the page sees that events get through. The
+        page then sends its watches, which ``subscribe`` passes to the stream with the same ``key``.
         """
         is_open = partial(self._is_open, is_signed_in)
         stream = _Stream(questions, {})
@@ -200,7 +231,7 @@ class Live:
             if not questions and is_open():
                 yield PING
             while is_open():
-                asked_at = clock()
+                round_began_at = clock()
                 had_watches = bool(stream.questions)
                 async with aclosing(self._run_due(stream, is_open)) as updates:
                     async for update in updates:
@@ -211,31 +242,36 @@ class Live:
                     if not is_open():
                         return
                     yield PING
+                    # Indexing may have begun meanwhile, without a notice.
                     stream.schedule_polled(self._is_unsettled())
-                if had_watches:  # the first results need not wait
-                    await self._calm(asked_at)
+                # A stream that has just got its first watches answers them without a pause.
+                if had_watches:
+                    await self._pause_between_rounds(round_began_at)
         finally:
             del self._streams[stream]
 
     async def poll(
-        self, questions: Questions, is_signed_in: Callable[[], bool], asked: Subscription
+        self, questions: Questions, is_signed_in: Callable[[], bool], subscription: Subscription
     ) -> list[Update]:
-        """Return the results that a page lacks. At the limit on streams, it does not wait."""
+        """Return the results that a page lacks; empty if none has changed in time.
+
+        At the limit on streams, it does not wait for a change.
+        """
         is_open = partial(self._is_open, is_signed_in)
-        stream = _Stream(questions, asked.digests)
+        stream = _Stream(questions, subscription.digests)
         clock = asyncio.get_running_loop().time
-        ends_at = clock() + (limits.POLL_S_MAX if asked.waits and not self.is_full else 0)
+        ends_at = clock() + (limits.POLL_S_MAX if subscription.waits and not self.is_full else 0)
         self._streams[stream] = None
         try:
             while is_open():
-                asked_at = clock()
-                updates = [each async for each in self._run_due(stream, is_open)]
+                round_began_at = clock()
+                updates = [update async for update in self._run_due(stream, is_open)]
                 left_s = ends_at - clock()
                 if updates or left_s <= 0:
                     return updates
                 if not await wait_at_most(left_s, stream.until_due(is_open)):
                     break
-                await self._calm(asked_at)
+                await self._pause_between_rounds(round_began_at)
             return []
         finally:
             del self._streams[stream]
@@ -249,17 +285,23 @@ class Live:
         """Run the watches that are due, and yield the results that have changed."""
         due = stream.take_due()
         if due:
-            await self._folded()
+            await self._wait_for_views()
         # Checked first, so that work that finishes during this round is reported.
         is_unsettled = self._is_unsettled()
         for text, (watch, visit) in due.items():
+            # While the peer catches up on the owner's circles, their counts are too low. Watches
+            # that need them rest, and run again in a later round.
             if self._service.context.catch_up.progress is not None:
                 is_unsettled = True
-                is_in_the_way = CATCH_UP in stream.questions and text in self._counters
-                if is_in_the_way or watch.needs_circles == "always":
-                    stream.sent.pop(text, None)  # the page may have failed to fetch its part
+                delays_progress_bar = CATCH_UP in stream.questions and text in self._counters
+                if delays_progress_bar or watch.needs_circles == "always":
+                    # The result is then sent even if it is unchanged, because the page may have
+                    # failed to fetch its part meanwhile.
+                    stream.sent.pop(text, None)
                     continue
             answer = await ask(watch, msgspec.structs.replace(visit, now=time.time()))
+            # The session may have ended while the watch ran, or the page may have dropped the
+            # watch.
             if not is_open():
                 return
             if answer and text in stream.questions:
@@ -269,29 +311,38 @@ class Live:
                     yield Update(text, msgspec.Raw(answer), digest)
         stream.schedule_polled(is_unsettled)
 
-    async def _calm(self, asked_at: float) -> None:
+    async def _pause_between_rounds(self, round_began_at: float) -> None:
         """Pause between rounds. A change long after the last one is sent at once."""
-        calm_s = asked_at + limits.LIVE_CALM_S_MIN - asyncio.get_running_loop().time()
+        calm_s = round_began_at + limits.LIVE_CALM_S_MIN - asyncio.get_running_loop().time()
         await asyncio.sleep(limits.LIVE_FLOOD_S_MIN if self._is_flood else calm_s)
 
     def _is_unsettled(self) -> bool:
-        """Return whether results can change without a notice: during indexing or an audit."""
+        """Return whether results can change without a notice.
+
+        They can while messages are indexed, or while their signatures are verified (*audited*).
+        """
         store = self._service.store
         if self._service.context.catch_up.check():
             return True
         return store.views.behind() is not None or store.log.unaudited_count() > 0
 
-    async def _folded(self) -> None:
+    async def _wait_for_views(self) -> None:
+        """Wait, for a limited time, until the newest message is indexed."""
         newest = self._service.store.wait_newest()
         if not newest.done():
             await wait_at_most(limits.LIVE_FOLD_S_MAX, asyncio.wrap_future(newest))
 
     def _on_notice(self, notice: Notice) -> None:
         self._is_flood = notice.topic == FLOOD
-        self._change(is_chat=bool(self._streams) and self._is_chat(notice))
+        # Without open pages, the message need not be decrypted.
+        self._on_change(is_chat=bool(self._streams) and self._is_chat(notice))
 
     def _is_chat(self, notice: Notice) -> bool:
-        """Return whether a notice is of a private post among known people, and no mention."""
+        """Return whether a notice is of a private post among known people, and no mention.
+
+        Known people are those whom the owner follows or shares a circle or group with. The posts of
+        others, and mentions, also show up outside their chat.
+        """
         if notice.key is None or notice.type != "private":
             return False
         peer = self._service.peer_for("")
@@ -301,13 +352,17 @@ class Live:
                 return is_known and not mention_kind(peer, opened)
         return False
 
-    def _change(self, *, is_chat: bool = False, is_receipt: bool = False) -> None:
+    def _on_change(self, *, is_chat: bool = False, is_receipt: bool = False) -> None:
+        """Schedule the affected watches of all streams, as the module's docstring describes."""
         self.changes += 1
         for stream in self._streams:
             stream.woken.set()  # its session may have ended
             for text, watch in stream.affected(is_chat=is_chat).items():
-                is_mark = watch.name == COPIES
-                is_awaited = is_mark if is_receipt else not (is_mark or text in self._counters)
+                is_delivery_mark = watch.name == COPIES
+                if is_receipt:
+                    is_awaited = is_delivery_mark
+                else:
+                    is_awaited = not (is_delivery_mark or text in self._counters)
                 stream.schedule(text, 0 if is_awaited else limits.LIVE_LATER_S)
 
 

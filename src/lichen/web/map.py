@@ -1,12 +1,19 @@
 """Layout of the map on the Network page: the owner in the middle, with a vein to each peer.
 
-As in a slime mould, a vein's width shows its conductance: the messages received over it, relative
-to the busiest link. A known address that is not connected ("asleep") gets a dotted line, and a peer
-seen on the local network is a small "spore". Only real links and addresses are drawn.
+The *owner* is this peer's user, and each other peer is shown as a face. The faces stand on two
+*rings*: the inner one fills first, so a ring says nothing about a peer. A *link* is an open
+connection, and its *vein* is a tube from the middle. As in a slime mould, the width shows its
+conductance: the messages received over it, relative to the busiest link. A known address that is
+not connected ("asleep") gets a dotted line, and a peer seen on the local network is a small
+"spore". Only real links and addresses are drawn.
 
 Positions are derived from keys, so they are stable across reloads, and a peer that comes or goes
-moves only those that compete for its position. This module returns only coordinates and path data.
-A template draws them, so that untrusted names and addresses are escaped.
+moves only those that compete for its position. A ``Wobble`` is derived from a key too. It is a
+sequence of numbers from -1 to 1 that makes a line irregular.
+
+This module returns only coordinates and path data, in the units of the SVG view box, with y
+pointing down. The template ``map.html`` draws them, so that untrusted names and addresses are
+escaped.
 """
 
 import hashlib
@@ -29,7 +36,7 @@ LABEL_COLUMNS_MAX = 13
 MIDDLE: Point = (500.0, 330.0)
 OWN_RADIUS = 54.0
 RADIUS = 30.0
-# The space that a name and the line below it take.
+# The space that a name and the line below it take. Tests check with it that nothing overlaps.
 LABEL_WIDTH = 112.0
 LABEL_HEIGHT = 36.0
 LABEL_ABOVE_FROM = 70.0
@@ -45,18 +52,26 @@ _LOOSE = " .,:;-"
 
 
 class _Ring(msgspec.Struct, frozen=True):
-    """An ellipse with positions on it. ``stride`` is the step to the next one to try."""
+    """An ellipse around the middle, with evenly spaced positions on it."""
 
     places: int
+    """The number of positions."""
     width: float
+    """The horizontal radius; ``height`` is the vertical one."""
     height: float
     turn: float
+    """The angle of position 0, in radians."""
     stride: int
+    """The step from a position that is taken to the next one to try."""
 
     def place(self, number: int) -> Point:
         return self.at(self.turn + number * math.tau / self.places)
 
     def take_place(self, wanted: int, free: set[int]) -> Point:
+        """Return the wanted position or else another, and remove it from ``free``.
+
+        ``free`` must not be empty.
+        """
         number = wanted % self.places
         while number not in free:
             number = (number + self.stride) % self.places
@@ -70,16 +85,20 @@ class _Ring(msgspec.Struct, frozen=True):
 # Each stride is coprime to the number of positions, so every position is eventually tried.
 INNER = _Ring(places=9, width=224.0, height=172.0, turn=-1.75, stride=4)
 OUTER = _Ring(places=15, width=432.0, height=287.0, turn=-1.57, stride=4)
+# Half a step from the inner ring's angles, so that spores lie between its faces.
 _SPORES = _Ring(places=9, width=286.0, height=230.0, turn=-1.75 + math.pi / 9, stride=4)
 
 
 class Neighbour(msgspec.Struct, frozen=True):
-    """A link to draw. How the peers met is ``way`` for the colour, and ``met`` as text."""
+    """A peer to draw, with its link or its address."""
 
     feed: FeedId
     way: str
+    """How the peers met, such as "wifi" or "room". It selects the vein's colour."""
     met: str
+    """How the peers met, as translated text."""
     received: int = 0
+    """How many messages have arrived over the link."""
 
 
 class Node(msgspec.Struct, frozen=True):
@@ -90,6 +109,7 @@ class Node(msgspec.Struct, frozen=True):
     y: float
     is_asleep: bool
     vein: str
+    """The SVG path of the tube's outline, or of the dotted line."""
     flow: str
     """The path of incoming messages to the middle. Empty if none have arrived."""
 
@@ -115,7 +135,7 @@ class Plan(msgspec.Struct, frozen=True):
     more: int
     """The number of peers that are not drawn."""
     hops: tuple[str, ...]
-    """Growth rings: one around the direct neighbours, and the edge of the map."""
+    """The SVG paths of three decorative rings: one around the inner ring, and two at the edge."""
     is_wide: bool
     """Whether the outer ring is in use."""
 
@@ -137,22 +157,23 @@ def draw_map(
     """
     linked = _by_feed(links, {own})
     absent = _by_feed(asleep, {own, *linked})
-    waiting = dict.fromkeys(feed for feed in nearby if feed not in {own, *linked, *absent})
-    if not linked and not absent and not waiting:
+    only_nearby = dict.fromkeys(feed for feed in nearby if feed not in {own, *linked, *absent})
+    if not linked and not absent and not only_nearby:
         return None
-    drawn = [*_in_order(linked), *_in_order(absent)][:NODES_MAX]
-    busiest = max((each.received for each in linked.values()), default=0)
+    # Links come first, so they get the inner ring, and are the last to be left out.
+    drawn = [*_in_stable_order(linked), *_in_stable_order(absent)][:NODES_MAX]
+    busiest = max((link.received for link in linked.values()), default=0)
     is_wide = len(drawn) > INNER.places
     nodes = [
-        _draw(each, place, busiest, is_asleep=each.feed not in linked)
-        for each, place in zip(drawn, _places(drawn), strict=True)
+        _node_at(neighbour, position, busiest, is_asleep=neighbour.feed not in linked)
+        for neighbour, position in zip(drawn, _positions(drawn), strict=True)
     ]
-    spores = _spores(sorted(waiting, key=_digest)[:SPORES_MAX])
+    spores = _spores(sorted(only_nearby, key=_digest)[:SPORES_MAX])
     wobble = Wobble(_digest(own))
     return Plan(
         nodes=tuple(nodes),
         spores=tuple(spores),
-        more=len(linked) + len(absent) - len(nodes) + len(waiting) - len(spores),
+        more=len(linked) + len(absent) - len(nodes) + len(only_nearby) - len(spores),
         hops=(
             _growth_ring(310.0, 232.0, wobble),
             _growth_ring(470.0 if is_wide else 440.0, 318.0 if is_wide else 264.0, wobble),
@@ -163,76 +184,85 @@ def draw_map(
 
 
 def label_of(name: str) -> str:
-    """Shorten a name to fit under a face, and isolate its text direction."""
+    """Shorten a name to fit under a face, at a space if it has one.
+
+    Its text direction is isolated, so that a right-to-left name does not affect what is around it.
+    """
     columns = 0
-    kept = ""
+    label = ""
     for character in name:
         columns += cell_width(character)
         if columns > LABEL_COLUMNS_MAX:
-            whole_words = kept.rpartition(" ")[0].rstrip()
-            kept = f"{(whole_words or kept).rstrip(_LOOSE)}…"
+            whole_words = label.rpartition(" ")[0].rstrip()
+            label = f"{(whole_words or label).rstrip(_LOOSE)}…"
             break
-        kept += character
-    return f"\N{FIRST STRONG ISOLATE}{kept}\N{POP DIRECTIONAL ISOLATE}"
+        label += character
+    return f"\N{FIRST STRONG ISOLATE}{label}\N{POP DIRECTIONAL ISOLATE}"
 
 
-def _by_feed(rows: Sequence[Neighbour], taken: set[FeedId]) -> dict[FeedId, Neighbour]:
-    found: dict[FeedId, Neighbour] = {}
-    for row in rows:
-        if row.feed not in taken:
-            found.setdefault(row.feed, row)
-    return found
+def _by_feed(neighbours: Sequence[Neighbour], excluded: set[FeedId]) -> dict[FeedId, Neighbour]:
+    """Return the first entry for each feed, except for the excluded feeds."""
+    by_feed: dict[FeedId, Neighbour] = {}
+    for neighbour in neighbours:
+        if neighbour.feed not in excluded:
+            by_feed.setdefault(neighbour.feed, neighbour)
+    return by_feed
 
 
 def _digest(feed: FeedId) -> bytes:
+    """Return the bytes from which a feed's order, position and wobble are derived."""
     return hashlib.blake2b(b"lichen map 1" + feed.encode(), digest_size=32).digest()
 
 
-def _in_order(rows: dict[FeedId, Neighbour]) -> list[Neighbour]:
-    return [rows[feed] for feed in sorted(rows, key=_digest)]
+def _in_stable_order(neighbours: dict[FeedId, Neighbour]) -> list[Neighbour]:
+    """Sort by digest, so that who gets a contested position does not depend on who came first."""
+    return [neighbours[feed] for feed in sorted(neighbours, key=_digest)]
 
 
-def _places(drawn: Sequence[Neighbour]) -> Iterator[Point]:
+def _positions(drawn: Sequence[Neighbour]) -> Iterator[Point]:
     """Assign each peer the position that its key selects, or the next free one."""
     free = {ring: set(range(ring.places)) for ring in (INNER, OUTER)}
-    for each in drawn:
+    for neighbour in drawn:
         ring = INNER if free[INNER] else OUTER
-        digest = _digest(each.feed)
+        digest = _digest(neighbour.feed)
         x, y = ring.take_place(digest[0], free[ring])
+        # Each byte becomes a number from -1 to 1.
         across, down = ((byte / 127.5 - 1) * JITTER for byte in digest[1:3])
         yield round(x + across, 1), round(y + down, 1)
 
 
 def _spores(feeds: Sequence[FeedId]) -> list[Spore]:
     free = set(range(_SPORES.places))
-    found: list[Spore] = []
+    spores: list[Spore] = []
     for feed in feeds:
         x, y = _SPORES.take_place(_digest(feed)[0], free)
-        found.append(Spore(feed, round(x, 1), round(y, 1)))
-    return found
+        spores.append(Spore(feed, round(x, 1), round(y, 1)))
+    return spores
 
 
-def _draw(who: Neighbour, place: Point, busiest: int, *, is_asleep: bool) -> Node:
-    course = _course(place, Wobble(_digest(who.feed)))
+def _node_at(who: Neighbour, position: Point, busiest: int, *, is_asleep: bool) -> Node:
+    course = _course(position, Wobble(_digest(who.feed)))
     if is_asleep:
-        return Node(who, *place, is_asleep=True, vein=curve_path(course), flow="")
+        return Node(who, *position, is_asleep=True, vein=curve_path(course), flow="")
     conductance = who.received / busiest if busiest else 0.0
     vein = vein_path(course, WIDTH_MIN + WIDTH_GROWTH * conductance, Wobble(_digest(who.feed)))
     flow = curve_path(course[::-1]) if who.received else ""
-    return Node(who, *place, is_asleep=False, vein=vein, flow=flow)
+    return Node(who, *position, is_asleep=False, vein=vein, flow=flow)
 
 
 def _course(end: Point, wobble: Wobble) -> tuple[Point, Point, Point, Point]:
-    """Return the four points of a curve from the owner's face to another one.
+    """Return the four points of a Bézier curve from the owner's face to the face at ``end``.
 
-    The way to the outer ring leads through the nearest gap of the inner one.
+    The way to the outer ring leads through the nearest gap of the inner one. A way to the inner
+    ring is a slight S.
     """
     across = end[0] - MIDDLE[0]
     down = end[1] - MIDDLE[1]
     length = math.hypot(across, down)
     along = (across / length, down / length)
-    first = OWN_RADIUS * 0.7
-    last = length - RADIUS * 0.6
+    # Both ends lie under the faces, so that no gap shows.
+    start_reach = OWN_RADIUS * 0.7
+    end_reach = length - RADIUS * 0.6
     bend = wobble() * length * 0.13
 
     def point(reach: float, aside: float) -> Point:
@@ -241,15 +271,15 @@ def _course(end: Point, wobble: Wobble) -> tuple[Point, Point, Point, Point]:
             MIDDLE[1] + along[1] * reach + along[0] * aside,
         )
 
-    span = last - first
+    span = end_reach - start_reach
     if length > INNER.width + RADIUS or abs(down) > INNER.height + RADIUS:
         gap = _gap_towards(end)
-        return between(MIDDLE, gap, 0.2), between(MIDDLE, gap, 0.75), gap, point(last, 0)
+        return between(MIDDLE, gap, 0.2), between(MIDDLE, gap, 0.75), gap, point(end_reach, 0)
     return (
-        point(first, 0),
-        point(first + span / 3, bend),
-        point(first + span * 2 / 3, -bend),
-        point(last, 0),
+        point(start_reach, 0),
+        point(start_reach + span / 3, bend),
+        point(start_reach + span * 2 / 3, -bend),
+        point(end_reach, 0),
     )
 
 

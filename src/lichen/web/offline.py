@@ -1,6 +1,8 @@
 """The page that a device keeps, and shows when the peer cannot be reached.
 
-Each page that a device opens fetches it again, so it is rendered as a part, without counters.
+A *device* is a browser that is not on the peer's computer, such as a phone's. Each page that it
+opens fetches this one again, so it is rendered as a part, which spares computing the menu's
+counters.
 """
 
 from lichen.node.interface.app import App
@@ -14,4 +16,7 @@ async def show_offline(_visit: Visit) -> Answer:
 
 OFFLINE_PAGE = Page("/-/offline", show_offline)
 NO_APP = App(OWN_PAGES, "")
-"""The page belongs to no app: on the peer's own computer it does not exist."""
+"""Stands in for the app of a page that only the servers of devices route.
+
+If an app declared the page, it would also exist on the peer's own computer.
+"""

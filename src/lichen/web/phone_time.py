@@ -1,4 +1,10 @@
-"""The time of day that a page's script sends with its requests."""
+"""The time of day that a page's script sends with its requests.
+
+A poll closes after its deadline, and a wrong clock must not close it early. A signed-in phone is a
+second clock for a computer that meets no other, so ``application.py`` records what it tells; see
+``node/runtime/phone_clocks.py``. A browser on this computer has the same clock, and confirms
+nothing.
+"""
 
 import re
 from ipaddress import ip_address
@@ -8,21 +14,27 @@ from starlette.requests import Request
 from lichen.web.connections import parse_visitor
 
 BROWSER_TIME = "browser-time"
-"""The header that holds it, as a Unix time in milliseconds."""
+"""The header with the browser's Unix time, in milliseconds."""
 
 _match_time = re.compile(r"[0-9]{1,15}").fullmatch
 
 
 def phone_time_s(request: Request) -> float | None:
-    """Return the Unix time that a request tells, unless its browser runs on this computer."""
-    told = request.headers.get(BROWSER_TIME, "")
-    if not _match_time(told) or _is_from_own_address(request):
+    """Return the Unix time that a request tells, in seconds.
+
+    None if it tells no valid one, or if its browser runs on this computer.
+    """
+    time_ms = request.headers.get(BROWSER_TIME, "")
+    if not _match_time(time_ms) or _is_from_own_address(request):
         return None
-    return int(told) / 1000
+    return int(time_ms) / 1000
 
 
 def _is_from_own_address(request: Request) -> bool:
-    """Loopback does not count, because a proxy on this computer connects from there for phones."""
+    """Return whether a request comes from the IP address at which it has arrived.
+
+    Loopback does not count, because a proxy on this computer connects from there for phones.
+    """
     server = request.scope.get("server")
     if request.client is None or server is None:
         return False

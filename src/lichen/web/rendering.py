@@ -1,7 +1,16 @@
 """Render pages with Jinja2: always escaped, with one environment per language.
 
 An app's templates are in its own folder and are named ``APP/FILE``. The web app's own are
-``web/FILE``, and those of a feature ``web/FEATURE/FILE``. Every page also gets a ``Frame``.
+``web/FILE``, and those of a *feature* (a part of the peer itself, such as invites)
+``web/FEATURE/FILE``. ``application.py`` calls ``Renderer.render`` in a thread, with a page's data
+and a ``Frame``, which ``frame.py`` builds.
+
+A *host* runs the peers of many members in one process. Compiled templates take megabytes, so these
+peers share the environments. An environment must therefore hold nothing of one peer: that is passed
+with each page, and the functions below read it from Jinja's ``context``.
+
+A *face* is the name and picture that the reader sees for a person; a page passes them as ``faces``.
+The *voice* filters render what people have written, as sanitised Markdown.
 """
 
 import re
@@ -62,37 +71,43 @@ from lichen.words.isolates import has_right_to_left
 from lichen.words.languages import PSEUDO
 
 _find_templates = re.compile(r'"([\w/]+\.html)"').findall
+"""Returns the names of templates that a template's source has in quotes."""
+# The caches of a hosted member hold about two pages, since a host has many members.
 MEMBER_CARDS_MAX = 30
 MEMBER_TEXTS_MAX = 200
 MEMBER_CHARACTERS_MAX = 100_000
-"""The caches of a hosted member hold about two pages."""
 
 
 class Frame(msgspec.Struct, frozen=True):
-    """The data for the layout around every page.
-
-    ``state`` is the connection status. ``folding`` returns the indexing progress of the named views
-    or of all, or None if it is complete. ``waiting`` says what publishing is waiting for, or is
-    None. ``is_checked`` returns whether a message's signature has been verified, and ``copies`` a
-    text on how many peers have one of the owner's. ``files`` gives access to the files that texts
-    link.
-    """
+    """The data for the layout around every page."""
 
     words: Words
     own: FeedId
+    """The id of the owner, whose key the peer holds."""
     own_face: Face
     path: str
+    """The page's path and query. Empty for a client that may not be signed in."""
     places: Sequence[Tab]
+    """The entries of the menu."""
     now: float
     theme: str
     contrast: str
     text_size: str
     state: Mapping[str, JsonValue]
+    """The connection status, and flags that ``FrameBuilder.frame`` explains.
+
+    ``is_private`` among them means that the setting "Public network" is off.
+    """
     is_checked: Callable[[Stored], bool]
+    """Returns whether a message's signature has been verified."""
     copies: Callable[[int], str]
+    """Returns a text on how many peers have the owner's message with a sequence."""
     folding: Callable[..., JsonValue]
+    """Returns the indexing progress of the named views or of all, or None if it is complete."""
     waiting: JsonValue
+    """A text on what publishing is waiting for, or None."""
     files: PageFiles
+    """Gives access to the files that texts link."""
     has_shortcuts: bool = True
     message_parts: Callable[[Stored], Sequence[Shown]] = lambda _stored: ()
     """Returns what apps add to the page of a message."""
@@ -129,8 +144,11 @@ _COMPILED = _Compiled()
 
 
 def _loader_of(folders: Mapping[str, Path]) -> jinja2.BaseLoader:
-    of_features = _by_prefix({name: features.FOLDER / name for name in features.NAMES})
-    return jinja2.ChoiceLoader([_by_prefix(folders), jinja2.PrefixLoader({OWN_PAGES: of_features})])
+    """Return the loader for the templates of the apps with these folders, and of all features."""
+    feature_loader = _by_prefix({name: features.FOLDER / name for name in features.NAMES})
+    return jinja2.ChoiceLoader(
+        [_by_prefix(folders), jinja2.PrefixLoader({OWN_PAGES: feature_loader})]
+    )
 
 
 def _by_prefix(folders: Mapping[str, Path]) -> jinja2.BaseLoader:
@@ -140,7 +158,10 @@ def _by_prefix(folders: Mapping[str, Path]) -> jinja2.BaseLoader:
 
 
 class _Texts:
-    """The rendered Markdown of one peer; ``limits`` are those of ``RenderCache``."""
+    """One peer's caches of rendered Markdown: for posts, chat messages and pieces of long texts.
+
+    ``limits`` are those of ``RenderCache``. Templates carry it as ``kept_texts``.
+    """
 
     def __init__(self, *limits: int) -> None:
         self.posts = RenderCache(render_post, *limits)
@@ -151,13 +172,14 @@ class _Texts:
 class Renderer:
     """Renders templates to HTML. Thread-safe.
 
-    Environments can be shared, so all that belongs to a peer is passed with each page.
+    ``peer_for`` returns the peer for an app's name, with which an app reads the state of its
+    messages.
     """
 
     def __init__(self, apps: Sequence[App], peer_for: Callable[[str], Peer] | None = None) -> None:
         folders = {app.name: folder_of(app.package) for app in apps}
         self._loader = _loader_of(folders)
-        self.assets = Assets({name: each / "static" for name, each in folders.items()})
+        self.assets = Assets({name: folder / "static" for name, folder in folders.items()})
         self._kinds = Kinds(apps, peer_for)
         self._environment = cache(self._make_environment)
         self._apps = apps
@@ -165,7 +187,10 @@ class Renderer:
         self._cards = CardCache(self._kinds, _voice)
 
     def for_peer(self, peer_for: Callable[[str], Peer]) -> Self:
-        """Return a renderer with the same templates and assets, and small caches of its own."""
+        """Return a hosted member's renderer: the same templates and assets, and small caches.
+
+        No cache is shared, since what is rendered belongs to one reader.
+        """
         other = copy(self)
         other._kinds = Kinds(self._apps, peer_for)
         other._texts = _Texts(MEMBER_TEXTS_MAX, MEMBER_CHARACTERS_MAX)
@@ -174,28 +199,33 @@ class Renderer:
 
     def render(self, template: str, data: Mapping[str, object], frame: Frame) -> str:
         """Return the HTML of a page."""
-        found = self._environment(frame.words).get_template(template)
-        own = {"kinds": self._kinds, "kept_card": self._cards.show, "kept_texts": self._texts}
-        defaults = {"faces": {}, "hosted": frame.hosted, **own}
-        return found.render({**defaults, **data, "frame": frame, "now": frame.now})
+        compiled = self._environment(frame.words).get_template(template)
+        of_this_peer = {
+            "kinds": self._kinds,
+            "kept_card": self._cards.show,
+            "kept_texts": self._texts,
+        }
+        defaults = {"faces": {}, "hosted": frame.hosted, **of_this_peer}
+        return compiled.render({**defaults, **data, "frame": frame, "now": frame.now})
 
     def prepare(self, templates: Sequence[str], words: Words) -> None:
         """Compile templates, and those that they name, before a page waits for them. Blocks."""
         environment = self._environment(words)
         names = list(templates)
-        for each in names:  # it grows
+        for template in names:  # the list grows during the loop
+            # A quoted name need not be that of a template.
             with suppress(jinja2.TemplateNotFound):
-                environment.get_template(each)
-                named = _find_templates(self._loader.get_source(environment, each)[0])
-                names += set(named).difference(names)
+                environment.get_template(template)
+                referenced = _find_templates(self._loader.get_source(environment, template)[0])
+                names += set(referenced).difference(names)
 
     def render_bare(self, template: str, data: Mapping[str, object], words: Words) -> str:
         """Return the HTML of a page that belongs to no peer, and so has no frame."""
-        found = self._environment(words).get_template(template)
-        return found.render({**data, "frame": None, "hosted": None})
+        compiled = self._environment(words).get_template(template)
+        return compiled.render({**data, "frame": None, "hosted": None})
 
     def _make_environment(self, words: Words) -> jinja2.Environment:
-        made = Environment(
+        environment = Environment(
             loader=self._loader,
             autoescape=True,
             undefined=jinja2.StrictUndefined,
@@ -205,11 +235,11 @@ class Renderer:
             bytecode_cache=_COMPILED,
             extensions=["jinja2.ext.i18n"],
         )
-        made.policies["ext.i18n.trimmed"] = True
-        made.install_gettext_callables(  # type: ignore[attr-defined]
+        environment.policies["ext.i18n.trimmed"] = True
+        environment.install_gettext_callables(  # type: ignore[attr-defined]
             words.gettext, words.ngettext, newstyle=True, pgettext=words.pgettext
         )
-        made.globals |= {
+        environment.globals |= {
             **translators(words),
             "words": words,
             "languages": offered_languages(words),
@@ -232,8 +262,8 @@ class Renderer:
             "preview_path": preview_path,
             "is_in_termux": system_features.RUNS_IN_TERMUX,
         }
-        made.tests["message_id"] = is_msg_id
-        made.filters |= {
+        environment.tests["message_id"] = is_msg_id
+        environment.filters |= {
             # For untrusted text inside a sentence or a title.
             "line": clean_line,
             "contact_links": contact_links,
@@ -251,7 +281,7 @@ class Renderer:
             "voice_preview": voice_preview,
             "json_units": json_units,
         }
-        return made
+        return environment
 
 
 @jinja2.pass_context
@@ -262,7 +292,11 @@ def _voice(context: Context, text: str, key: MsgId) -> Markup:
 
 @jinja2.pass_context
 def _chat_voice(context: Context, text: str, key: MsgId | None = None) -> Markup:
-    """Render a chat message; without a key, one that is not sent yet."""
+    """Render a chat message; without a key, one that is not sent yet.
+
+    The HTML is cached, and then adapted to the reader. While the public network is off, it has no
+    links to channels, and mentions lead to the profiles in the chat's circle.
+    """
     frame: Frame = context["frame"]
     markup = context["kept_texts"].chats.html(key or "", text)
     markup = for_reader(markup, frame.own, has_channels=not frame.state.get("is_private"))
@@ -286,11 +320,16 @@ def voice_preview(context: Context, text: str) -> Markup:
 
 
 def _with_files(context: Context, markup: str, key: MsgId | None) -> Markup:
+    """Finish sanitised HTML with what can change: its files, and its links to circles.
+
+    ``key`` is the message's id. A page sets ``fetches_no_files`` so that missing files are not
+    requested from other peers.
+    """
     frame: Frame = context["frame"]
     fetches = not context.get("fetches_no_files")
-    shown = show_files(markup, key, frame.files, frame.words, fetches=fetches)
-    shown = show_circles(shown, frame.find_message)
-    return Markup(shown)  # noqa: S704 (made safe by the markdown module)
+    html = show_files(markup, key, frame.files, frame.words, fetches=fetches)
+    html = show_circles(html, frame.find_message)
+    return Markup(html)  # noqa: S704 (made safe by the markdown module)
 
 
 def render_post(text: str) -> str:
@@ -299,13 +338,24 @@ def render_post(text: str) -> str:
 
 
 def offered_languages(words: Words) -> dict[str, str]:
-    """Return the selectable languages. The pseudo-locale appears in dev mode or if in use."""
+    """Return the names of the selectable languages, by code.
+
+    The pseudo-locale, which is for testing translations, appears only in Python's dev mode or if it
+    is in use.
+    """
     is_developer = sys.flags.dev_mode or words.language == PSEUDO
-    return {code: called for code, called in LANGUAGES.items() if code != PSEUDO or is_developer}
+    return {
+        code: language_name
+        for code, language_name in LANGUAGES.items()
+        if code != PSEUDO or is_developer
+    }
 
 
 def json_units(text: str) -> int:
-    """Return the size of a text in a message: the UTF-16 code units of its JSON string."""
+    """Return the size of a text in a message: the UTF-16 code units of its JSON string.
+
+    The size of a message is limited in that unit. The two quotes are not counted.
+    """
     return len(encode_string(text).encode("utf-16-le", "surrogatepass")) // 2 - 2
 
 
@@ -313,26 +363,28 @@ def json_units(text: str) -> int:
 def face(context: Context, feed: FeedId, size: str = "", *, is_bare: bool = False) -> Markup:
     """Return a feed's picture or generated avatar. It is decorative, since a name labels it.
 
-    With ``is_bare``, the surrounding element sets its size.
+    ``size`` is a CSS class. With ``is_bare``, the surrounding element sets the size instead.
     """
-    kind = "" if is_bare else f"ava {size}".strip()
+    classes = "" if is_bare else f"ava {size}".strip()
     path = face_path(context, feed, is_large=size == "xl").replace("&", "&amp;")
     # Nothing here is untrusted: the size comes from a template, and the path is URL-encoded.
-    return Markup(f'<img class="{kind}" src="{path}" alt="" loading="lazy">')  # noqa: S704
+    return Markup(f'<img class="{classes}" src="{path}" alt="" loading="lazy">')  # noqa: S704
 
 
 @jinja2.pass_context
 def face_path(context: Context, feed: FeedId, *, is_large: bool = False) -> str:
     """Return the path of a feed's picture or generated avatar."""
-    known = _known(context, feed)
-    if known is not None and known.image is not None:
-        path = as_preview(PATHS.blob(known.image, known.image_key), is_face=not is_large)
-        if not known.image_key:
+    known_face = _face_of(context, feed)
+    if known_face is not None and known_face.image is not None:
+        path = as_preview(PATHS.blob(known_face.image, known_face.image_key), is_face=not is_large)
+        if not known_face.image_key:
             return path
-        file = context["frame"].files.find(known.image, known.image_key)
+        # An encrypted photo, from a private circle, is used only once it is here and is a picture.
+        file = context["frame"].files.find(known_face.image, known_face.image_key)
         if file is not None and file.type.startswith("image/"):
             return path
-    newest = known.replaced_by if known else None
+    # A key that a circle has replaced gets the avatar of the new key.
+    newest = known_face.replaced_by if known_face else None
     return f"/face/{segment_of(newest or feed)}.svg"
 
 
@@ -344,7 +396,7 @@ def name(context: Context, feed: FeedId) -> str:
     or beside a number.
     """
     words: Words = context["frame"].words
-    text = distinct_name(feed, _known(context, feed), words)
+    text = distinct_name(feed, _face_of(context, feed), words)
     # The others stay bare: a list of only isolated names would always run from left to right.
     is_right_to_left = not text.isascii() and has_right_to_left(text)
     return text if is_right_to_left == (words.direction == "rtl") else words.isolate(text)
@@ -353,11 +405,12 @@ def name(context: Context, feed: FeedId) -> str:
 @jinja2.pass_context
 def bare_name(context: Context, feed: FeedId) -> str:
     """Return a feed's display name, or its short id if it has none."""
-    known = _known(context, feed)
-    return short_id(feed) if known is None or known.name is None else known.name
+    known_face = _face_of(context, feed)
+    return short_id(feed) if known_face is None or known_face.name is None else known_face.name
 
 
-def _known(context: Context, feed: FeedId) -> Face | None:
+def _face_of(context: Context, feed: FeedId) -> Face | None:
+    """Return a feed's face from the page's ``faces``, or None. The owner's is always known."""
     frame: Frame = context["frame"]
-    known: Face | None = context["faces"].get(feed)
-    return frame.own_face if known is None and feed == frame.own else known
+    page_face: Face | None = context["faces"].get(feed)
+    return frame.own_face if page_face is None and feed == frame.own else page_face

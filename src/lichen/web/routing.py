@@ -1,4 +1,8 @@
-"""Finds a request's route by the first segment of its path. Starlette would try hundreds."""
+"""Finds a request's route by the first segment of its path. Starlette would try hundreds.
+
+``application.py`` has a route for each page of each app, and puts a ``SegmentRouter`` in place of
+Starlette's own. The same route must answer as with that one.
+"""
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import cached_property
@@ -15,7 +19,11 @@ Handler = Callable[[Request], Awaitable[Response]]
 
 
 class PageRoute(BaseRoute):
-    """The route of a page, built on first use. Each peer has hundreds, and uses few."""
+    """The route of a page, built on first use. Each peer has hundreds, and uses few.
+
+    ``handler_of`` makes the page's handler at that time. ``path`` replaces the page's own, as for
+    its JSON form.
+    """
 
     def __init__(
         self, page: Page, app: App, handler_of: Callable[[Page, App], Handler], path: str = ""
@@ -47,24 +55,27 @@ class PageRoute(BaseRoute):
 class SegmentRouter(Router):
     """Tries only the routes that can match, in their order.
 
-    It never redirects, which would reveal the existing pages to a client without a session.
+    It never redirects to add or remove a final slash, which would reveal the existing pages to a
+    client without a session.
     """
 
     def __init__(self, routes: Sequence[BaseRoute]) -> None:
         super().__init__(routes, redirect_slashes=False)
         self._segments = [*map(_fixed_segment, routes)]
-        self._parts: dict[str | None, Router] = {}
+        self._routers: dict[str | None, Router] = {}
+        """A router for each first segment, made on first use. That of None is for all others."""
 
     async def app(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Answer a request."""
         segment: str | None = _first_segment(scope.get("path", ""))
-        if segment not in self._parts and segment not in self._segments:
+        # Unknown segments share one router, so that a client cannot make the cache grow.
+        if segment not in self._routers and segment not in self._segments:
             segment = None
-        if segment not in self._parts:
+        if segment not in self._routers:
             pairs = zip(self.routes, self._segments, strict=True)
-            routes = [route for route, its in pairs if its in {segment, None}]
-            self._parts[segment] = Router(routes, redirect_slashes=False)
-        await self._parts[segment].app(scope, receive, send)
+            routes = [route for route, fixed_segment in pairs if fixed_segment in {segment, None}]
+            self._routers[segment] = Router(routes, redirect_slashes=False)
+        await self._routers[segment].app(scope, receive, send)
 
 
 def _fixed_segment(route: BaseRoute) -> str | None:
