@@ -1,9 +1,9 @@
 """The ASGI application that serves the pages of all apps and the web app's own.
 
 Apps do not handle HTTP. A *page* is a function from a *visit* (one request) to an *answer*:
-``Shown`` (a template with data), ``Moved`` (a redirect, which says that a form was accepted),
-``Sent`` (bytes) or ``Download``. This module checks who asks, builds the visit, and turns the
-answer into a response. The *frame* around a page has the menu and notices, which are private.
+``Shown`` (a template with data), ``Moved`` (a redirect; after a form it means success), ``Sent``
+(bytes) or ``Download``. This module checks who asks, builds the visit, and turns the answer into a
+response. The *frame* around a page has the menu and notices, which are private.
 
 ``PageServer`` is what three servers have in common. ``Application`` serves the owner's browser on
 loopback. The other two serve *devices*: paired phones, and the browsers of members whose peers run
@@ -226,7 +226,7 @@ class PageServer(ABC):
     async def _run_page(self, page: Page, app: App, request: Request, form: Form) -> Response:
         """Run a page for a signed-in client, and return its response.
 
-        An ApiError becomes a page.
+        An ApiError or StoreError becomes an error page.
         """
         fields, uploads = form
         is_form = page.method == "POST"
@@ -509,8 +509,8 @@ class Application(PageServer):
             *api_routes(self._visit),
             # Twins come first, or a page's last path parameter would match their suffix.
             *sorted(page_routes + twin_routes, key=lambda route: not route.path.endswith(".json")),
-            # This twin answers all other paths, so that a client without a token cannot discover
-            # pages.
+            # This twin answers all other ".json" paths, so that a client without a token cannot
+            # discover pages.
             Route(twin_path(NOWHERE.path), self._twin(NOWHERE, App("", ""))),
         ]
 

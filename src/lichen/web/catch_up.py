@@ -1,8 +1,8 @@
 """The progress page that stands in for the pages of circles while the peer is catching up.
 
-A *circle* is a group of people who decide together. The peer is *catching up* while many of its
-members' messages have yet to be stored or indexed. Counts would then be too low, and closed polls
-would look open. ``node/runtime/catch_up.py`` keeps that state.
+A *circle* is a group of people who decide together. The peer is *catching up* while many messages
+of its circles' members have yet to be stored or indexed. Counts would then be too low, and closed
+polls would look open. ``node/runtime/catch_up.py`` keeps that state.
 
 A page declares in ``Page.needs_circles`` whether it depends on circles. ``application.py`` calls
 ``waiting_page`` before it runs a page, and the progress page stays current through
@@ -52,7 +52,7 @@ def describe_progress(progress: Progress, words: Words) -> dict[str, JsonValue]:
 
 async def watch_catch_up(visit: OwnVisit) -> JsonValue:
     """Return the progress, or null once the peer has caught up."""
-    # While somebody waits, the indexing of circles goes before other work.
+    # Once all messages are stored, their indexing goes before other work while somebody waits.
     await visit.service.context.catch_up.wait()
     return _progress_of(visit)
 

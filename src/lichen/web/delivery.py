@@ -6,7 +6,7 @@ another peer's confirmation that it has the owner's feed up to a message. A priv
 *readers*, who are ``reached`` if they are known to have it, and otherwise ``pending``. The states
 are:
 
-    waiting      no other computer is known to have the message
+    waiting      no other computer has confirmed the message, nor has a private one left by radio
     on-its-way   it has left this computer, but is public or has pending readers
     delivered    every reader has it
 
@@ -139,10 +139,10 @@ class DeliveryTexts:
         return {"state": state, "text": text, "title": self.copies(sequence), "mayChange": True}
 
     def _without_replaced_keys(self, delivery: Delivery, key: MsgId) -> Delivery | None:
-        """Count each member of a private circle once; return None if no reader remains.
+        """Leave out the replaced keys of a circle's members; None if no reader remains.
 
-        A circle can admit a member's new key in place of a lost one, which is still among the
-        readers. A message would then wait for the lost key for ever.
+        A private circle can admit a member's new key in place of a lost one, which is still among
+        the readers. A message would then wait for the lost key for ever.
         """
         peer = self._peer
         opened = peer.private.get(key)

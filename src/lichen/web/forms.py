@@ -1,13 +1,14 @@
 """Forms: reading them within limits, and handling duplicates.
 
-``application.py`` reads each POST with ``open_form``, and runs its page through a
-``FormDeduplicator``. A form with files is first *spooled*: received into a temporary file. It is
-parsed into memory only when it gets a share of the budget for uploads (``upload_budget.py``).
+``application.py`` reads a page's form with ``open_form``, and runs the page through a
+``FormDeduplicator``, unless the form is from a browser's outbox (``items.py``). A large form with
+files is first *spooled*: received into a temporary file. It is parsed into memory only when it gets
+a share of the budget for uploads (``upload_budget.py``).
 
 A form carries a random token (``once``). If it is sent twice, by a double click or a reload, the
 second request gets the first one's response, so nothing is published twice. This applies only to
 identical content: going back and changing a field makes a new form. A form without a token is
-deduplicated only while it is being handled, since it may be sent again on purpose.
+deduplicated only while it is being handled.
 """
 
 import asyncio

@@ -107,7 +107,7 @@ class FrameBuilder:
         if path and visit.device and not is_part:
             state["device_id"] = visit.device_id
             # The browser encrypts its unsent texts with this key, so the key must not be in a
-            # stored page. A device stores no page but those that it keeps.
+            # stored page. A device stores only kept pages, and the offline page, which is a part.
             if not visit.is_kept:
                 state["browser_key"] = visit.peer.private.drafts.browser_key().hex()
         is_current = not (is_part or visit.is_kept)
@@ -197,7 +197,7 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
     if service.store.pause is not None:
         text = words.gettext("Publishing is paused")
         return {"text": text, "mood": "off", "place": "/publishing"}
-    # A hosted member's peer runs on a host's computer, and has no sockets of its own.
+    # A hosted member's peer runs on a host's computer. Its status names the host instead.
     if hosted := service.settings.hosted:
         text = words.gettext("Hosted by {host}").format(host=hosted.host_name)
         return {"text": text, "mood": "on"}

@@ -67,8 +67,8 @@ class Guard:
             return
         reason = self._object_to(scope) if scope["type"] == "http" else "Only HTTP is spoken here."
         app = self._app
-        # The host may only be spelt unusually. If so, the request is checked again, and a redirect
-        # replaces the application where one is needed.
+        # The request may have been rejected only for an unusual spelling of ``Host``. So it is
+        # checked again with the usual one, and a final dot is answered with a redirect.
         if reason and scope["type"] == "http":
             app = _respell_host(scope) or app
             reason = self._object_to(scope)
@@ -159,8 +159,8 @@ def find_objection(
     if origin is not None and origin != f"{scheme}://{host}".removesuffix(_DEFAULT_PORTS[scheme]):
         return "A page of another origin asked for this."
     fetch_site = headers.get("sec-fetch-site")
-    # A request that can change something must show, in at least one of the two headers, that it is
-    # from one of this peer's pages.
+    # A browser's request that can change something must show, in ``Origin`` or ``Sec-Fetch-Site``,
+    # that it is from one of this peer's pages.
     if method not in SAFE_METHODS and not _is_from_program(method, headers):
         if origin is None and fetch_site != "same-origin":
             return "This form does not say which page it was on. A script must send its token."

@@ -161,7 +161,7 @@ class Live:
         """The latest notice was of a large batch of messages."""
         self._is_closed = False
         self.changes = 0
-        """A number that grows with each change. The menu's cached counters depend on it."""
+        """The number of calls of ``_on_change``. The menu's cached counters depend on it."""
         service.hub.listen(self._on_notice)
         service.shell.copies.on_change = partial(self._on_change, is_chat=True, is_receipt=True)
         # This wakes the streams, so that those of the revoked device end.

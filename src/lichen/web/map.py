@@ -1,11 +1,11 @@
 """Layout of the map on the Network page: the owner in the middle, with a vein to each peer.
 
 The *owner* is this peer's user, and each other peer is shown as a face. The faces stand on two
-*rings*: the inner one fills first, so a ring says nothing about a peer. A *link* is an open
-connection, and its *vein* is a tube from the middle. As in a slime mould, the width shows its
-conductance: the messages received over it, relative to the busiest link. A known address that is
-not connected ("asleep") gets a dotted line, and a peer seen on the local network is a small
-"spore". Only real links and addresses are drawn.
+*rings*, of which the outer is used only when the inner is full. A *link* is an open connection, and
+its *vein* is a tube from the middle. As in a slime mould, the width shows its conductance: the
+messages received over it, relative to the busiest link. A known address that is not connected
+("asleep") gets a dotted line, and a peer seen on the local network is a small "spore". Only real
+links and addresses are drawn.
 
 Positions are derived from keys, so they are stable across reloads, and a peer that comes or goes
 moves only those that compete for its position. A ``Wobble`` is derived from a key too. It is a
@@ -260,7 +260,7 @@ def _course(end: Point, wobble: Wobble) -> tuple[Point, Point, Point, Point]:
     down = end[1] - MIDDLE[1]
     length = math.hypot(across, down)
     along = (across / length, down / length)
-    # Both ends lie under the faces, so that no gap shows.
+    # These distances from the middle lie under the two faces.
     start_reach = OWN_RADIUS * 0.7
     end_reach = length - RADIUS * 0.6
     bend = wobble() * length * 0.13
