@@ -36,7 +36,6 @@ FILLINGS = {
     "_direction(page)": "DESC",
     "direction": "DESC",
     "order": "DESC",
-    "place": "received_no > ? AND received_no < ?",
     "marks": "?,?",
     "condition": "NOT IN",
     "_COLUMNS": _COLUMNS,

@@ -152,10 +152,8 @@ class PrivateMessages:
     def numbers(self, page: LogPage) -> list[int]:
         """Return the ``received_no`` of private messages on a page of the log."""
         order = "DESC" if page.newest_first else "ASC"
-        condition = "received_no > ? AND received_no < ?"
-        sql = (
-            f"SELECT received_no FROM private_messages WHERE {condition} ORDER BY 1 {order} LIMIT ?"  # noqa: S608 (fixed texts)
-        )
+        sql = f"""SELECT received_no FROM private_messages
+            WHERE received_no > ? AND received_no < ? ORDER BY 1 {order} LIMIT ?"""  # noqa: S608 (fixed texts)
         rows = self.views.read(sql, (page.after, page.before, page.limit))
         return [number for (number,) in rows if isinstance(number, int)]
 
